@@ -22,7 +22,7 @@ use plan::seed::Seed;
 use run::clients::pacing::Pacing;
 use run::clients::slot::ClientSlot;
 use run::clients::worker::{SharedGenerator, Worker};
-use run::history::clock::Clock;
+use run::history::clock::RunClock;
 use run::history::recorder::Recorder;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -86,7 +86,7 @@ fn processor_seconds() -> std::io::Result<f64> {
 /// Runs workers that record to a file. Returns the number of operations, and the seconds they took.
 async fn recorded_round(address: SocketAddr, length: Duration) -> (f64, f64) {
     let dir = tempfile::tempdir().expect("a temporary directory can be made");
-    let clock = Clock::start();
+    let clock = RunClock::start();
     let recorder = Recorder::create(&dir.path().join("history.jsonl"), clock).expect("a new file");
     let (generator, connector) = workload();
     let (stop, stopping) = watch::channel(false);

@@ -17,7 +17,7 @@ use plan::{Plan, references};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use self::outcome::{Outcome, kinds};
+pub use self::outcome::{RunOutcome, kinds};
 pub use self::seeds::Seeds;
 
 /// Writes a suite or a plan to `path`, and creates its directory.

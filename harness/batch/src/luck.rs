@@ -26,12 +26,12 @@ impl FromStr for BugRate {
 }
 
 /// Valid runs in a row. It is displayed as what they prove, if the runs are independent.
-pub struct Passes {
+pub struct ConsecutivePasses {
     pub count: usize,
     pub rate: Option<BugRate>,
 }
 
-impl fmt::Display for Passes {
+impl fmt::Display for ConsecutivePasses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = self.count;
         let passes = format!("{count} {}", checker::pluralize("valid run", count as u64));
@@ -64,7 +64,8 @@ mod tests {
 
     #[test]
     fn five_passes_say_little_about_a_rare_bug() {
-        let text = |count, rate: &str| Passes { count, rate: rate.parse().ok() }.to_string();
+        let text =
+            |count, rate: &str| ConsecutivePasses { count, rate: rate.parse().ok() }.to_string();
         assert!(
             text(5, "1/14")
                 .ends_with("by luck 69 % of the time. It takes 41 to bring that down to 5 %.")

@@ -10,7 +10,7 @@ use results::known::KnownOutcome;
 
 /// The result of a run.
 #[derive(Clone, Debug)]
-pub struct Outcome {
+pub struct RunOutcome {
     /// Verdict of the run.
     pub verdict: Verdict,
     /// The findings of each checker.
@@ -33,7 +33,7 @@ pub fn kinds(findings: &[Finding]) -> Vec<Signature> {
     symptoms.map(|it| Signature::new(&it.checker, &it.anomaly)).unique().collect()
 }
 
-impl Outcome {
+impl RunOutcome {
     /// Returns the verdict on everything but the known failures.
     pub fn conclusion(&self) -> Verdict {
         self.known.as_ref().map_or(self.verdict, |it| it.conclusion)

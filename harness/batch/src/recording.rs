@@ -10,7 +10,7 @@ use plan::Plan;
 use results::{RunDirectory, printable};
 use run::judge;
 use run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
-use run::progress::{Progress, status_line};
+use run::progress::{ProgressDisplay, status_line};
 use vm::{Ending, Recording, StopPoint, Tools};
 
 use super::executor::{signal_count, watch_signals};
@@ -92,7 +92,7 @@ pub fn run_in_guest(
 ) -> Result<()> {
     let network_mode = format!("{} in QEMU", network_mode.enter()?.network_mode);
     let mut ending =
-        run_cluster(plan, directory, network_mode, &Progress::new(plan.faults.len()), None);
+        run_cluster(plan, directory, network_mode, &ProgressDisplay::new(plan.faults.len()), None);
     // They may read files that the run has written, which exist only here.
     if ending.origin.is_some() && !judge::commands(plan).is_empty() {
         let history = judge::read_history(&directory.history())?;

@@ -8,11 +8,11 @@ use anyhow::Result;
 use plan::Plan;
 use plan::suite::Suite;
 
-use super::executor::{Executor, Stop};
-use super::{Outcome, Seeds};
+use super::executor::{Cancelled, Executor};
+use super::{RunOutcome, Seeds};
 
 /// The settings that all searches of a command share.
-pub struct Search {
+pub struct SeedSearch {
     pub seeds: Seeds,
     /// How long one suite is searched for an expected violation.
     pub timeout: Duration,
@@ -22,11 +22,11 @@ pub struct Search {
 }
 
 /// The results of one suite's runs so far, which decide whether its search continues.
-pub trait Progress {
+pub trait SearchProgress {
     /// Returns `None` when further runs are useless.
-    fn next_run(&self, search: &Search) -> Option<NextRun>;
+    fn next_run(&self, search: &SeedSearch) -> Option<NextRun>;
 
-    fn record(&mut self, seed: u64, outcome: &Outcome);
+    fn record(&mut self, seed: u64, outcome: &RunOutcome);
 
     fn is_as_expected(&self) -> bool;
 
@@ -41,14 +41,19 @@ pub struct NextRun {
     pub directory_name: String,
 }
 
-impl Search {
+impl SeedSearch {
     /// Runs `suite` below `home` until `progress` needs no more runs.
-    pub fn repeat<P: Progress>(&self, suite: &Suite, home: &Path, mut progress: P) -> Result<P> {
+    pub fn repeat<P: SearchProgress>(
+        &self,
+        suite: &Suite,
+        home: &Path,
+        mut progress: P,
+    ) -> Result<P> {
         while let Some(NextRun { seed, directory_name }) = progress.next_run(self) {
             let plan = Plan::resolve(suite.clone(), seed);
             match self.executor.run_plan(&plan, &home.join(directory_name)) {
                 Ok(outcome) => progress.record(seed, &outcome),
-                Err(error) if error.is::<Stop>() && progress.is_conclusive() => break,
+                Err(error) if error.is::<Cancelled>() && progress.is_conclusive() => break,
                 Err(error) => {
                     // The directory is empty if the stopped run was the only one.
                     let _ = fs::remove_dir(home);

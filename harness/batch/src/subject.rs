@@ -17,10 +17,10 @@ use super::executor::Job;
 use super::{write_text, write_yaml};
 
 #[derive(Clone)]
-pub struct Subject {
+pub struct RunSubject {
     /// The file, or the name of an embedded suite.
     source: PathBuf,
-    document: Document,
+    document: SubjectFile,
     /// Another build of schism.
     program: Option<PathBuf>,
     /// Further options of its command.
@@ -29,47 +29,47 @@ pub struct Subject {
 
 /// The parsed file.
 #[derive(Clone)]
-pub enum Document {
+pub enum SubjectFile {
     Suite(Suite),
     Plan(Plan),
     /// The cluster, and the whole file.
     Benchmark(Suite, Value),
 }
 
-impl Subject {
-    pub fn new(source: &str, document: Document) -> Subject {
-        Subject { source: source.into(), document, program: None, options: Vec::new() }
+impl RunSubject {
+    pub fn new(source: &str, document: SubjectFile) -> RunSubject {
+        RunSubject { source: source.into(), document, program: None, options: Vec::new() }
     }
 
-    pub fn with_options(self, options: Vec<OsString>) -> Subject {
-        Subject { options, ..self }
+    pub fn with_options(self, options: Vec<OsString>) -> RunSubject {
+        RunSubject { options, ..self }
     }
 
     /// Returns its suite, or the cluster and the faults of a benchmark.
     pub fn suite(&self) -> &Suite {
-        let (Document::Suite(suite)
-        | Document::Plan(Plan { suite, .. })
-        | Document::Benchmark(suite, _)) = &self.document;
+        let (SubjectFile::Suite(suite)
+        | SubjectFile::Plan(Plan { suite, .. })
+        | SubjectFile::Benchmark(suite, _)) = &self.document;
         suite
     }
 
     /// Returns the command of `schism` that runs it.
     pub fn command(&self) -> &'static str {
         match self.document {
-            Document::Suite(_) => "run",
-            Document::Plan(_) => "replay",
-            Document::Benchmark(..) => "bench",
+            SubjectFile::Suite(_) => "run",
+            SubjectFile::Plan(_) => "replay",
+            SubjectFile::Benchmark(..) => "bench",
         }
     }
 
     /// Returns this subject with `build` as its server. If that needs a changed file, it is written to `copy`.
-    pub fn with_build(&self, build: &Path, copy: PathBuf) -> Result<Subject> {
+    pub fn with_build(&self, build: &Path, copy: PathBuf) -> Result<RunSubject> {
         let mut document = self.document.clone();
-        let (Document::Suite(suite)
-        | Document::Plan(Plan { suite, .. })
-        | Document::Benchmark(suite, _)) = &mut document;
+        let (SubjectFile::Suite(suite)
+        | SubjectFile::Plan(Plan { suite, .. })
+        | SubjectFile::Benchmark(suite, _)) = &mut document;
         if suite.cluster.target().info.is_own_program {
-            return Ok(Subject { program: Some(build.to_owned()), ..self.clone() });
+            return Ok(RunSubject { program: Some(build.to_owned()), ..self.clone() });
         }
         // A bare file name would be looked up in `PATH`, where another build may be.
         let is_local = suite.cluster.hosts.is_empty() && build.is_file();
@@ -85,21 +85,21 @@ impl Subject {
         );
         suite.cluster = changed;
         match &mut document {
-            Document::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy),
-            Document::Plan(plan) => write_yaml(plan, &copy),
-            Document::Benchmark(suite, file) => {
+            SubjectFile::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy),
+            SubjectFile::Plan(plan) => write_yaml(plan, &copy),
+            SubjectFile::Benchmark(suite, file) => {
                 file["cluster"] = serde_yaml::from_str(&serde_yaml::to_string(&suite.cluster)?)?;
                 write_yaml(file, &copy)
             }
         }?;
-        Ok(Subject { source: copy, document, program: None, options: self.options.clone() })
+        Ok(RunSubject { source: copy, document, program: None, options: self.options.clone() })
     }
 
     /// Returns a run below `directory`. A plan keeps its own seed.
     pub fn job(&self, seed: u64, directory: PathBuf) -> Job {
         let mut arguments = vec![self.command().into(), self.source.clone().into()];
         arguments.extend(self.options.iter().cloned());
-        if !matches!(self.document, Document::Plan(_)) {
+        if !matches!(self.document, SubjectFile::Plan(_)) {
             arguments.extend(["--seed".into(), seed.to_string().into()]);
         }
         Job { program: self.program.clone(), arguments, directory }

@@ -84,14 +84,14 @@ fn limits(spec: &ClusterSpec) -> store::Limits {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::Embedded;
+    use plan::suite::EmbeddedSuite;
 
     use super::*;
 
     #[test]
     fn a_node_reaps_as_often_as_its_suite_says() {
         let limits = |name: &str| {
-            let text = Embedded::named(name).expect("it is embedded").text;
+            let text = EmbeddedSuite::named(name).expect("it is embedded").text;
             limits(&Suite::parse(name, text).expect("it is valid").cluster)
         };
         assert_eq!(limits("tombstones").reap_every_ms, 1_000);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use plan::configuration::Configuration;
-use plan::scale::Survey;
+use plan::scale::LoadSurvey;
 use plan::targets::NodeContext;
 use plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces};
 use plan::{Plan, configuration};
@@ -69,7 +69,7 @@ impl Keyspaces for Bundled {
         serde_yaml::to_string(&file).context("failed to write a node's configuration as YAML")
     }
 
-    fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey> {
+    fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey> {
         Box::pin(async {
             let nodes = nodes.into_iter().map(Into::into).collect();
             survey::ask(&nodes, &ConnectOptions::default())

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use cluster::tasks::join_all;
-use plan::scale::{Report, Survey};
+use plan::scale::{LoadReport, LoadSurvey};
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
 use store::net::Address;
@@ -22,7 +22,7 @@ const ANSWER: Duration = Duration::from_secs(1);
 pub(crate) async fn ask(
     known: &BTreeSet<Address>,
     options: &ConnectOptions,
-) -> Result<(ClusterMap, Survey)> {
+) -> Result<(ClusterMap, LoadSurvey)> {
     let asked = known.iter().map(async |address| {
         control::map(options.endpoint(address.clone()), ANSWER)
             .await
@@ -45,10 +45,12 @@ pub(crate) async fn ask(
         let info = control::info(options.endpoint(member.client_address()), ANSWER)
             .await
             .map_err(|why| format!("{why:#}"));
-        (member.node.clone(), info.and_then(|info| Report::parse(&info)))
+        (member.node.clone(), info.and_then(|info| LoadReport::parse(&info)))
     });
-    let survey =
-        Survey { members: join_all(reports).await.into_iter().collect(), change: under_way(&map) };
+    let survey = LoadSurvey {
+        members: join_all(reports).await.into_iter().collect(),
+        change: under_way(&map),
+    };
     Ok((map, survey))
 }
 

@@ -24,10 +24,10 @@ const ASK_AGAIN: Duration = Duration::from_millis(10);
 
 /// For each node, the number of replicas with which it has yet to compare its copies, or why it did
 /// not answer.
-pub type Standings = BTreeMap<String, Result<u64, String>>;
+pub type CatchUpBacklog = BTreeMap<String, Result<u64, String>>;
 
 /// Returns the first node that has not caught up and why, or `None` if all have.
-pub fn lag(standings: &Standings) -> Option<String> {
+pub fn lag(standings: &CatchUpBacklog) -> Option<String> {
     standings.iter().find_map(|(node, standing)| match standing {
         Ok(0) => None,
         Ok(replicas) => Some(behind(node, *replicas)),
@@ -41,7 +41,7 @@ pub fn behind(node: &str, replicas: u64) -> String {
 }
 
 /// Asks all of `nodes` at the same time.
-pub async fn ask(nodes: &BTreeMap<String, Probe>) -> Standings {
+pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
     let asked = nodes.iter().map(|(name, node)| async move {
         let standing = node.status(ANSWER).await.map(|it| it.catching_up);
         (name.clone(), standing.map_err(|error| format!("{error:#}")))
@@ -70,14 +70,14 @@ pub(crate) async fn wait(
 /// Follows restarted nodes in background tasks until they are back, while the run goes on. Dropping
 /// it stops the tasks.
 #[derive(Default)]
-pub struct Watch {
-    tasks: JoinSet<Back>,
+pub struct RestartWatch {
+    tasks: JoinSet<RecoveredNodes>,
     pollers: BTreeMap<String, Arc<Poller>>,
 }
 
 /// The restart of all nodes that a fault had ended, with the times it took.
 #[derive(Debug)]
-pub struct Back {
+pub struct RecoveredNodes {
     /// Number of the fault.
     pub fault: u64,
     /// Time until the last node answered.
@@ -88,7 +88,7 @@ pub struct Back {
 
 /// When a restarted node counts as back.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Recovery {
+pub enum RecoveryCondition {
     /// It answers.
     Answers,
     /// It has caught up.
@@ -97,16 +97,16 @@ pub enum Recovery {
     Reconnected,
 }
 
-impl Watch {
+impl RestartWatch {
     /// Follows those of all `nodes` that were just `started`, until they are back.
     pub fn follow(
         &mut self,
         fault: u64,
         started: Vec<String>,
         nodes: BTreeMap<String, Probe>,
-        recovery: Recovery,
+        recovery: RecoveryCondition,
     ) {
-        let must_catch_up = recovery != Recovery::Answers;
+        let must_catch_up = recovery != RecoveryCondition::Answers;
         let start = Instant::now();
         let followed = started.into_iter().filter_map(|name| {
             let node = nodes.get(&name)?.clone();
@@ -120,7 +120,7 @@ impl Watch {
             let answered = start.elapsed();
             if must_catch_up {
                 join_all(started.iter().map(async |(name, node, poller)| {
-                    if recovery == Recovery::Reconnected {
+                    if recovery == RecoveryCondition::Reconnected {
                         while node.check_health(nodes.len() - 1, ANSWER).await.is_err() {
                             sleep(ASK_AGAIN).await;
                         }
@@ -130,17 +130,17 @@ impl Watch {
                 }))
                 .await;
             }
-            Back { fault, answered, caught_up: must_catch_up.then(|| start.elapsed()) }
+            RecoveredNodes { fault, answered, caught_up: must_catch_up.then(|| start.elapsed()) }
         });
     }
 
     /// Returns a fault whose nodes have come back since the last call, if any.
-    pub fn seen(&mut self) -> Option<Back> {
+    pub fn seen(&mut self) -> Option<RecoveredNodes> {
         self.tasks.try_join_next()?.ok()
     }
 
     /// Waits for the next fault whose nodes come back, for at most `patience`.
-    pub async fn next(&mut self, patience: Duration) -> Option<Back> {
+    pub async fn next(&mut self, patience: Duration) -> Option<RecoveredNodes> {
         timeout(patience, self.tasks.join_next()).await.ok()??.ok()
     }
 }
@@ -232,7 +232,7 @@ async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Prob
 }
 
 /// Returns how many changes the others of a group have received. `None` if none of them answers.
-fn most_received(name: &str, group: &str, standings: &leadership::Standings) -> Option<u64> {
+fn most_received(name: &str, group: &str, standings: &leadership::ReportedRoles) -> Option<u64> {
     let others = standings.iter().filter(|(other, it)| *other != name && it.group == group);
     others.map(|(_, standing)| standing.received).max()
 }
@@ -269,9 +269,9 @@ mod tests {
     }
 
     /// Follows `n1` for so many faults at once, until all have ended.
-    async fn follow(watch: &mut Watch, nodes: &BTreeMap<String, Probe>, faults: u64) {
+    async fn follow(watch: &mut RestartWatch, nodes: &BTreeMap<String, Probe>, faults: u64) {
         for fault in 0..faults {
-            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), Recovery::Answers);
+            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), RecoveryCondition::Answers);
         }
         for fault in 0..faults {
             assert!(watch.next(Duration::from_mins(1)).await.is_some(), "only {fault} have ended");
@@ -281,7 +281,7 @@ mod tests {
     #[tokio::test]
     async fn faults_that_wait_for_the_same_node_share_their_questions() {
         let (nodes, questions) = node_at_rest().await;
-        follow(&mut Watch::default(), &nodes, 50).await;
+        follow(&mut RestartWatch::default(), &nodes, 50).await;
         // One is enough, unless a busy machine lets it time out.
         assert!(questions.load(Relaxed) < 50, "{questions:?}");
     }
@@ -293,9 +293,9 @@ mod tests {
             "n1".to_owned(),
             Probe::at(Arc::new(Bundled), listener.local_addr().unwrap()),
         )]);
-        let mut watch = Watch::default();
+        let mut watch = RestartWatch::default();
         for fault in 0..50 {
-            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), Recovery::Answers);
+            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), RecoveryCondition::Answers);
         }
         let next = async || {
             let accepted = timeout(Duration::from_mins(1), listener.accept()).await;
@@ -309,7 +309,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_answer_from_before_a_restart_does_not_count() {
-        let ((nodes, questions), mut watch) = (node_at_rest().await, Watch::default());
+        let ((nodes, questions), mut watch) = (node_at_rest().await, RestartWatch::default());
         follow(&mut watch, &nodes, 1).await;
         let before = questions.load(Relaxed);
         follow(&mut watch, &nodes, 1).await;
@@ -326,7 +326,7 @@ mod tests {
         let standings = [("n1", 9, "a"), ("n2", 2, "a"), ("n3", 5, "a"), ("n4", 99, "b")];
         let standings =
             standings.map(|(name, received, group)| (name.to_owned(), standing(received, group)));
-        let standings = leadership::Standings::from(standings);
+        let standings = leadership::ReportedRoles::from(standings);
         assert_eq!(most_received("n2", "a", &standings), Some(9));
         assert_eq!(most_received("n4", "b", &standings), None);
     }
@@ -335,7 +335,7 @@ mod tests {
     fn only_a_cluster_in_which_every_node_says_so_has_caught_up() {
         let lag = |n2: Result<u64, &str>| {
             let n2 = n2.map_err(str::to_owned);
-            lag(&Standings::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)]))
+            lag(&CatchUpBacklog::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)]))
         };
         assert_eq!(lag(Ok(0)), None);
         let told = lag(Ok(2)).expect("it lags");

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-use super::instance::{ClockRequest, ClockState, Request};
+use super::instance::{ClockRequest, ClockState, MachineRequest};
 use super::node::Node;
 use crate::tasks::{JoinHandle, spawn};
 
@@ -82,7 +82,7 @@ impl Clock<'_> {
     }
 
     fn ask<T: DeserializeOwned>(&mut self, request: ClockRequest) -> Result<T> {
-        self.0.runner.ask(Request::Clock(request))
+        self.0.runner.ask(MachineRequest::Clock(request))
     }
 }
 

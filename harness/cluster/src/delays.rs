@@ -12,7 +12,7 @@ use crate::tasks::try_join_all;
 
 /// The longest delays of machines. `None`: not measured.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Delays {
+pub struct MachineDelays {
     /// The slowest fsync on the disk of any node.
     pub(crate) sync: Option<Duration>,
     /// The longest time by which a host's answer to a heartbeat was late. Clients take the same way.
@@ -41,14 +41,16 @@ impl Cluster {
 }
 
 impl DelayWatch {
-    pub async fn finish(self) -> Result<Delays> {
+    pub async fn finish(self) -> Result<MachineDelays> {
         match self {
-            DelayWatch::Local(watch) => Ok(Delays { sync: watch.finish().await?, link: None }),
+            DelayWatch::Local(watch) => {
+                Ok(MachineDelays { sync: watch.finish().await?, link: None })
+            }
             DelayWatch::Hosts(agents) => {
                 let syncs = agents.iter().map(|agent| agent.ask(NodeCall::SlowestSync));
                 let syncs: Vec<Option<Duration>> = try_join_all(syncs.collect()).await?;
                 let link = agents.iter().map(Agent::take_longest_delay).max();
-                Ok(Delays { sync: syncs.into_iter().flatten().max(), link })
+                Ok(MachineDelays { sync: syncs.into_iter().flatten().max(), link })
             }
         }
     }

@@ -12,8 +12,8 @@ use sandbox::disk::recording::Model;
 use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
 use sandbox::process::ExitEvidence;
 
-use crate::instance::{DataLocation, ProcessOrder, Request};
-use crate::node::{Excuse, Node};
+use crate::instance::{DataLocation, MachineRequest, ProcessOrder};
+use crate::node::{ExpectedExit, Node};
 
 /// The data directory of one node.
 pub struct Disk<'a> {
@@ -31,7 +31,7 @@ impl Disk<'_> {
         node.has_damaged_disk = false;
         node.keeps_corruption = false;
         node.is_rolled_back = false;
-        node.runner.ask(Request::Erase)
+        node.runner.ask(MachineRequest::Erase)
     }
 
     /// Returns the node's addresses and directories.
@@ -46,7 +46,7 @@ impl Disk<'_> {
 
     /// Copies the data directory of a paused node, and returns the size of the copy.
     pub fn save_copy(&mut self) -> Result<Erased> {
-        self.node.runner.ask(Request::CopyDisk)
+        self.node.runner.ask(MachineRequest::CopyDisk)
     }
 
     /// Replaces the data of a killed node with its copy, and returns how many files had changed.
@@ -54,14 +54,14 @@ impl Disk<'_> {
     pub fn roll_back(&mut self) -> Result<u64> {
         let node = &mut *self.node;
         node.is_rolled_back = true;
-        node.runner.ask(Request::RollBackDisk)
+        node.runner.ask(MachineRequest::RollBackDisk)
     }
 
     /// Returns how a node ended by itself on an old copy of its data. It can then be started again.
     pub fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
         let node = &mut *self.node;
         if let Some(exit) = node.ended()?
-            && node.excuse(exit)? == Some(Excuse::BadDisk)
+            && node.excuse(exit)? == Some(ExpectedExit::BadDisk)
         {
             node.is_started = false;
         }
@@ -78,37 +78,40 @@ impl Disk<'_> {
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         let (seed, stream) =
             (Seed(self.plan.seed), format!("power/{fault}/{}", self.node.probe.node.name));
-        let request =
-            Request::LosePower { seed, stream, append_holes: self.plan.suite.cluster.append_holes };
+        let request = MachineRequest::LosePower {
+            seed,
+            stream,
+            append_holes: self.plan.suite.cluster.append_holes,
+        };
         self.node.runner.ask(request)
     }
 
     /// Leaves one of the systematic crash states on the disk of a killed node. *Requires* a recording.
     pub fn restore_crash_state(&mut self, model: Model, number: usize) -> Result<RestoredState> {
-        self.node.runner.ask(Request::RestoreCrashState(model, number))
+        self.node.runner.ask(MachineRequest::RestoreCrashState(model, number))
     }
 
     /// Copies the data of a killed node before it is corrupted.
     pub fn save_backup(&mut self) -> Result<()> {
-        self.node.runner.ask(Request::SaveBackup)
+        self.node.runner.ask(MachineRequest::SaveBackup)
     }
 
     /// Restores that copy, unless it was restored before. Returns whether it did.
     pub fn restore_backup(&mut self) -> Result<bool> {
-        self.node.runner.ask(Request::RestoreBackup)
+        self.node.runner.ask(MachineRequest::RestoreBackup)
     }
 
     pub fn locate_data(&mut self) -> Result<DataLocation> {
-        self.node.runner.ask(Request::LocateData)
+        self.node.runner.ask(MachineRequest::LocateData)
     }
 
     /// Notes that a node is ready, and settles its disk if that is new.
     pub fn mark_ready(&mut self) -> Result<()> {
         let node = &mut *self.node;
         if std::mem::take(&mut node.has_new_disk) && node.settles_new_disks {
-            node.runner.ask::<()>(Request::Settle)?;
+            node.runner.ask::<()>(MachineRequest::Settle)?;
         }
-        node.runner.ask(Request::MarkReady)
+        node.runner.ask(MachineRequest::MarkReady)
     }
 
     /// Orders which operations of a node's disk fail from now on.
@@ -118,12 +121,12 @@ impl Disk<'_> {
     /// affected.
     pub fn set_faults(&mut self, fault: u64, orders: &Orders) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
-        self.node.runner.ask(Request::OrderDisk(Orders { seed, ..*orders }))
+        self.node.runner.ask(MachineRequest::OrderDisk(Orders { seed, ..*orders }))
     }
 
     /// Sets whether the node stops at its point, so that its power can be cut there. Returns whether it will.
     pub fn set_stop_at_point(&mut self, stops: bool) -> Result<bool> {
-        self.node.runner.ask(Request::StopAtPoint(stops))
+        self.node.runner.ask(MachineRequest::StopAtPoint(stops))
     }
 
     /// Withdraws the order to end at a point. Returns how the node ended, if it has reached the
@@ -148,17 +151,17 @@ impl Disk<'_> {
     /// Returns how many matching file operations a node has begun since the first call with `pattern`.
     /// *Requires* `Capability::FileOperations`, and a fault with `Tag::InterceptsDisk` in the plan.
     pub fn count_operations(&mut self, pattern: &FilePattern) -> Result<u64> {
-        self.node.runner.ask(Request::CountFileOperations(pattern.clone()))
+        self.node.runner.ask(MachineRequest::CountFileOperations(pattern.clone()))
     }
 
     /// Kills a node when it hits `breakpoint`. The node need not be running yet.
     pub fn arm(&mut self, fault: u64, breakpoint: Breakpoint, cuts_power: bool) -> Result<()> {
-        self.node.runner.ask(Request::Arm { fault, breakpoint, cuts_power })
+        self.node.runner.ask(MachineRequest::Arm { fault, breakpoint, cuts_power })
     }
 
     /// Removes the breakpoint of `fault`, and returns its trace. After a hit, call `exit_at_breakpoint`.
     pub fn disarm(&mut self, fault: u64, only_if_hit: bool) -> Result<Option<Trace>> {
-        self.node.runner.ask(Request::Disarm { fault, only_if_hit })
+        self.node.runner.ask(MachineRequest::Disarm { fault, only_if_hit })
     }
 
     /// Waits for the end of a node that hit a breakpoint. Returns `None` if something else ended it first.
@@ -177,7 +180,7 @@ impl Disk<'_> {
     ) -> Result<Option<String>> {
         let (seed, stream) = (Seed(self.plan.seed), format!("file-corruption/{fault}"));
         let change: Option<String> =
-            self.node.runner.ask(Request::Corrupt { files, mode, seed, stream })?;
+            self.node.runner.ask(MachineRequest::Corrupt { files, mode, seed, stream })?;
         self.node.keeps_corruption |= change.is_some() && is_kept;
         self.node.has_damaged_disk = change.is_some() && !is_kept;
         Ok(change)
@@ -185,11 +188,11 @@ impl Disk<'_> {
 
     /// Notes where the server writes, before a disk fault.
     pub fn survey_files(&mut self) -> Result<()> {
-        self.node.runner.ask(Request::SurveyFiles)
+        self.node.runner.ask(MachineRequest::SurveyFiles)
     }
 
     /// Returns the number of entries in a node's data directory.
     pub fn count_entries(&mut self) -> Result<usize> {
-        self.node.runner.ask(Request::CountOnDisk)
+        self.node.runner.ask(MachineRequest::CountOnDisk)
     }
 }

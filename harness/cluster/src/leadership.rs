@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::targets::Capability;
 use tokio::time::{Instant, sleep};
 use workloads::Leadership;
@@ -18,10 +18,10 @@ use crate::tasks::{JoinSet, join_all};
 const ANSWER: Duration = Duration::from_millis(100);
 
 /// What each node says of itself. Nodes that do not answer are absent.
-pub type Standings = BTreeMap<String, Leadership>;
+pub type ReportedRoles = BTreeMap<String, Leadership>;
 
 /// Asks all of `nodes` at the same time, and again with `timeouts.connect` unless a majority answers.
-pub async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
+pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
     let standings = ask_within(nodes.clone(), |_| ANSWER).await;
     if standings.len() > nodes.len() / 2 {
         standings
@@ -33,7 +33,7 @@ pub async fn ask(nodes: BTreeMap<String, Probe>) -> Standings {
 pub async fn ask_within(
     nodes: BTreeMap<String, Probe>,
     timeout: fn(&Probe) -> Duration,
-) -> Standings {
+) -> ReportedRoles {
     let asked = nodes
         .into_iter()
         .map(|(name, probe)| async move { Some((name, probe.role(timeout(&probe)).await.ok()?)) });
@@ -43,7 +43,7 @@ pub async fn ask_within(
 /// Asks nodes in the background which of them leads.
 #[derive(Default)]
 pub struct LeaderQuery {
-    task: JoinSet<(Standings, Instant)>,
+    task: JoinSet<(ReportedRoles, Instant)>,
     pub has_been_answered: bool,
     /// All nodes that claimed to lead in the last answer.
     pub leaders: Vec<String>,
@@ -110,7 +110,7 @@ impl Cluster {
     /// Whether the journal learns of leader changes.
     pub fn watches_leaders(&self) -> bool {
         // Blocked queries would count as evidence that a partition has reached clients.
-        let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(Tag::BlocksClients));
+        let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(FaultTag::BlocksClients));
         self.tested_nodes().count() > 1
             && !blocks_clients
             && self.plan.suite.cluster.supports(Capability::Leader)
@@ -136,7 +136,7 @@ impl Cluster {
 
     /// Returns the nodes that claim to lead, the most credible one first: a partitioned node may have been deposed.
     /// Among the leaders of several roles, the order of `nodes` decides.
-    fn leaders(&self, standings: &Standings, nodes: &[String]) -> Vec<String> {
+    fn leaders(&self, standings: &ReportedRoles, nodes: &[String]) -> Vec<String> {
         let reached = |name: &str| {
             self.tested_nodes().filter(|(it, _)| self.links.connects(name, it)).count()
         };

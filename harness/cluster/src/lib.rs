@@ -43,7 +43,7 @@ use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 pub use instance::DataLocation;
 pub use links::{HeldPackets, Links};
-pub use maintenance::FirstSteps;
+pub use maintenance::StartOutcome;
 pub use node::has_fatal_signal;
 use node::{Node, Stopping};
 use plan::Plan;
@@ -53,10 +53,10 @@ use results::events::EventKind;
 use sandbox::process::{ExitEvidence, StateEvidence};
 use workloads::antithesis::Assertions;
 
-use crate::instance::{ProcessOrder, Request};
-pub use crate::network::{Carriage, Dropped};
+use crate::instance::{MachineRequest, ProcessOrder};
+pub use crate::network::{DroppedPackets, LinkStatistics};
 use crate::probe::Probe;
-use crate::starvation::Counts;
+use crate::starvation::CpuWaitSample;
 use crate::tasks::join_all;
 
 /// How long a node may take to answer a new client.
@@ -159,8 +159,8 @@ impl Cluster {
 
     pub fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
         match &mut self.node(name)?.runner {
-            node::Runner::Local(instance) => Ok(instance),
-            node::Runner::Remote(_) => anyhow::bail!("node {name} runs on another host"),
+            node::NodeRunner::Local(instance) => Ok(instance),
+            node::NodeRunner::Remote(_) => anyhow::bail!("node {name} runs on another host"),
         }
     }
 
@@ -240,7 +240,7 @@ impl Cluster {
     }
 
     /// Returns how long each running node has waited for a processor since it was started.
-    pub fn waits(&self) -> Counts {
+    pub fn waits(&self) -> CpuWaitSample {
         let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.waited()?));
         self.tested_nodes().filter_map(waited).collect()
     }
@@ -269,7 +269,7 @@ impl Cluster {
     pub fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
         let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
         let reported = local.filter_map(|(name, node)| {
-            let assertions: Assertions = node.runner.ask(Request::Assertions).ok()?;
+            let assertions: Assertions = node.runner.ask(MachineRequest::Assertions).ok()?;
             (!assertions.is_empty()).then(|| (name.clone(), assertions))
         });
         reported.collect()
@@ -296,9 +296,9 @@ impl Cluster {
             node.stop(stopping).await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
-        self.nodes.values_mut().try_for_each(|node| node.runner.ask(Request::Unmount))?;
+        self.nodes.values_mut().try_for_each(|node| node.runner.ask(MachineRequest::Unmount))?;
         for (name, node) in &mut self.nodes {
-            let reported: Option<Assertions> = node.runner.ask(Request::Assertions)?;
+            let reported: Option<Assertions> = node.runner.ask(MachineRequest::Assertions)?;
             assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
         }
         self.links.network.close().await?;

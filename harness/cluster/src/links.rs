@@ -13,7 +13,7 @@ use sandbox::network::nftables::Firewall;
 
 use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
-use super::network::{Carriage, Dropped, Network};
+use super::network::{DroppedPackets, LinkStatistics, Network};
 
 /// The number under which fenced nodes are partitioned. No fault has it.
 const FENCE: u64 = u64::MAX;
@@ -100,8 +100,8 @@ impl Links {
     }
 
     /// Opens the port that `fault` blocks on `links`, and returns the packets that it has dropped.
-    pub fn unblock_port(&mut self, fault: u64, links: &Grudge) -> Result<Dropped> {
-        let mut dropped = Dropped::new();
+    pub fn unblock_port(&mut self, fault: u64, links: &Grudge) -> Result<DroppedPackets> {
+        let mut dropped = DroppedPackets::new();
         for to in links.nodes() {
             let counts = match &self.network {
                 Network::Hosts(hosts) => {
@@ -170,12 +170,12 @@ impl Links {
     }
 
     /// Returns the number of packets that partitions have dropped since the start, by sender and receiver.
-    pub fn dropped(&mut self) -> Result<Dropped> {
+    pub fn dropped(&mut self) -> Result<DroppedPackets> {
         self.network.dropped().context("failed to read the counters of dropped packets")
     }
 
     /// Returns what impaired links have carried since the start.
-    pub fn carried(&self) -> Carriage {
+    pub fn carried(&self) -> LinkStatistics {
         self.network.carried()
     }
 

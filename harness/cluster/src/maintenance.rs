@@ -20,7 +20,7 @@ const ASK_AGAIN: Duration = Duration::from_millis(5);
 
 /// Response of a node to the disk it was started on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FirstSteps {
+pub enum StartOutcome {
     /// The node answers clients.
     Runs,
     /// The node exited by itself. Contains the end of its log.
@@ -83,7 +83,7 @@ impl Cluster {
     pub async fn start_and_watch(
         &mut self,
         names: &[String],
-    ) -> Result<BTreeMap<String, FirstSteps>> {
+    ) -> Result<BTreeMap<String, StartOutcome>> {
         self.restart(names).await?;
         let deadline = Instant::now() + START_DEADLINE;
         let watched = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
@@ -93,21 +93,21 @@ impl Cluster {
     }
 }
 
-async fn watch(node: &mut Node, deadline: Instant) -> Result<FirstSteps> {
+async fn watch(node: &mut Node, deadline: Instant) -> Result<StartOutcome> {
     while Instant::now() < deadline {
         match node.ended()? {
             Some(exit) if is_refusal(exit) => {
                 node.is_started = false;
-                return Ok(FirstSteps::Refused(node.end_of_log()));
+                return Ok(StartOutcome::Refused(node.end_of_log()));
             }
-            Some(_) => return Ok(FirstSteps::Unknown),
+            Some(_) => return Ok(StartOutcome::Unknown),
             None if node.probe.answers(ANSWER).await.is_ok() => {
-                return Ok(FirstSteps::Runs);
+                return Ok(StartOutcome::Runs);
             }
             None => sleep(ASK_AGAIN).await,
         }
     }
-    Ok(FirstSteps::Unknown)
+    Ok(StartOutcome::Unknown)
 }
 
 /// Returns whether a node that ended like this refused to run with an error, rather than crashed.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use plan::configuration::Configuration;
-use plan::fault::Membership;
+use plan::fault::MembershipSnapshot;
 use plan::targets::NodeGroup;
 use plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit};
 use plan::targets::membership::View;
@@ -40,11 +40,11 @@ pub enum MemberState {
 }
 
 /// All nodes by name, spare ones included.
-pub type Nodes = BTreeMap<String, Probe>;
+pub type NodeProbes = BTreeMap<String, Probe>;
 
 /// What the members report of their cluster at one time.
 #[derive(Clone, Debug)]
-pub struct Survey {
+pub struct MembershipSurvey {
     /// The view with the highest epoch.
     pub latest: View,
     /// The view of each node, or why it gave none.
@@ -56,7 +56,7 @@ pub struct Members<'a>(pub(super) &'a mut Cluster);
 
 impl Members<'_> {
     /// Returns the nodes in the group of `subject`, spare ones included.
-    pub fn peers_of(&self, subject: &str) -> Nodes {
+    pub fn peers_of(&self, subject: &str) -> NodeProbes {
         let peers =
             self.0.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(subject));
         peers.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
@@ -77,14 +77,18 @@ impl Members<'_> {
     }
 
     /// Returns the members and spare nodes of `group`. `held` are the nodes that faults hold.
-    pub fn snapshot(&mut self, group: &NodeGroup, held: BTreeSet<String>) -> Result<Membership> {
+    pub fn snapshot(
+        &mut self,
+        group: &NodeGroup,
+        held: BTreeSet<String>,
+    ) -> Result<MembershipSnapshot> {
         let (sites, target) = (self.0.plan.suite.sites(), self.0.target.clone());
         let datacentres = sites.into_iter().map(|(node, it)| (node, it.datacentre)).collect();
-        let mut now = Membership {
+        let mut now = MembershipSnapshot {
             datacentres,
             busy: held,
             replicas: group.min_members,
-            ..Membership::default()
+            ..MembershipSnapshot::default()
         };
         for name in &group.nodes {
             let (node, mut weight) = (self.0.node(name)?, 1);
@@ -237,13 +241,13 @@ impl Node {
 }
 
 /// Asks all `nodes` for their views. Returns an error if none answers.
-pub async fn survey(nodes: &Nodes) -> Result<Survey> {
+pub async fn survey(nodes: &NodeProbes) -> Result<MembershipSurvey> {
     survey_during(nodes, None).await
 }
 
 /// Asks all `nodes` for their views while `subject` joins or leaves. Without epochs the most common view counts,
 /// except that of `subject`, which may be a cluster of its own.
-pub async fn survey_during(nodes: &Nodes, subject: Option<&str>) -> Result<Survey> {
+pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<MembershipSurvey> {
     let asked = nodes.iter().map(async |(name, node)| {
         let view = node.view(ANSWER).await;
         (name.clone(), view.map_err(|why| format!("{name} does not answer: {why:#}")))
@@ -269,10 +273,10 @@ pub async fn survey_during(nodes: &Nodes, subject: Option<&str>) -> Result<Surve
         .ok_or_else(|| anyhow!("there is no other member"))?
         .clone()
         .map_err(|why| anyhow!(why))?;
-    Ok(Survey { latest, views })
+    Ok(MembershipSurvey { latest, views })
 }
 
-impl Survey {
+impl MembershipSurvey {
     /// Whether all other nodes that have answered believe `member` to be down, and at least one does.
     pub fn is_down(&self, member: &str) -> bool {
         let others = self.views.iter().filter(|(name, _)| *name != member);

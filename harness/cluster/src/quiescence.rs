@@ -15,10 +15,10 @@ use tokio::time::{Instant, sleep};
 use crate::probe::Probe;
 
 /// The state of one node, or why it did not answer.
-pub(crate) type Answer = Result<ReplicaState, String>;
+pub(crate) type ReplicaReply = Result<ReplicaState, String>;
 
 /// Returns why the cluster is not at rest, or `None` if it is.
-pub(crate) fn unrest(answers: &BTreeMap<String, Answer>) -> Option<String> {
+pub(crate) fn unrest(answers: &BTreeMap<String, ReplicaReply>) -> Option<String> {
     let mut roots = BTreeMap::<&str, BTreeSet<&str>>::new();
     for (node, answer) in answers {
         let digests = match answer {
@@ -72,7 +72,7 @@ pub async fn quiesce(
 
 /// Returns an error unless the replicas of each dependency are equal. [`quiesce`] does not compare those.
 pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
-    let mut roles = BTreeMap::<&str, BTreeMap<String, Answer>>::new();
+    let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
     for (name, node) in nodes.iter().filter(|(_, it)| it.node.group().is_dependency()) {
         let answer = ask(node).await;
         roles.entry(&node.node.group().name).or_default().insert(name.clone(), answer);
@@ -81,7 +81,7 @@ pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(),
     why.map_or(Ok(()), Err)
 }
 
-async fn ask(node: &Probe) -> Answer {
+async fn ask(node: &Probe) -> ReplicaReply {
     node.replica_state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
 }
 
@@ -100,7 +100,7 @@ mod tests {
         ReplicaState { busy: quiet.pending(), digests, position: None }
     }
 
-    fn of(answers: [Answer; 2]) -> BTreeMap<String, Answer> {
+    fn of(answers: [ReplicaReply; 2]) -> BTreeMap<String, ReplicaReply> {
         ["n1".to_owned(), "n2".to_owned()].into_iter().zip(answers).collect()
     }
 

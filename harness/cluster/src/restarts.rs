@@ -8,7 +8,7 @@ use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
-use super::instance::{Ended, ProcessOrder, Request};
+use super::instance::{MachineRequest, ProcessEnd, ProcessOrder};
 use super::node::Stopping;
 
 const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -47,7 +47,7 @@ impl Cluster {
             return Ok(false);
         }
         let log_length = node.log_length();
-        node.runner.ask::<()>(Request::BeginShutdown)?;
+        node.runner.ask::<()>(MachineRequest::BeginShutdown)?;
         node.is_started = false;
         node.probe.is_stopping.store(true, Ordering::Relaxed);
         node.restart = Some(PendingRestart { fault, began: Instant::now(), log_length, program });
@@ -77,10 +77,11 @@ impl Cluster {
         };
         let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
         let shutdown = loop {
-            if let Some(exit) = node.runner.ask(Request::PollShutdown)? {
+            if let Some(exit) = node.runner.ask(MachineRequest::PollShutdown)? {
                 break Shutdown { exit, killed_after: None };
             } else if began.elapsed() >= timeout {
-                let Ended { was_running, exit } = node.runner.order(ProcessOrder::Kill).await?;
+                let ProcessEnd { was_running, exit } =
+                    node.runner.order(ProcessOrder::Kill).await?;
                 break Shutdown { exit, killed_after: was_running.then_some(timeout) };
             } else if began.elapsed() >= wait {
                 return Ok(());

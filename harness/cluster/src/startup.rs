@@ -18,12 +18,12 @@ use sandbox::image::{Guest, Image, Rootfs};
 use workloads::Driver;
 
 use super::hosts::NodeCall;
-use super::instance::{Instance, Request, disk_of, own_program, write_file};
+use super::instance::{Instance, MachineRequest, disk_of, own_program, write_file};
 use super::life_cycle::AfterStart;
 use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
-use super::node::{Node, Runner, instance_setup};
+use super::node::{Node, NodeRunner, instance_setup};
 use super::probe::Probe;
 use super::{Cluster, Links, catch_up};
 
@@ -126,7 +126,7 @@ impl Cluster {
     pub async fn settle_disks(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.settles_new_disks = true;
-            node.runner.ask::<()>(Request::Settle)?;
+            node.runner.ask::<()>(MachineRequest::Settle)?;
             // Each writeback blocks this thread.
             tokio::task::yield_now().await;
         }
@@ -197,12 +197,12 @@ impl Cluster {
                 .iter()
                 .try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
             hosts.agent(name).ask::<()>(NodeCall::Create(Box::new(setup))).await?;
-            Runner::Remote(hosts.agent(name).clone())
+            NodeRunner::Remote(hosts.agent(name).clone())
         } else {
             let network =
                 self.links.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
             let rootfs = self.mount_image(&probe.node, &launch).with_context(failed)?;
-            Runner::Local(Box::new(Instance::create(setup, network, rootfs)?))
+            NodeRunner::Local(Box::new(Instance::create(setup, network, rootfs)?))
         };
         let mut node = Node::new(probe, launch, runner, directory);
         if let Some(image) = &node.probe.node.group().image {

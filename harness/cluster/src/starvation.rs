@@ -14,7 +14,7 @@ use checker::notes::{CpuWait, Period, Starved};
 use tokio::time::Instant;
 
 use super::Cluster;
-use super::delays::Delays;
+use super::delays::MachineDelays;
 use super::stall_watch::StallWatch;
 
 /// Share of the time between two samples that a node must have waited for them to belong to one
@@ -22,7 +22,7 @@ use super::stall_watch::StallWatch;
 const MOST: f64 = 0.8;
 
 /// A sample of all running nodes: process id, and how long that process has waited so far.
-pub(crate) type Counts = BTreeMap<String, (i32, Duration)>;
+pub(crate) type CpuWaitSample = BTreeMap<String, (i32, Duration)>;
 
 /// Measures the time that the machine takes from a period, which counts against no deadline: the CPU
 /// waits of the node that waited longest, plus the stalls of the harness.
@@ -45,7 +45,7 @@ impl LostTime {
     }
 
     /// Adds a sample that the caller has taken, and returns the period since the start.
-    pub fn add(&mut self, counts: Counts) -> Period {
+    pub fn add(&mut self, counts: CpuWaitSample) -> Period {
         let lost = self.waits.add(counts) + self.stalls.total();
         let length = self.start.elapsed();
         Period::new(length, lost.min(length))
@@ -55,13 +55,13 @@ impl LostTime {
 /// Each node's CPU waits in a period, across its restarts.
 #[derive(Default)]
 struct CpuWaits {
-    last: Counts,
+    last: CpuWaitSample,
     totals: BTreeMap<String, Duration>,
 }
 
 impl CpuWaits {
     /// Adds a sample, and returns the largest total, which does not depend on how often one is taken.
-    fn add(&mut self, counts: Counts) -> Duration {
+    fn add(&mut self, counts: CpuWaitSample) -> Duration {
         for (node, (process, waited)) in counts {
             let before = self.last.insert(node.clone(), (process, waited));
             let before = before.filter(|(earlier, _)| *earlier == process).unwrap_or_default().1;
@@ -76,10 +76,10 @@ impl CpuWaits {
 pub struct Starvation {
     /// Time from the first sample to the last.
     of: Duration,
-    last: Option<(Duration, Counts)>,
+    last: Option<(Duration, CpuWaitSample)>,
     nodes: BTreeMap<String, Wait>,
     /// The other delays of machines.
-    pub delays: Delays,
+    pub delays: MachineDelays,
     /// The longest time for which the harness did not run.
     pub stall: Option<Duration>,
     /// The [`LostTime`] of the sampled period.
@@ -97,7 +97,7 @@ struct Wait {
 impl Starvation {
     /// Adds the sample `counts`, taken at `now`. The origin of `now` must be the same for all
     /// samples.
-    pub fn look(&mut self, now: Duration, counts: Counts) {
+    pub fn look(&mut self, now: Duration, counts: CpuWaitSample) {
         if let Some((then, before)) = &self.last {
             let between = now.saturating_sub(*then);
             self.of += between;

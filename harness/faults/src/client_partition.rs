@@ -55,13 +55,13 @@ impl Fault for ClientPartition {
             have to wait. Needs network namespaces.",
         evidence: "packets dropped, by directed link",
         example: "client-partition: { drop: replies, every: 3s, lasting: 1s }",
-        tags: &[Tag::NeedsOneMachine, Tag::NeedsNamespaces, Tag::BlocksClients],
+        tags: &[FaultTag::NeedsOneMachine, FaultTag::NeedsNamespaces, FaultTag::BlocksClients],
         ..FaultInfo::DEFAULT
     };
 
     fn draw(
         spec: &ClientPartitionSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };

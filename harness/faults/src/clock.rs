@@ -31,18 +31,18 @@ fault_options! {
 /// A node with a wrong clock.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct WrongClock {
+pub struct ClockSkewAct {
     /// Name of the node.
     pub node: String,
     /// The error of its clock.
     pub skew: Skew,
 }
 
-affects!(WrongClock.node);
+affects!(ClockSkewAct.node);
 
 /// A wrong clock.
 pub struct Clock {
-    wrong: WrongClock,
+    wrong: ClockSkewAct,
     /// `None`: the skew was not applied.
     slot: Option<SkewSlot>,
     /// A reading in progress.
@@ -54,7 +54,7 @@ pub struct Clock {
 
 impl Fault for Clock {
     type Options = ClockSpec;
-    type Act = WrongClock;
+    type Act = ClockSkewAct;
     type Nemesis = Clock;
 
     const INFO: FaultInfo = FaultInfo {
@@ -66,7 +66,7 @@ impl Fault for Clock {
         evidence: "the time that the node reports, at the beginning and at the end, without the \
             skews of other faults; for an external target, how many times its server read this skew",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
-        tags: &[Tag::SkewsClock],
+        tags: &[FaultTag::SkewsClock],
         offers: &[(
             "clock skew",
             4,
@@ -75,7 +75,7 @@ impl Fault for Clock {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ClockSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(spec: &ClockSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         if spec.skews.is_empty() {
             return Err(ValidationError::at(&below("skews"), "must list at least one skew")
@@ -95,7 +95,11 @@ impl Fault for Clock {
     }
 
     /// Skips nodes whose clock is already wrong.
-    fn draw(spec: &ClockSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
+    fn draw(
+        spec: &ClockSpec,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let all = scene.suite.node_names();
         let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
         let is_skewed = |node: &String| {
@@ -107,16 +111,16 @@ impl Fault for Clock {
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
         let wanted = spec.at_once.of(candidates.len());
         let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
-        let act = |node| scene.whole(WrongClock { node, skew: skew.clone() });
+        let act = |node| scene.whole(ClockSkewAct { node, skew: skew.clone() });
         let acts: Vec<_> = free.take(wanted).map(act).collect();
         if acts.len() == wanted { acts } else { Vec::new() }
     }
 
-    fn describe_act(act: &WrongClock) -> ActInfo {
+    fn describe_act(act: &ClockSkewAct) -> ActInfo {
         ActInfo::new(act, format!("{}: {}", act.node, act.skew))
     }
 
-    fn nemesis(wrong: WrongClock) -> Clock {
+    fn nemesis(wrong: ClockSkewAct) -> Clock {
         Clock { wrong, slot: None, reading: None, is_counted: false, start: Instant::now() }
     }
 }
@@ -180,9 +184,9 @@ impl Clock {
 }
 
 #[async_trait]
-impl FaultAction for Clock {
+impl Nemesis for Clock {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let WrongClock { node, skew } = &self.wrong;
+        let ClockSkewAct { node, skew } = &self.wrong;
         self.slot = cx.cluster.clock(node)?.add(skew)?;
         let Some(slot) = self.slot else {
             let why = format!("{node} already had {SKEWS_MAX} clock faults, which is the limit");
@@ -215,7 +219,7 @@ impl FaultAction for Clock {
             cx.evidence.note("clock", "not read: the node never answered");
             cx.evidence.note_unchecked("a clock fault was not confirmed: its node never answered");
         }
-        let WrongClock { node, skew } = &self.wrong;
+        let ClockSkewAct { node, skew } = &self.wrong;
         cx.cluster.clock(node)?.remove(slot)?;
         let lasted = self.start.elapsed();
         let ahead_ms = ms_ahead(skew, lasted);

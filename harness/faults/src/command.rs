@@ -126,11 +126,15 @@ impl Fault for Command {
             target templates. Faults that are listed later may hit the node meanwhile.",
         evidence: "the exit status and output of each command, or that its node was killed while it ran",
         example: "command: { run: [./compact, \"{{ip}}:{{port}}\"], every: 3s, lasting: 1s }",
-        tags: &[Tag::RunsInBackground],
+        tags: &[FaultTag::RunsInBackground],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CommandSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &CommandSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
@@ -145,7 +149,11 @@ impl Fault for Command {
         acts.try_for_each(|act| Self::validate_act(&act, suite, at))
     }
 
-    fn validate_act(act: &CommandAct, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(
+        act: &CommandAct,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         if act.run.is_empty() {
             return Err(ValidationError::at(&[at, &["run".into()]].concat(), "names no program"));
         }
@@ -159,7 +167,7 @@ impl Fault for Command {
 
     fn draw(
         spec: &CommandSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let mut commands = spec.commands(scene.suite);
@@ -282,7 +290,7 @@ impl Command {
 }
 
 #[async_trait]
-impl FaultAction for Command {
+impl Nemesis for Command {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.act.nodes.retain(|node| cx.cluster.is_running(node));
         if self.act.nodes.is_empty() {

@@ -68,20 +68,24 @@ impl Fault for Corruption {
             replaced, as after a wipe.",
         evidence: "changed files and offsets, and whether the node started on them",
         example: "corruption: { every: 4s, lasting: 500ms }",
-        selects: Selects::ONE_DISK,
-        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::CorruptsFiles],
+        selects: NodeSelection::ONE_DISK,
+        tags: &[FaultTag::HoldsNodes, FaultTag::LosesDisk, FaultTag::CorruptsFiles],
         offers: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],
         ..FaultInfo::DEFAULT
     };
 
     /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
-    fn validate(_: &CorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        _: &CorruptionSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(
         spec: &CorruptionSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let victims = spec.process().victims(scene, rng).into_iter();
@@ -101,7 +105,7 @@ impl Corruption {
 }
 
 #[async_trait]
-impl FaultAction for Corruption {
+impl Nemesis for Corruption {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exit = cx.cluster.kill(self.node()).await?.into_values().next().flatten();
         self.owns_kill = exit.is_some();

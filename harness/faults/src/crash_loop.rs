@@ -30,12 +30,12 @@ impl Fault for CrashLoop {
             50, 400 ms and so on, so that kills hit the recovery of quick and slow servers alike.",
         evidence: "how often it was killed",
         example: "crash-loop: { every: 4s, lasting: 500ms }",
-        tags: &[Tag::HoldsNodes],
+        tags: &[FaultTag::HoldsNodes],
         offers: &[("kills while starting", 1, "every: 1s, lasting: 600ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ProcessSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(spec: &ProcessSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if spec.lasting < LASTING_MIN {
             let at = [at, &["lasting".into()]].concat();
             let message = format!("is too short to kill twice: at least {LASTING_MIN:?}");
@@ -46,7 +46,7 @@ impl Fault for CrashLoop {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -74,7 +74,7 @@ impl CrashLoop {
 }
 
 #[async_trait]
-impl FaultAction for CrashLoop {
+impl Nemesis for CrashLoop {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.kill_and_start(cx).await
     }

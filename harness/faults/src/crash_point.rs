@@ -149,7 +149,7 @@ impl Fault for CrashPoint {
         evidence: "the operation and its file, the wait status, and what a power loss discarded",
         example: "crash-point: { operations: [fsync], by: power-loss, every: 2s, lasting: 1s }",
         requires: &[Capability::FileOperations],
-        tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
+        tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
         offers: &[
             ("kill at a file operation", 1, "every: 1s, lasting: 700ms"),
             (
@@ -167,7 +167,11 @@ impl Fault for CrashPoint {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &CrashPointSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
         Self::validate_act(
             &spec.act(named.unwrap_or_else(|| suite.node_names().remove(0)), 1),
@@ -179,7 +183,7 @@ impl Fault for CrashPoint {
     fn validate_act(
         act: &CrashPointAct,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let refuse =
             |key: &str, why: &str| Err(ValidationError::at(&[at, &[key.into()]].concat(), why));
@@ -201,7 +205,7 @@ impl Fault for CrashPoint {
 
     fn draw(
         spec: &CrashPointSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         // Favours early operations, because later ones may never come.
@@ -323,7 +327,7 @@ impl CrashPoint {
 }
 
 #[async_trait]
-impl FaultAction for CrashPoint {
+impl Nemesis for CrashPoint {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let must_restart = self.act.recovery && self.crash_now("first exit", &mut cx).await?;
         let cuts_power = self.act.by == CrashKind::PowerLoss;

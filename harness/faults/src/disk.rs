@@ -70,7 +70,7 @@ impl std::fmt::Display for DiskError {
 /// A node with a faulty disk.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct BadDisk {
+pub struct DiskAct {
     /// Name of the node.
     pub node: String,
     /// The kind of disk fault.
@@ -80,25 +80,25 @@ pub struct BadDisk {
     pub power_loss: bool,
 }
 
-impl std::fmt::Display for BadDisk {
+impl std::fmt::Display for DiskAct {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let end = if self.power_loss { ", until a power loss" } else { "" };
         write!(f, "{}: {}{end}", self.node, self.error)
     }
 }
 
-affects!(BadDisk.node);
+affects!(DiskAct.node);
 
 /// A faulty disk.
 pub struct Disk {
-    what: BadDisk,
+    what: DiskAct,
     /// Failures and slow fsyncs counted before the fault began.
     before: [u64; 2],
 }
 
 impl Fault for Disk {
     type Options = DiskSpec;
-    type Act = BadDisk;
+    type Act = DiskAct;
     type Nemesis = Disk;
 
     const INFO: FaultInfo = FaultInfo {
@@ -108,7 +108,7 @@ impl Fault for Disk {
             synced data.",
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
-        tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
+        tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
         offers: &[
             ("slow disk", 1, "error: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
             (
@@ -123,7 +123,7 @@ impl Fault for Disk {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &DiskSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(spec: &DiskSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         let error = [at, &["error".into()]].concat();
         if let Some(why) = spec.error.problem() {
             return Err(ValidationError::at(&error, why));
@@ -139,17 +139,21 @@ impl Fault for Disk {
         Ok(())
     }
 
-    fn draw(spec: &DiskSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
+    fn draw(
+        spec: &DiskSpec,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let DiskSpec { error, power_loss, .. } = *spec;
         let victims = spec.process().victims(scene, rng).into_iter();
-        victims.map(|node| scene.whole(BadDisk { node, error, power_loss })).collect()
+        victims.map(|node| scene.whole(DiskAct { node, error, power_loss })).collect()
     }
 
-    fn describe_act(act: &BadDisk) -> ActInfo {
+    fn describe_act(act: &DiskAct) -> ActInfo {
         ActInfo::new(act, act.to_string())
     }
 
-    fn nemesis(what: BadDisk) -> Disk {
+    fn nemesis(what: DiskAct) -> Disk {
         Disk { what, before: [0; 2] }
     }
 }
@@ -163,7 +167,7 @@ impl Disk {
 }
 
 #[async_trait]
-impl FaultAction for Disk {
+impl Nemesis for Disk {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.before = self.hits(&mut cx)?;
         cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders(self.what.error))

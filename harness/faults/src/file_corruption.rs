@@ -71,13 +71,22 @@ impl Fault for FileCorruption {
             not have other faults that lose disks or change members.",
         evidence: "the changed file and offset, and whether the node exited on it",
         example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
-        selects: Selects::ONE_DISK,
+        selects: NodeSelection::ONE_DISK,
         nodes_help: "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.",
-        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData, Tag::KeepsCorruption],
+        tags: &[
+            FaultTag::HoldsNodes,
+            FaultTag::LosesDisk,
+            FaultTag::RestoresOldData,
+            FaultTag::KeepsCorruption,
+        ],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        _: &FileCorruptionSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
             if let Ok(BoundSpec { spec, follows_leader, role, .. }) =
@@ -94,8 +103,8 @@ impl Fault for FileCorruption {
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
                     ));
                 }
-            } else if fault.has(Tag::LosesDisk)
-                || fault.has(Tag::ChangesPlacement)
+            } else if fault.has(FaultTag::LosesDisk)
+                || fault.has(FaultTag::ChangesPlacement)
                 || fault.changes_members()
             {
                 let name = fault.kind();
@@ -135,7 +144,7 @@ impl Fault for FileCorruption {
 
     fn draw(
         spec: &FileCorruptionSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
@@ -162,7 +171,7 @@ impl Fault for FileCorruption {
 /// Returns the suite's faults, with each scenario replaced by the faults that it starts.
 fn faults_and_steps<'s>(
     suite: &'s Suite,
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
@@ -171,7 +180,7 @@ fn faults_and_steps<'s>(
             continue;
         };
         for step in scenario.steps().iter().filter_map(ScenarioStep::fault) {
-            if step.spec.has(Tag::KeepsCorruption) && !step.has_fixed_nodes() {
+            if step.spec.has(FaultTag::KeepsCorruption) && !step.has_fixed_nodes() {
                 return Err(ValidationError::at(
                     at,
                     "must name its nodes as a step, because other choices could corrupt a majority",
@@ -205,7 +214,7 @@ impl FileCorruption {
 }
 
 #[async_trait]
-impl FaultAction for FileCorruption {
+impl Nemesis for FileCorruption {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         if self.act.mode != CorruptionMode::OldCopy {
             self.has_begun = self.kill(&mut cx).await?;

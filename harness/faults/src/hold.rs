@@ -65,23 +65,31 @@ impl Fault for Hold {
             packets, and a partition of the link discards them.",
         evidence: "packets held",
         example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
-        tags: &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsOneMachine],
+        tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts, FaultTag::NeedsOneMachine],
         offers: &[("held traffic", 1, "every: 700ms, lasting: 1400ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &HoldSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(spec: &HoldSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if candidates(spec, suite).is_empty() {
             return Err(ValidationError::at(at, "a single node has no links"));
         }
         Ok(())
     }
 
-    fn validate_act(act: &HoldAct, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(
+        act: &HoldAct,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         different_nodes(suite, &[&act.peers, act.named()].concat(), at).map_err(|it| it.up_to(at))
     }
 
-    fn draw(spec: &HoldSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
+    fn draw(
+        spec: &HoldSpec,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let nodes = shuffled(&candidates(spec, scene.suite), rng);
         let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
             let peers = peers(spec, scene.suite, node);
@@ -117,7 +125,7 @@ fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
 }
 
 #[async_trait]
-impl FaultAction for Hold {
+impl Nemesis for Hold {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.links().hold(cx.fault, &self.links)?;
         self.before = cx.cluster.links().held_packets(&self.links)?;

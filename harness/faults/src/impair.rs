@@ -5,7 +5,7 @@
 //! impaired. So one node can be hard to reach, or only one direction of a link can be bad. If two
 //! faults impair the same link, their impairments add up.
 
-use cluster::Carriage;
+use cluster::LinkStatistics;
 use plan::fault::direction::Direction;
 use plan::fault::links::{Impaired, LinkSelection, Shape, describe_links, validate_impairment};
 use plan::impairment::Impairment;
@@ -96,7 +96,7 @@ impl ImpairSpec {
 pub struct Impair {
     what: Impaired,
     /// What the links had carried before the fault began.
-    before: Carriage,
+    before: LinkStatistics,
 }
 
 impl Fault for Impair {
@@ -113,7 +113,7 @@ impl Fault for Impair {
         evidence: "packets lost, duplicated, reordered, corrupted and throttled, and their mean delay",
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
         nodes_help: "Impairs the links between some of these and all other nodes. With `links`, as for `partition`.",
-        tags: &[Tag::NeedsOneMachine],
+        tags: &[FaultTag::NeedsOneMachine],
         offers: &[
             (
                 "slow links",
@@ -134,7 +134,11 @@ impl Fault for Impair {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &ImpairSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let ImpairSpec { links, like, how, .. } = spec;
         spec.selection().validate("links", suite, at)?;
@@ -162,7 +166,7 @@ impl Fault for Impair {
 
     fn draw(
         spec: &ImpairSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
@@ -175,7 +179,7 @@ impl Fault for Impair {
         OptionsInfo {
             selects_leader_alone: !spec.selection().draws_around_leader(),
             reaches_clients: spec.clients,
-            aim: Aim::Never,
+            aim: Targeting::Never,
             ..OptionsInfo::default()
         }
     }
@@ -188,12 +192,12 @@ impl Fault for Impair {
     }
 
     fn nemesis(what: Impaired) -> Impair {
-        Impair { what, before: Carriage::new() }
+        Impair { what, before: LinkStatistics::new() }
     }
 }
 
 #[async_trait]
-impl FaultAction for Impair {
+impl Nemesis for Impair {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.before = cx.cluster.links().carried();
         cx.cluster.links().impair(cx.fault, &self.what)

@@ -17,27 +17,31 @@ impl Fault for Join {
         evidence: CHANGED,
         example: "join: { at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
-        selects: Selects::Spare,
+        selects: NodeSelection::Spare,
         nodes_help: CANDIDATES,
-        tags: &[Tag::ChangesMembers],
+        tags: &[FaultTag::ChangesMembers],
         offers: &[("join", 16, "at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &MemberSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)
     }
 
     fn draw(
         spec: &MemberSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
+    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
         Ok(vec![now.spare(act)?])
     }
 

@@ -23,7 +23,7 @@ impl Fault for Kill {
             fsync survive, because the page cache outlives the process.",
         evidence: "the wait status of each process",
         example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
-        tags: &[Tag::HoldsNodes, Tag::SharesNodes],
+        tags: &[FaultTag::HoldsNodes, FaultTag::SharesNodes],
         offers: &[
             ("kill one", 4, "every: 800ms, lasting: 500ms"),
             ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),
@@ -35,7 +35,7 @@ impl Fault for Kill {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_group(scene, rng, |nodes| nodes)
@@ -44,7 +44,11 @@ impl Fault for Kill {
     fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
         OptionsInfo {
             is_outage: spec.at_once != AtOnce::All,
-            aim: if spec.at_once == AtOnce::Majority { Aim::Majority } else { Aim::Node },
+            aim: if spec.at_once == AtOnce::Majority {
+                Targeting::Majority
+            } else {
+                Targeting::Node
+            },
             ..OptionsInfo::default()
         }
     }
@@ -55,7 +59,7 @@ impl Fault for Kill {
 }
 
 #[async_trait]
-impl FaultAction for Kill {
+impl Nemesis for Kill {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.kill(&self.nodes).await?;
         let killed = exits.iter().filter(|(_, exit)| exit.is_some());

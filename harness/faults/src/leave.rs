@@ -18,26 +18,30 @@ impl Fault for Leave {
         evidence: CHANGED,
         example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
-        selects: Selects::ONE_MEMBER,
+        selects: NodeSelection::ONE_MEMBER,
         nodes_help: CANDIDATES,
-        tags: &[Tag::ChangesMembers, Tag::ShrinksCluster],
+        tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
         offers: &[("leave", 12, "at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &MemberSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)
     }
 
     fn draw(
         spec: &MemberSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
+    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
         Ok(vec![now.dispensable(act).ok_or("no member can leave now")?.clone()])
     }
 

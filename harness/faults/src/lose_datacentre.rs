@@ -21,7 +21,7 @@ use std::fmt;
 
 use checker::FaultWindow;
 use cluster::members;
-use cluster::members::{Nodes, Survey};
+use cluster::members::{MembershipSurvey, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 use plan::configuration::Configuration;
 use plan::fault::members::keeps_majority;
@@ -133,14 +133,18 @@ impl Fault for LoseDatacentre {
             the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
         requires: &[Capability::Membership],
-        selects: Selects::Nothing(
+        selects: NodeSelection::Nothing(
             "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
         ),
-        tags: &[Tag::HoldsNodes, Tag::ChangesMembers, Tag::ChangesPlacement],
+        tags: &[FaultTag::HoldsNodes, FaultTag::ChangesMembers, FaultTag::ChangesPlacement],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &DatacentreSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         for (index, name) in spec.datacentres.iter().enumerate() {
             let at = [at, &["datacentres".into(), index.into()]].concat();
             known_datacentre(suite, name, &at)?;
@@ -160,7 +164,7 @@ impl Fault for LoseDatacentre {
 
     fn draw(
         spec: &DatacentreSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         if meets_change(scene) {
@@ -177,7 +181,7 @@ impl Fault for LoseDatacentre {
         free.take(1).map(|lost| scene.whole(lost)).collect()
     }
 
-    fn choose(act: &LostDatacentre, now: &Membership) -> Result<LostDatacentre, String> {
+    fn choose(act: &LostDatacentre, now: &MembershipSnapshot) -> Result<LostDatacentre, String> {
         keeps_majority(now.weights.keys(), &act.nodes).map(|()| act.clone())
     }
 
@@ -194,7 +198,7 @@ impl Fault for LoseDatacentre {
 /// How far the fault has got.
 enum Stage {
     /// The members are asked for their map before the loss.
-    Surveying(JoinHandle<Result<Survey, String>>),
+    Surveying(JoinHandle<Result<MembershipSurvey, String>>),
     /// The other members take the lost ones out.
     Removing(JoinHandle<View>),
     /// One node joins with an empty directory. Its evidence is its own.
@@ -214,7 +218,7 @@ impl Drop for LoseDatacentre {
 
 impl LoseDatacentre {
     /// Kills all nodes of the data centre at once, deletes their data, and has them taken out.
-    async fn lose(&mut self, before: &Survey, cx: &mut FaultContext<'_>) -> Result<()> {
+    async fn lose(&mut self, before: &MembershipSurvey, cx: &mut FaultContext<'_>) -> Result<()> {
         self.begun = Instant::now();
         let exits = cx.cluster.members().lose_all(&self.what.nodes).await?;
         if exits.is_empty() {
@@ -252,7 +256,7 @@ impl LoseDatacentre {
 }
 
 #[async_trait]
-impl FaultAction for LoseDatacentre {
+impl Nemesis for LoseDatacentre {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.stage =
             Stage::Surveying(spawn(before(cx.cluster.members().peers_of(&self.what.nodes[0]))));
@@ -332,7 +336,7 @@ impl FaultAction for LoseDatacentre {
 
 /// Has the members declare those `lost` dead, and waits until none of them is a member. Returns the
 /// map that all members use then.
-async fn remove(nodes: Nodes, lost: Vec<String>, waits_for: watch::Sender<String>) -> View {
+async fn remove(nodes: NodeProbes, lost: Vec<String>, waits_for: watch::Sender<String>) -> View {
     // Each request goes to another member, because one that is paused or cut off decides nothing.
     let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
     loop {
@@ -369,7 +373,7 @@ async fn remove(nodes: Nodes, lost: Vec<String>, waits_for: watch::Sender<String
 }
 
 /// Returns the first of the `lost` members that was not declared dead yet.
-fn next_to_remove<'l>(survey: &Survey, lost: &'l [String]) -> Option<&'l String> {
+fn next_to_remove<'l>(survey: &MembershipSurvey, lost: &'l [String]) -> Option<&'l String> {
     lost.iter().find(|node| survey.latest.members.get(*node).is_some_and(|it| !it.is_dead))
 }
 

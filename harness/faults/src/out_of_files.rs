@@ -32,14 +32,14 @@ impl Fault for OutOfFiles {
             and new clients wait.",
         evidence: "open files, their limit, and whether a new client was served",
         example: "out-of-files: { every: 4s, lasting: 1s }",
-        tags: &[Tag::HoldsNodes],
+        tags: &[FaultTag::HoldsNodes],
         offers: &[("out of files", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
     };
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -68,7 +68,7 @@ impl OutOfFiles {
 }
 
 #[async_trait]
-impl FaultAction for OutOfFiles {
+impl Nemesis for OutOfFiles {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.shut(cx).await
     }

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cluster::Dropped;
+use cluster::DroppedPackets;
 use plan::configuration;
 use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
@@ -74,7 +74,7 @@ fn swizzle(
 pub struct Partition {
     grudge: Grudge,
     /// The counters before the cut began.
-    before: Dropped,
+    before: DroppedPackets,
 }
 
 impl Fault for Partition {
@@ -90,7 +90,7 @@ impl Fault for Partition {
         example: "partition: { shapes: [halves, one-way, swizzle], every: 2s, lasting: 1s }",
         nodes_help: "Isolates some of these. With `shapes`, one of them is isolated or on the minority side; \
                          but in a target with roles, several named nodes or roles are split among themselves.",
-        tags: &[Tag::CutsLinks, Tag::CausesTimeouts],
+        tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts],
         offers: &[
             ("two-way partition", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
             ("asymmetric partition", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
@@ -100,7 +100,11 @@ impl Fault for Partition {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &PartitionSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &PartitionSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let PartitionSpec { shapes, groups, primaries_of, nodes, .. } = spec;
         spec.selection().validate("shapes", suite, at)?;
@@ -133,7 +137,7 @@ impl Fault for Partition {
 
     fn draw(
         spec: &PartitionSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
@@ -170,15 +174,15 @@ impl Fault for Partition {
             ),
             is_outage: true,
             aim: if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
-                Aim::Halves
+                Targeting::Halves
             } else {
-                Aim::Never
+                Targeting::Never
             },
             ..OptionsInfo::default()
         }
     }
 
-    fn validate_act(act: &Grudge, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(act: &Grudge, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if act.is_empty() { Err(ValidationError::at(at, "blocks no links")) } else { Ok(()) }
     }
 
@@ -187,12 +191,12 @@ impl Fault for Partition {
     }
 
     fn nemesis(grudge: Grudge) -> Partition {
-        Partition { grudge, before: Dropped::new() }
+        Partition { grudge, before: DroppedPackets::new() }
     }
 }
 
 #[async_trait]
-impl FaultAction for Partition {
+impl Nemesis for Partition {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.before = cx.cluster.links().dropped()?;
         cx.cluster.links().partition(cx.fault, &self.grudge)
@@ -207,8 +211,8 @@ impl FaultAction for Partition {
 
 pub(super) fn note_dropped(
     links: &Grudge,
-    before: &Dropped,
-    after: &Dropped,
+    before: &DroppedPackets,
+    after: &DroppedPackets,
     evidence: &mut Evidence,
 ) {
     let packets = dropped_by(links, before, after);
@@ -218,9 +222,13 @@ pub(super) fn note_dropped(
 }
 
 /// Returns the packets dropped on the links of `grudge` between two readings of the counters.
-fn dropped_by(grudge: &Grudge, before: &Dropped, after: &Dropped) -> BTreeMap<String, u64> {
+fn dropped_by(
+    grudge: &Grudge,
+    before: &DroppedPackets,
+    after: &DroppedPackets,
+) -> BTreeMap<String, u64> {
     let count =
-        |reading: &Dropped, link: &(String, String)| reading.get(link).copied().unwrap_or(0);
+        |reading: &DroppedPackets, link: &(String, String)| reading.get(link).copied().unwrap_or(0);
     grudge
         .pairs()
         .map(|(from, to)| {
@@ -239,7 +247,7 @@ mod tests {
     use plan::Plan;
     use plan::schedule::PlannedFault;
     use plan::seed::Seed;
-    use plan::suite::{EMBEDDED, Embedded, Suite, smoke_with};
+    use plan::suite::{EMBEDDED, EmbeddedSuite, Suite, smoke_with};
     use plan::targets::keyspaces::Keyspaces;
 
     use super::*;
@@ -265,7 +273,7 @@ mod tests {
 
     #[test]
     fn a_data_centre_is_cut_off_as_a_whole_unless_it_is_lost_then() {
-        let text = Embedded::named("datacentre-outage").expect("it is embedded").text;
+        let text = EmbeddedSuite::named("datacentre-outage").expect("it is embedded").text;
         let suite = Suite::parse("datacentre-outage", text).expect("the embedded suite is valid");
         let mut cut_off = BTreeSet::new();
         for seed in 0..50 {
@@ -302,8 +310,8 @@ mod tests {
     #[test]
     fn a_partition_is_credited_only_with_what_its_own_links_dropped_meanwhile() {
         let link = |from: &str, to: &str| (from.to_owned(), to.to_owned());
-        let before = Dropped::from([(link("n1", "n2"), 5), (link("n3", "n2"), 1)]);
-        let after = Dropped::from([(link("n1", "n2"), 12), (link("n3", "n2"), 90)]);
+        let before = DroppedPackets::from([(link("n1", "n2"), 5), (link("n3", "n2"), 1)]);
+        let after = DroppedPackets::from([(link("n1", "n2"), 12), (link("n3", "n2"), 90)]);
         let grudge = Grudge::one_way(&["n1".to_owned()], &["n2".to_owned()]);
         let packets = dropped_by(&grudge, &before, &after);
         assert_eq!(packets, BTreeMap::from([("n1 → n2".to_owned(), 7)]));

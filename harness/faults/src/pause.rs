@@ -20,14 +20,14 @@ impl Fault for Pause {
         about: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
-        tags: &[Tag::HoldsNodes, Tag::SharesNodes, Tag::CausesTimeouts],
+        tags: &[FaultTag::HoldsNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
         offers: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
         ..FaultInfo::DEFAULT
     };
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_group(scene, rng, |nodes| nodes)
@@ -43,7 +43,7 @@ impl Fault for Pause {
 }
 
 #[async_trait]
-impl FaultAction for Pause {
+impl Nemesis for Pause {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let mut states = BTreeMap::new();
         for node in &self.0 {

@@ -4,7 +4,7 @@
 
 use std::num::NonZeroU16;
 
-use cluster::Dropped;
+use cluster::DroppedPackets;
 use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
 use plan::grudge::Grudge;
@@ -66,14 +66,14 @@ impl Fault for PortPartition {
         evidence: "packets dropped, by directed link",
         example: "port-partition: { port: 7001, every: 2s, lasting: 1s }",
         nodes_help: super::partition::Partition::INFO.nodes_help,
-        tags: &[Tag::CutsLinks, Tag::CausesTimeouts, Tag::NeedsNamespaces],
+        tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts, FaultTag::NeedsNamespaces],
         ..FaultInfo::DEFAULT
     };
 
     fn validate(
         spec: &PortPartitionSpec,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         if spec.shapes.contains(&Shape::Swizzle) {
             return Err(ValidationError::at(
@@ -86,7 +86,7 @@ impl Fault for PortPartition {
 
     fn draw(
         spec: &PortPartitionSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), scene, rng);
@@ -110,7 +110,7 @@ impl Fault for PortPartition {
 }
 
 #[async_trait]
-impl FaultAction for PortPartition {
+impl Nemesis for PortPartition {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.links().block_port(cx.fault, &self.0.links, self.0.port.get())
     }
@@ -119,7 +119,7 @@ impl FaultAction for PortPartition {
         let PortPartitionAct { links, port } = &self.0;
         note_dropped(
             links,
-            &Dropped::new(),
+            &DroppedPackets::new(),
             &cx.cluster.links().unblock_port(cx.fault, links)?,
             cx.evidence,
         );

@@ -31,7 +31,7 @@ impl Fault for PowerLoss {
             them only in part. Their connections vanish without a packet, and they answer nothing until they restart.",
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
-        tags: &[Tag::HoldsNodes, Tag::SharesNodes, Tag::InterceptsDisk],
+        tags: &[FaultTag::HoldsNodes, FaultTag::SharesNodes, FaultTag::InterceptsDisk],
         offers: &[
             ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
             ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
@@ -41,7 +41,7 @@ impl Fault for PowerLoss {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_group(scene, rng, |nodes| nodes)
@@ -80,7 +80,7 @@ pub fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String>
 }
 
 #[async_trait]
-impl FaultAction for PowerLoss {
+impl Nemesis for PowerLoss {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.power_off(&self.nodes).await?;
         let mut outcome = BTreeMap::new();

@@ -20,27 +20,31 @@ impl Fault for Remove {
         evidence: CHANGED,
         example: "remove: { at: 2s, lasting: 15s }",
         requires: &[Capability::Membership],
-        selects: Selects::ONE_MEMBER,
+        selects: NodeSelection::ONE_MEMBER,
         nodes_help: CANDIDATES,
-        tags: &[Tag::ChangesMembers, Tag::ShrinksCluster, Tag::CutsLinks],
+        tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
         offers: &[("remove", 12, "at: 500ms, lasting: 8s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &MemberSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_two_copies(suite)
     }
 
     fn draw(
         spec: &MemberSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &Membership) -> Result<Vec<String>, String> {
+    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
         Ok(vec![now.dispensable(act).ok_or("no member can be removed now")?.clone()])
     }
 

@@ -41,14 +41,18 @@ impl Fault for Replace {
         evidence: CHANGED,
         example: "replace: { every: 5s, lasting: 5s }",
         requires: &[Capability::Membership],
-        selects: Selects::ONE_MEMBER,
+        selects: NodeSelection::ONE_MEMBER,
         nodes_help: CANDIDATES,
-        tags: &[Tag::ChangesMembers],
+        tags: &[FaultTag::ChangesMembers],
         offers: &[("replace", 12, "at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &MemberSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)?;
         membership::require_two_copies(suite)
@@ -56,7 +60,7 @@ impl Fault for Replace {
 
     fn draw(
         spec: &MemberSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         membership::draw_change(&spec.nodes, scene, rng, |lost, rng| Replacement {
@@ -65,7 +69,7 @@ impl Fault for Replace {
         })
     }
 
-    fn choose(act: &Replacement, now: &Membership) -> Result<Replacement, String> {
+    fn choose(act: &Replacement, now: &MembershipSnapshot) -> Result<Replacement, String> {
         let Replacement { lost, by } = act;
         now.spare(by)?;
         now.free_members(lost).next().ok_or("no member can be lost now")?;

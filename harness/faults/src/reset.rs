@@ -79,11 +79,15 @@ impl Fault for Reset {
         evidence: "connections reset, and unread bytes discarded",
         example: "reset: { every: 2s, lasting: 1s }",
         nodes_help: "Resets the connections of some of these to all other nodes; default: any.",
-        tags: &[Tag::NeedsNamespaces],
+        tags: &[FaultTag::NeedsNamespaces],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ResetSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &ResetSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         spec.selection().validate("shapes", suite, at)
     }
 
@@ -91,7 +95,11 @@ impl Fault for Reset {
         OptionsInfo { reaches_clients: spec.clients, ..OptionsInfo::default() }
     }
 
-    fn draw(spec: &ResetSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
+    fn draw(
+        spec: &ResetSpec,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let links = spec.selection().draw(None, scene, rng);
         vec![scene.whole(ResetAct { links, port: spec.port })]
     }
@@ -109,7 +117,7 @@ impl Fault for Reset {
 }
 
 #[async_trait]
-impl FaultAction for Reset {
+impl Nemesis for Reset {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let port = self.act.port.map(u16::from);
         let of_nodes =

@@ -75,21 +75,29 @@ impl Fault for RollingRestart {
             during the shutdown is a crash.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
-        selects: Selects::Together(
+        selects: NodeSelection::Together(
             "has no effect, because a rolling restart takes one node after the other",
         ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
-        tags: &[Tag::HoldsNodes],
+        tags: &[FaultTag::HoldsNodes],
         offers: &[("rolling restart", 1, "at: 500ms, lasting: 3s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &RestartSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &RestartSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
     }
 
-    fn validate_act(act: &Restart, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(
+        act: &Restart,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let at = &[at, &["program".into()]].concat();
         if act.program.is_none() {
             return Ok(());
@@ -107,7 +115,7 @@ impl Fault for RollingRestart {
 
     fn draw(
         spec: &RestartSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let nodes = shuffled(
@@ -203,7 +211,7 @@ impl RollingRestart {
 }
 
 #[async_trait]
-impl FaultAction for RollingRestart {
+impl Nemesis for RollingRestart {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.restart_next(&mut cx).await
     }

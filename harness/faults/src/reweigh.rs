@@ -52,14 +52,18 @@ impl Fault for Reweigh {
         evidence: CHANGED,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
         requires: &[Capability::Membership, Capability::Placement],
-        selects: Selects::ONE_MEMBER,
+        selects: NodeSelection::ONE_MEMBER,
         nodes_help: CANDIDATES,
-        tags: &[Tag::ChangesMembers],
+        tags: &[FaultTag::ChangesMembers],
         offers: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &ReweighSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
@@ -70,7 +74,7 @@ impl Fault for Reweigh {
 
     fn draw(
         spec: &ReweighSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         membership::draw_change(&spec.nodes, scene, rng, |nodes, rng| {
@@ -79,7 +83,7 @@ impl Fault for Reweigh {
         })
     }
 
-    fn choose(act: &Reweighing, now: &Membership) -> Result<Reweighing, String> {
+    fn choose(act: &Reweighing, now: &MembershipSnapshot) -> Result<Reweighing, String> {
         let weight = act.weight;
         let is_possible =
             |node: &&String| now.weights[*node] != weight && now.suffices_with(node, weight);

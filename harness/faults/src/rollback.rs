@@ -27,18 +27,18 @@ impl Fault for Rollback {
         evidence: "files and bytes copied, wait status, files that had changed since the copy, \
             whether the node kept running, time to catch up",
         example: "rollback: { every: 4s, lasting: 2s }",
-        selects: Selects::ONE_DISK,
-        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::RestoresOldData],
+        selects: NodeSelection::ONE_DISK,
+        tags: &[FaultTag::HoldsNodes, FaultTag::LosesDisk, FaultTag::RestoresOldData],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -60,7 +60,7 @@ enum Stage {
 }
 
 #[async_trait]
-impl FaultAction for Rollback {
+impl Nemesis for Rollback {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if cx.cluster.pause(&self.node).await?.is_none() {
             cx.evidence.note("files copied", NOT_RUNNING);

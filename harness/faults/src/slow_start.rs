@@ -23,14 +23,14 @@ impl Fault for SlowStart {
             resumed, so that it listens long before it answers.",
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",
-        tags: &[Tag::HoldsNodes],
+        tags: &[FaultTag::HoldsNodes],
         offers: &[("slow start", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
     };
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -60,7 +60,7 @@ impl SlowStart {
 }
 
 #[async_trait]
-impl FaultAction for SlowStart {
+impl Nemesis for SlowStart {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.kill(&self.node).await?;
         self.owns_kill = exits.values().any(Option::is_some);

@@ -37,19 +37,19 @@ impl Fault for Wipe {
         evidence: "wait status, files and bytes removed, files found at the restart, time to catch \
             up",
         example: "wipe: { every: 4s, lasting: 500ms }",
-        selects: Selects::ONE_DISK,
-        tags: &[Tag::HoldsNodes, Tag::LosesDisk],
+        selects: NodeSelection::ONE_DISK,
+        tags: &[FaultTag::HoldsNodes, FaultTag::LosesDisk],
         offers: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -61,7 +61,7 @@ impl Fault for Wipe {
 }
 
 #[async_trait]
-impl FaultAction for Wipe {
+impl Nemesis for Wipe {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exit = cx.cluster.kill(&self.node).await?.pop_first().and_then(|(_, exit)| exit);
         self.owns_kill = exit.is_some();

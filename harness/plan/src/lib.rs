@@ -37,9 +37,9 @@ pub use sandbox::seed;
 use serde::{Deserialize, Serialize};
 
 pub use self::promises::{checkable_promises, promises};
-use crate::fault::Tag;
+use crate::fault::FaultTag;
 use crate::schedule::PlannedFault;
-use crate::script::Line;
+use crate::script::ScriptLine;
 use crate::seed::Seed;
 use crate::suite::{Placement, Suite, SuiteError};
 
@@ -64,7 +64,7 @@ pub struct Plan {
     pub faults: Vec<PlannedFault>,
     /// Operations of the clients, one by one. Empty: generators draw the operations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub script: Vec<Line>,
+    pub script: Vec<ScriptLine>,
     /// How many copies of the script run at the same time, each on keys of its own.
     #[serde(default = "one", skip_serializing_if = "is_one")]
     pub copies: u32,
@@ -186,7 +186,7 @@ impl Plan {
 
     /// Returns whether links may be cut: by a fault, to fence a primary, or for isolated reads.
     pub fn cuts_links(&self) -> bool {
-        let cuts = |fault: &PlannedFault| fault.act.has(Tag::CutsLinks);
+        let cuts = |fault: &PlannedFault| fault.act.has(FaultTag::CutsLinks);
         self.suite.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
 

@@ -4,7 +4,7 @@ use checker::migration::{ANOMALIES, FAULTS, Renames, current_name};
 use serde_yaml::{Mapping, Value};
 
 use crate::Plan;
-use crate::fault::Tag;
+use crate::fault::FaultTag;
 use crate::targets::Capability;
 
 /// The keys of faults that were renamed, by the fault's former name.
@@ -52,7 +52,7 @@ impl Migrated {
             // Releases that settled the first start said so in the plan.
             plan.suite.cluster.settle.get_or_insert(false);
         }
-        let loses_power = plan.faults.iter().any(|it| it.act.has(Tag::InterceptsDisk));
+        let loses_power = plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
         plan.replay_note = (loses_power && !self.had_todays_power_losses).then_some(
             "this plan was recorded with milder power losses (disk model v1, or closed connections), \
              and is replayed with today's, so its result may differ",

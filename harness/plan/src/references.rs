@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde_yaml::Value;
 
 use super::suite::Suite;
-use super::suite::variables::Values;
+use super::suite::variables::VariableValues;
 
 /// Returns `document` as YAML, with references in place of secrets.
 pub fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
@@ -48,7 +48,7 @@ pub fn register(file: Option<&str>, text: &str) {
 }
 
 /// Returns `values` with secrets in place of references.
-pub(crate) fn resolve_values(values: &Values) -> Values {
+pub(crate) fn resolve_values(values: &VariableValues) -> VariableValues {
     let resolve = |(name, text): (&String, &String)| {
         let mut value = Value::from(&**text);
         secrets::resolve_references(&mut value);

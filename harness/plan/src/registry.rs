@@ -10,18 +10,18 @@ use workloads::Protocol;
 
 use super::fault::FaultKind;
 use super::suite::{PlantedBug, ValidationError, steps};
-use super::targets::{BuiltIn, Description, Target, TargetSpec};
+use super::targets::{Description, ReadyMadeTarget, Target, TargetSpec};
 
 /// Builds a target from its description, and from the ready-made target that it is `like`.
 pub type BuildTarget =
-    fn(&Description, Option<&BuiltIn>) -> Result<Arc<dyn Target>, ValidationError>;
+    fn(&Description, Option<&ReadyMadeTarget>) -> Result<Arc<dyn Target>, ValidationError>;
 
 /// Everything that suites can name.
 pub struct Registry {
     /// The targets that are written in Rust. The first is the default.
     pub targets: Vec<Arc<dyn Target>>,
     /// The targets that are written in YAML.
-    pub ready_made: &'static [BuiltIn],
+    pub ready_made: &'static [ReadyMadeTarget],
     /// Builds the targets that YAML or a Compose file describes.
     pub build_target: BuildTarget,
     /// The built-in faults. The seeds of explorations depend on their order.
@@ -73,12 +73,12 @@ fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
 }
 
 /// Returns all targets that are written in YAML.
-pub fn ready_made() -> &'static [BuiltIn] {
+pub fn ready_made() -> &'static [ReadyMadeTarget] {
     read().ready_made
 }
 
 /// Returns the YAML target of this name, unless a registered target replaces it.
-pub fn built_in(name: &str) -> Option<&'static BuiltIn> {
+pub fn built_in(name: &str) -> Option<&'static ReadyMadeTarget> {
     ready_made().iter().find(|it| it.name == name && rust_target(name).is_none())
 }
 

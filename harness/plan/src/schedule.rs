@@ -21,7 +21,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{Act, BoundSpec, Scene, Tag, TimedAct};
+use crate::fault::{Act, BoundSpec, DrawContext, FaultTag, TimedAct};
 use crate::scenario::ScenarioStep;
 use crate::seed::Seed;
 use crate::suite::Suite;
@@ -84,7 +84,7 @@ pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let mut chosen = chosen(suite, seed);
     // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
     // data centres there are.
-    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].has(Tag::ChangesPlacement));
+    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].has(FaultTag::ChangesPlacement));
     chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
     for (spec, haste) in chosen {
         let mut rng = seed.stream(&format!("fault/{spec}"));
@@ -123,7 +123,7 @@ fn draw_entry(
         }
         let Ok(bound) = BoundSpec::new(fault, suite, Some(rng), &[]) else { continue };
         let follows_leader = bound.follows_leader;
-        let acts = bound.spec.draw(&Scene { suite, planned, window, follows_leader }, rng);
+        let acts = bound.spec.draw(&DrawContext { suite, planned, window, follows_leader }, rng);
         let leader =
             bound.leader.or_else(|| acts.first().filter(|_| follows_leader)?.act.foremost());
         let place = |TimedAct { after, lasting, act }| {

@@ -23,7 +23,7 @@ use crate::Plan;
 /// One operation of a script.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Line {
+pub struct ScriptLine {
     /// When the operation begins, since the start of the run.
     #[serde(with = "duration")]
     pub at: Duration,
@@ -63,7 +63,7 @@ impl Script {
         let mut lines = vec![VecDeque::new(); clients * copies];
         let workloads: Vec<_> = plan.suite.workloads.iter().map(|it| it.workload.build()).collect();
         for copy in 0..copies {
-            for Line { client, f, key, value, .. } in &plan.script {
+            for ScriptLine { client, f, key, value, .. } in &plan.script {
                 let key = if copy == 0 { key.clone() } else { format!("{key}.{copy}") };
                 let invocation = Invocation { f: f.clone(), key, value: value.clone() };
                 let workload = &workloads[plan.clients[*client as usize].workload];

@@ -15,7 +15,7 @@ use crate::Plan;
 
 /// One step of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Step {
+pub enum TimelineStep {
     /// A fault ends. Ordered first, so that at equal times all faults have ended before a phase
     /// does.
     End(u64),
@@ -54,7 +54,7 @@ impl Phase {
 #[derive(Clone, Debug)]
 pub struct Timeline {
     /// Steps by time since the start of the run.
-    steps: BTreeSet<(Duration, Step)>,
+    steps: BTreeSet<(Duration, TimelineStep)>,
     /// Faults that wait for a number of operations.
     waiting: Vec<Waiting>,
     /// Scheduled end and planned duration of each fault.
@@ -77,16 +77,16 @@ impl Timeline {
     pub fn of(plan: &Plan) -> Timeline {
         let phases = &plan.suite.phases;
         let mut steps = BTreeSet::from([
-            (Duration::ZERO, Step::Phase(Phase::WarmUp)),
-            (phases.warm_up, Step::Phase(Phase::Faults)),
-            (phases.warm_up + phases.faults, Step::Phase(Phase::Recovery)),
-            (plan.working_time(), Step::Phase(Phase::Over)),
+            (Duration::ZERO, TimelineStep::Phase(Phase::WarmUp)),
+            (phases.warm_up, TimelineStep::Phase(Phase::Faults)),
+            (phases.warm_up + phases.faults, TimelineStep::Phase(Phase::Recovery)),
+            (plan.working_time(), TimelineStep::Phase(Phase::Over)),
         ]);
         let (mut waiting, mut ends) = (Vec::new(), BTreeMap::new());
         for planned in &plan.faults {
             let (fault, at, lasting) = (planned.fault, planned.at, planned.lasting);
-            steps.insert((at, Step::Begin(fault)));
-            steps.insert((planned.end(), Step::End(fault)));
+            steps.insert((at, TimelineStep::Begin(fault)));
+            steps.insert((planned.end(), TimelineStep::End(fault)));
             ends.insert(fault, (planned.end(), lasting));
             let waits = planned.after_operations;
             waiting.extend(waits.map(|operations| Waiting { operations, fault, at, lasting }));
@@ -100,15 +100,15 @@ impl Timeline {
         self.steps.first().map(|(at, _)| *at)
     }
 
-    pub fn next_step(&self) -> Option<Step> {
+    pub fn next_step(&self) -> Option<TimelineStep> {
         self.steps.first().map(|(_, step)| *step)
     }
 
     /// Removes and returns the next step. `now` is the time at which it is done; a fault that
     /// begins late has its end moved.
-    pub fn take(&mut self, now: Duration) -> Option<Step> {
+    pub fn take(&mut self, now: Duration) -> Option<TimelineStep> {
         let (_, step) = self.steps.pop_first()?;
-        if let Step::Begin(fault) = step {
+        if let TimelineStep::Begin(fault) = step {
             self.waiting.retain(|waiting| waiting.fault != fault);
             if let Some(&(end, lasting)) = self.ends.get(&fault) {
                 let least = (now + lasting / 2).min(self.faults.end);
@@ -120,8 +120,8 @@ impl Timeline {
 
     fn end_at(&mut self, fault: u64, at: Duration) {
         let Some((end, _)) = self.ends.get_mut(&fault) else { return };
-        self.steps.remove(&(std::mem::replace(end, at), Step::End(fault)));
-        self.steps.insert((at, Step::End(fault)));
+        self.steps.remove(&(std::mem::replace(end, at), TimelineStep::End(fault)));
+        self.steps.insert((at, TimelineStep::End(fault)));
     }
 
     /// Returns whether any fault still waits for operations.
@@ -142,8 +142,8 @@ impl Timeline {
             let together = due.iter().filter(|other| other.operations == operations);
             let first = together.map(|other| other.at).min().unwrap_or(at);
             let moved = now + at.saturating_sub(first);
-            self.steps.remove(&(at, Step::Begin(fault)));
-            self.steps.insert((moved, Step::Begin(fault)));
+            self.steps.remove(&(at, TimelineStep::Begin(fault)));
+            self.steps.insert((moved, TimelineStep::Begin(fault)));
             self.end_at(fault, moved + lasting);
         }
     }

@@ -111,7 +111,7 @@ pub fn check_with_commands(
 #[cfg(test)]
 mod tests {
     use checker::Verdict;
-    use plan::suite::{EMBEDDED, Embedded, Suite};
+    use plan::suite::{EMBEDDED, EmbeddedSuite, Suite};
 
     use super::*;
 
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn a_message_is_lost_only_after_the_last_drain() {
-        let text = Embedded::named("rabbitmq-quorum").unwrap().text;
+        let text = EmbeddedSuite::named("rabbitmq-quorum").unwrap().text;
         let plan = Plan::resolve(Suite::parse("queue", text).unwrap(), 1);
         let lines = r#"{"time":1,"process":0,"type":"invoke","f":"enqueue","key":"queue:0","value":1}
             {"time":2,"process":0,"type":"ok","f":"enqueue","key":"queue:0","value":1}
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_crash_state_is_valid_only_with_its_final_reads_and_all_its_notes() {
-        let text = Embedded::named("rabbitmq-quorum").unwrap().text;
+        let text = EmbeddedSuite::named("rabbitmq-quorum").unwrap().text;
         let plan = Plan::resolve(Suite::parse("queue", text).unwrap(), 1);
         let lines = r#"{"time":1,"process":0,"type":"invoke","f":"enqueue","key":"queue:0","value":1}
             {"time":2,"process":0,"type":"ok","f":"enqueue","key":"queue:0","value":1}
@@ -216,7 +216,7 @@ mod tests {
 
     #[test]
     fn a_run_that_asks_for_reaping_and_saw_none_is_unknown() {
-        let text = Embedded::named("tombstones").expect("it is embedded").text;
+        let text = EmbeddedSuite::named("tombstones").expect("it is embedded").text;
         let suite = Suite::parse("tombstones", text).expect("the embedded suite is valid");
         let plan = Plan::resolve(suite, 1);
         let reaping = |lines: &str| {

@@ -54,10 +54,10 @@ use sandbox::disk;
 use crate::clients::Clients;
 use crate::conductor::Conductor;
 use crate::evidence::service_log::ServiceLog;
-use crate::history::clock::Clock;
+use crate::history::clock::RunClock;
 use crate::history::recorder::Recorder;
-use crate::nemesis::control::Session;
-use crate::progress::Progress;
+use crate::nemesis::control::LiveSession;
+use crate::progress::ProgressDisplay;
 use crate::supervisor::context::RunContext;
 use crate::timeline::container_workloads::ContainerWorkloads;
 
@@ -67,7 +67,7 @@ const GLANCE: Duration = Duration::from_millis(50);
 const LARGE_MEGABYTES: u64 = 100;
 
 /// Executes `plan`, and leaves its history and logs in `directory`.
-pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> Result<()> {
+pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &ProgressDisplay) -> Result<()> {
     run_with(plan, directory, progress, None).await
 }
 
@@ -75,8 +75,8 @@ pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &Progress) -> 
 pub(crate) async fn run_with(
     plan: &Plan,
     directory: &RunDirectory,
-    progress: &Progress,
-    session: Option<&Session>,
+    progress: &ProgressDisplay,
+    session: Option<&LiveSession>,
 ) -> Result<()> {
     let result = start_and_conduct(plan, directory, progress, session).await;
     result.map_err(|error| DiskFull::behind(&error, directory.path()).map_or(error, Into::into))
@@ -85,8 +85,8 @@ pub(crate) async fn run_with(
 async fn start_and_conduct(
     plan: &Plan,
     directory: &RunDirectory,
-    progress: &Progress,
-    session: Option<&Session>,
+    progress: &ProgressDisplay,
+    session: Option<&LiveSession>,
 ) -> Result<()> {
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
@@ -126,10 +126,10 @@ pub fn start_journal(
 async fn conduct(
     plan: &Plan,
     directory: &RunDirectory,
-    progress: &Progress,
+    progress: &ProgressDisplay,
     mut cluster: Cluster,
     journal: &Journal,
-    session: Option<&Session>,
+    session: Option<&LiveSession>,
 ) -> Result<()> {
     let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
     let plan = containers.plan.as_ref().unwrap_or(plan);
@@ -138,7 +138,7 @@ async fn conduct(
     for hooks in clients.workloads.iter().filter_map(|it| it.hooks()) {
         hooks.keep_output_in(&directory.outputs());
     }
-    let (leader_watch, clock) = (cluster.watch_leaders(), Clock::start());
+    let (leader_watch, clock) = (cluster.watch_leaders(), RunClock::start());
     journal.record_origin(clock.beginning().into_std(), clock.origin);
     let recorder = Recorder::create(&directory.history(), clock)?;
     progress.follow(recorder.clone());

@@ -13,7 +13,7 @@ use checker::Event;
 use checker::notes::{Assertions, Crash, ElectionTimeout, RunNote as _, Starved};
 use cluster::hosts::Agent;
 
-use crate::progress::Progress;
+use crate::progress::ProgressDisplay;
 
 /// A host that shuts down may end its node this long before its agent.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
@@ -22,7 +22,7 @@ const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
 const UNTRUNCATED: &str = "history-untruncated.jsonl";
 
 /// Finishes and truncates the history of a run that has failed, if it had the `agents` of hosts.
-pub(super) fn end_history(agents: &[Agent], progress: &Progress) -> Result<()> {
+pub(super) fn end_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
     let Some(until) = agents.iter().filter_map(Agent::worked_until).min() else { return Ok(()) };
     let Some(recorder) = progress.recorder() else { return Ok(()) };
     progress.finish_history();
@@ -85,7 +85,7 @@ impl HostFailure {
 mod tests {
     use checker::{Budget, Verdict};
     use plan::Plan;
-    use plan::suite::{Embedded, Suite};
+    use plan::suite::{EmbeddedSuite, Suite};
 
     use super::*;
     use crate::history::notes::read_history;
@@ -103,7 +103,8 @@ mod tests {
 
     #[test]
     fn only_violations_from_before_the_loss_of_a_host_remain() {
-        let mut suite = Suite::parse("s", Embedded::named("stale-reads").unwrap().text).unwrap();
+        let mut suite =
+            Suite::parse("s", EmbeddedSuite::named("stale-reads").unwrap().text).unwrap();
         suite.must_recover = true;
         let plan = Plan::resolve(suite, 1);
         let directory = tempfile::tempdir().unwrap();

@@ -9,8 +9,8 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::Result;
-use batch::executor::{Executor, Exit};
-use batch::subject::Subject;
+use batch::executor::{Executor, ProcessOutput};
+use batch::subject::RunSubject;
 use batch::{Seeds, kinds};
 use checker::Verdict;
 use itertools::{Itertools as _, iproduct};
@@ -27,7 +27,7 @@ pub struct BuildResult {
 impl BuildResult {
     /// Runs `build` so many `times` with each seed, below `home`. Fails only if `executor` stops.
     pub fn of(
-        build: &Subject,
+        build: &RunSubject,
         seeds: Seeds,
         times: u8,
         executor: &Executor,
@@ -36,7 +36,7 @@ impl BuildResult {
         let mut result = BuildResult::default();
         let jobs = iproduct!(1..=times, seeds.iter())
             .map(|(time, seed)| build.job(seed, home.join(format!("seed-{seed}-{time}"))));
-        let work = |job: &_| Ok(executor.run(job).and_then(Exit::outcome));
+        let work = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
         executor.for_each(jobs, work, |_, outcome| {
             match outcome {
                 Ok(outcome) => {

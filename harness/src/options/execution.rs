@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use batch::Seeds;
-use batch::executor::{Executor, Stop};
+use batch::executor::{Cancelled, Executor};
 use checker::Verdict;
 use clap::Args;
 use cluster::network_mode::NetworkMode;
@@ -73,7 +73,7 @@ impl ExecutorOptions {
 pub(crate) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
     match result {
         Ok(()) => Ok(exit_code(verdict)),
-        Err(error) if error.downcast_ref() == Some(&Stop::TimeLimit) => {
+        Err(error) if error.downcast_ref() == Some(&Cancelled::TimeLimit) => {
             print_error(&format!("stopped early: {error}"));
             Ok(exit_code(verdict.max(Verdict::Unknown)))
         }
@@ -87,10 +87,11 @@ mod tests {
 
     #[test]
     fn valid_runs_before_a_stop_give_no_valid_verdict() {
-        let code =
-            |verdict, stop: Stop| conclude(verdict, Err(stop.into())).unwrap_or_else(|it| it.code);
-        assert_eq!(code(Verdict::Valid, Stop::TimeLimit), 2);
-        assert_eq!(code(Verdict::Invalid, Stop::TimeLimit), 1);
-        assert_eq!(code(Verdict::Valid, Stop::Signal), 255);
+        let code = |verdict, stop: Cancelled| {
+            conclude(verdict, Err(stop.into())).unwrap_or_else(|it| it.code)
+        };
+        assert_eq!(code(Verdict::Valid, Cancelled::TimeLimit), 2);
+        assert_eq!(code(Verdict::Invalid, Cancelled::TimeLimit), 1);
+        assert_eq!(code(Verdict::Valid, Cancelled::Signal), 255);
     }
 }

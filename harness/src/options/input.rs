@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use bench::definition::Benchmark;
 use plan::Plan;
-use plan::suite::variables::Values;
-use plan::suite::{Embedded, Suite, SuiteError, store_options};
+use plan::suite::variables::VariableValues;
+use plan::suite::{EmbeddedSuite, Suite, SuiteError, store_options};
 use rand::TryRng;
 use store_cli::Failure;
 
@@ -14,7 +14,7 @@ use super::compose;
 
 /// Returns the text of an embedded suite or of a file.
 pub(crate) fn suite_text(name: &str) -> Result<String> {
-    match Embedded::named(name) {
+    match EmbeddedSuite::named(name) {
         Some(embedded) => Ok(embedded.text.to_owned()),
         None => decoding::read_text(Path::new(name))
             .with_context(|| format!("failed to read {name} (a file, or one of `schism suites`)")),
@@ -26,7 +26,7 @@ pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
     let shown = path.display().to_string();
     let is_suite = || Failure::usage(anyhow::anyhow!("{shown} is a suite: `schism run {shown}`"));
     let text = match decoding::read_text(path) {
-        Err(_) if Embedded::named(&shown).is_some() => return Err(is_suite()),
+        Err(_) if EmbeddedSuite::named(&shown).is_some() => return Err(is_suite()),
         text => text.with_context(|| format!("failed to read {shown}")).map_err(Failure::usage)?,
     };
     Plan::parse(&shown, &text).map_err(|error| match Suite::parse(&shown, &text) {
@@ -36,12 +36,12 @@ pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
 }
 
 pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
-    load_suite_with(name, &Values::new())
+    load_suite_with(name, &VariableValues::new())
 }
 
 /// Loads a suite with `values` in place of the defaults of its variables.
-pub(crate) fn load_suite_with(name: &str, values: &Values) -> Result<Suite, Failure> {
-    let embedded = Embedded::named(name).map(|embedded| embedded.text.to_owned());
+pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Suite, Failure> {
+    let embedded = EmbeddedSuite::named(name).map(|embedded| embedded.text.to_owned());
     let is_plan = |what: &str| {
         Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
     };

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use batch::seed_search::Search;
+use batch::seed_search::SeedSearch;
 use clap::Args;
 use cluster::network_mode::NetworkMode;
 use plan::words::duration_or_seconds;
@@ -32,8 +32,8 @@ pub(crate) struct SearchOptions {
 
 impl SearchOptions {
     /// Returns the settings, and starts the time limit.
-    pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<Search, Failure> {
-        Ok(Search {
+    pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<SeedSearch, Failure> {
+        Ok(SeedSearch {
             seeds: self.execution.seeds(),
             timeout: self.timeout,
             runs: reporter.home(&self.runs)?,

@@ -12,7 +12,7 @@ use plan::Plan;
 use results::batch::Status;
 use results::{RunDirectory, shell_word};
 use run::pipeline::Pipeline;
-use run::progress::Progress;
+use run::progress::ProgressDisplay;
 use store_cli::Failure;
 use vm::Ending;
 
@@ -66,7 +66,7 @@ pub(crate) fn check_run(
     ending: &Ending,
     repeat: &str,
     checkers: CheckerOptions,
-    progress: Option<Arc<Progress>>,
+    progress: Option<Arc<ProgressDisplay>>,
 ) -> Result<u8, Failure> {
     with_pipeline(plan, directory, repeat, checkers, |it| it.check(ending, progress))
 }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use itertools::Itertools as _;
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use results::shell_word;
 
 use crate::output::invocation::assignment;
@@ -15,7 +15,7 @@ pub(crate) struct VariableOptions {
 }
 
 impl VariableOptions {
-    pub(crate) fn values(&self) -> Values {
+    pub(crate) fn values(&self) -> VariableValues {
         self.set.iter().cloned().collect()
     }
 

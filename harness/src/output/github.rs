@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use batch::executor::is_child;
-use plan::suite::{Embedded, SuiteError};
+use plan::suite::{EmbeddedSuite, SuiteError};
 use results::batch::{Report, Run};
 use results::{Annotation, Severity};
 use run::progress::status_line;
@@ -64,7 +64,7 @@ pub(crate) fn publish_failure(failure: &Failure) {
 /// Returns the file of the suite `source`, unless that is embedded. On GitHub the path starts at the root of the
 /// repository, as annotations need it, and a file outside of the repository is none.
 pub(crate) fn suite_file(source: &str) -> Option<String> {
-    if Embedded::named(source).is_some() || !Path::new(source).is_file() {
+    if EmbeddedSuite::named(source).is_some() || !Path::new(source).is_file() {
         return None;
     }
     let Some(root) = std::env::var_os("GITHUB_WORKSPACE") else { return Some(source.to_owned()) };

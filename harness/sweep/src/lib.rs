@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use batch::executor::Executor;
-use batch::{Outcome, Seeds};
+use batch::{RunOutcome, Seeds};
 use checker::History;
 use itertools::Itertools as _;
 use plan::Plan;
@@ -35,15 +35,15 @@ use results::sweep::{Samples, Sweep};
 use run::judge::read_history;
 
 pub use self::axes::Axes;
-pub use self::dynamo::{DynamoTable, Subject};
+pub use self::dynamo::{DynamoTable, SweepSubject};
 pub use self::faults::{Fault, Faults};
 pub use self::grid::{Cell, Grid};
 pub use self::table::Table;
-pub use self::tally::Tally;
+pub use self::tally::CellTally;
 pub use self::vary::{Variation, vary};
 
 /// How a sweep is carried out.
-pub struct Runner {
+pub struct SweepRunner {
     /// The seeds with which each cell is run.
     pub seeds: Seeds,
     /// The directory of the sweep.
@@ -60,13 +60,13 @@ pub struct Measurements {
     pub samples: Vec<Samples>,
 }
 
-impl Runner {
+impl SweepRunner {
     /// Runs all cells, and calls `report` with a line for each run. Returns the results, and whether all runs could be
     /// made: those before a failure or a signal are not lost.
     pub fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
         let started = jiff::Timestamp::now();
         let begun = Instant::now();
-        let mut tallies = grid.cells.iter().map(Tally::new).collect_vec();
+        let mut tallies = grid.cells.iter().map(CellTally::new).collect_vec();
         let mut samples = BTreeMap::<(usize, &str), Samples>::new();
         let tasks = itertools::iproduct!(self.seeds.iter(), 0..grid.cells.len());
         let all = tasks.size_hint().0;
@@ -117,7 +117,7 @@ impl Runner {
     }
 
     /// Makes one run. Its history is read here, so that reading does not disturb the next run.
-    fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(Outcome, History)> {
+    fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(RunOutcome, History)> {
         let plan = Plan::resolve(cell.suite.clone(), seed);
         let outcome = self.executor.run_plan(&plan, &directory.join(seed.to_string()))?;
         let files = results::RunDirectory::open(&outcome.directory)?;

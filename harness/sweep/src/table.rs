@@ -7,7 +7,7 @@ use checker::Budget;
 use indexmap::IndexMap;
 use itertools::Itertools as _;
 use plan::suite::{
-    ClusterSpec, Load, Step, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
+    ClusterSpec, Load, PathSegment, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
 };
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
@@ -188,7 +188,9 @@ fn add_cell<'g>(
         faults: column.faults.clone(),
     };
     validate(&suite).map_err(|mistake| match mistake.path.first() {
-        Some(Step::Key(key)) if ["cluster", "workloads", "timeouts"].contains(&key.as_str()) => {
+        Some(PathSegment::Key(key))
+            if ["cluster", "workloads", "timeouts"].contains(&key.as_str()) =>
+        {
             mistake.below(configuration).below("rows")
         }
         _ => mistake.below(fault).below("columns"),

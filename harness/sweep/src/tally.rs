@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use batch::Outcome;
+use batch::RunOutcome;
 use checker::{Finding, Undecided, Verdict};
 use itertools::Itertools as _;
 use results::sweep::{self, Expected, PropertyVerdict, Samples};
@@ -21,26 +21,27 @@ const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
 const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
-pub struct Tally<'c> {
+pub struct CellTally<'c> {
     pub cell: &'c Cell,
     pub took: Duration,
     /// The runs by seed.
-    pub(super) runs: BTreeMap<u64, Run>,
+    pub(super) runs: BTreeMap<u64, CellRun>,
 }
 
-pub(super) struct Run {
+pub(super) struct CellRun {
     directory: PathBuf,
     findings: Vec<Finding>,
 }
 
-impl<'c> Tally<'c> {
-    pub(super) fn new(cell: &'c Cell) -> Tally<'c> {
-        Tally { cell, took: Duration::ZERO, runs: BTreeMap::new() }
+impl<'c> CellTally<'c> {
+    pub(super) fn new(cell: &'c Cell) -> CellTally<'c> {
+        CellTally { cell, took: Duration::ZERO, runs: BTreeMap::new() }
     }
 
-    pub(super) fn add(&mut self, seed: u64, outcome: &Outcome) {
+    pub(super) fn add(&mut self, seed: u64, outcome: &RunOutcome) {
         self.took += outcome.took;
-        let run = Run { directory: outcome.directory.clone(), findings: outcome.findings.clone() };
+        let run =
+            CellRun { directory: outcome.directory.clone(), findings: outcome.findings.clone() };
         self.runs.insert(seed, run);
     }
 
@@ -51,7 +52,7 @@ impl<'c> Tally<'c> {
     /// Returns the verdict of `checkers` on one keyspace, or on all. The other runs make up for one that only the test
     /// or the machine left unknown.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
-        let counts = |run: &&Run| {
+        let counts = |run: &&CellRun| {
             run.verdict(keyspace, checkers) != Verdict::Unknown
                 || run
                     .findings_for(keyspace, checkers)
@@ -63,7 +64,7 @@ impl<'c> Tally<'c> {
 
     /// Returns the results of `keyspace`. Links are relative to `home`, so that it can be moved. *Requires* a run.
     pub(super) fn summarize(&self, keyspace: &str, samples: &Samples, home: &Path) -> sweep::Cell {
-        let link = |run: &Run| {
+        let link = |run: &CellRun| {
             run.directory.strip_prefix(home).unwrap_or(&run.directory).display().to_string()
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
@@ -92,7 +93,7 @@ impl<'c> Tally<'c> {
 
     /// Describes the outcome of a run for a line of progress. Weak configurations are there to show anomalies, so
     /// only a violation that theory rules out is called invalid.
-    pub(super) fn describe(&self, outcome: &Outcome) -> String {
+    pub(super) fn describe(&self, outcome: &RunOutcome) -> String {
         let violated = outcome.findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
         let (ruled_out, possible): (Vec<_>, Vec<_>) = violated.partition(|it| {
             let keyspace = it.keyspace.as_deref().unwrap_or_default();
@@ -154,7 +155,7 @@ fn is_listed(finding: &Finding) -> bool {
         || finding.keyspace.is_some() && finding.checker == PropertyVerdict::EVIDENCE
 }
 
-impl Run {
+impl CellRun {
     /// Returns the findings about the whole run, and about one keyspace or all.
     fn about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
         let findings = self.findings.iter();
@@ -191,13 +192,13 @@ pub(super) mod tests {
     use super::*;
 
     /// Returns the outcome of a run of four seconds with these verdicts.
-    pub(crate) fn outcome(verdicts: &[(&str, Verdict)]) -> Outcome {
+    pub(crate) fn outcome(verdicts: &[(&str, Verdict)]) -> RunOutcome {
         let finding = |&(checker, verdict): &(&str, Verdict)| {
             let keyspace = (!["faults", CRASHES].contains(&checker)).then_some("register");
             let finding = serde_json::json!({ "checker": checker, "keyspace": keyspace, "verdict": verdict, "summary": "" });
             serde_json::from_value::<Finding>(finding).unwrap()
         };
-        Outcome {
+        RunOutcome {
             symptoms: Vec::new(),
             verdict: Verdict::worst(verdicts.iter().map(|it| it.1)),
             findings: verdicts.iter().map(finding).collect(),
@@ -210,10 +211,10 @@ pub(super) mod tests {
 
     fn summarize(checkers: [&str; 3], runs: &[[Verdict; 3]], samples: &Samples) -> sweep::Cell {
         let cell = grid("--r 2 --w 2", &[]).unwrap().cells.remove(0);
-        let mut tally = Tally::new(&cell);
+        let mut tally = CellTally::new(&cell);
         for (seed, verdicts) in (1_u64..).zip(runs) {
             let outcome = outcome(&checkers.into_iter().zip(*verdicts).collect_vec());
-            tally.add(seed, &Outcome { directory: format!("home/{seed}").into(), ..outcome });
+            tally.add(seed, &RunOutcome { directory: format!("home/{seed}").into(), ..outcome });
         }
         tally.summarize("register", samples, Path::new("home"))
     }
@@ -272,7 +273,7 @@ pub(super) mod tests {
             ("--r 1 --w 1", CRASHES, true),
         ] {
             let cell = grid(options, &[]).unwrap().cells.remove(0);
-            let line = Tally::new(&cell).describe(&outcome(&[(checker, Invalid)]));
+            let line = CellTally::new(&cell).describe(&outcome(&[(checker, Invalid)]));
             assert!(line.contains(checker) && line.contains("invalid") == is_invalid, "{line}");
         }
     }

@@ -9,19 +9,23 @@ pub mod yaml;
 use std::sync::Arc;
 
 use plan::suite::ValidationError;
-use plan::targets::{BuiltIn, Description, Target};
+use plan::targets::{Description, ReadyMadeTarget, Target};
 
 use self::compose::ComposeTarget;
 use self::yaml::Definition;
 
 macro_rules! yaml {
     ($name:literal, $install:literal) => {
-        BuiltIn::new($name, $install, include_str!(concat!("yaml/built-in/", $name, ".yaml")))
+        ReadyMadeTarget::new(
+            $name,
+            $install,
+            include_str!(concat!("yaml/built-in/", $name, ".yaml")),
+        )
     };
 }
 
 /// The targets that are written in YAML, each with the command that installs it.
-pub const READY_MADE: &[BuiltIn] = &[
+pub const READY_MADE: &[ReadyMadeTarget] = &[
     yaml!("etcd", "Debian: apt-get install etcd-server"),
     yaml!("redis", "Debian: apt-get install redis-server"),
     yaml!("postgres", "Debian: apt-get install postgresql"),
@@ -48,7 +52,7 @@ pub const READY_MADE: &[BuiltIn] = &[
 /// Returns the target that `own` describes. `base` is the ready-made target that it is `like`.
 pub fn build(
     own: &Description,
-    base: Option<&BuiltIn>,
+    base: Option<&ReadyMadeTarget>,
 ) -> Result<Arc<dyn Target>, ValidationError> {
     Ok(match &own.compose {
         Some(compose) => Arc::new(ComposeTarget::new(compose, own)?),

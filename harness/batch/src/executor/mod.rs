@@ -31,10 +31,10 @@ use run::progress::status_line;
 
 use self::capacity::Capacity;
 pub(crate) use self::process::Job;
-pub use self::process::{Exit, is_child, read_results};
+pub use self::process::{ProcessOutput, is_child, read_results};
 pub(crate) use self::stop::watch_signals;
-pub use self::stop::{Stop, signal_count};
-use super::outcome::Outcome;
+pub use self::stop::{Cancelled, signal_count};
+use super::outcome::RunOutcome;
 
 /// How often tasks, processes, the time and the CPU load are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -57,7 +57,7 @@ pub struct Executor {
     /// Waivers that are added to each plan.
     waivers: Vec<checker::Waiver>,
     deadline: Option<Instant>,
-    stopped: Arc<OnceLock<(Stop, Instant)>>,
+    stopped: Arc<OnceLock<(Cancelled, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
     scope: Arc<Mutex<Scope>>,
 }
@@ -94,16 +94,16 @@ impl Executor {
     }
 
     /// Stops all runs and starts no more. Only the first cause counts.
-    pub fn stop(&self, cause: Stop) {
+    pub fn stop(&self, cause: Cancelled) {
         self.stopped.get_or_init(|| (cause, Instant::now()));
     }
 
     /// Returns why and when the executor was stopped, if it was.
-    pub fn stopped(&self) -> Option<(Stop, Instant)> {
+    pub fn stopped(&self) -> Option<(Cancelled, Instant)> {
         if stop::signal_count() > 0 {
-            self.stop(Stop::Signal);
+            self.stop(Cancelled::Signal);
         } else if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-            self.stop(Stop::TimeLimit);
+            self.stop(Cancelled::TimeLimit);
         }
         self.stopped.get().copied()
     }
@@ -131,7 +131,7 @@ impl Executor {
     ///
     /// # Errors
     ///
-    /// The first error of `work` or `on_result`, or else a [`Stop`] that came before the last result. No task starts
+    /// The first error of `work` or `on_result`, or else a [`Cancelled`] that came before the last result. No task starts
     /// after an error, but running ones still report their results. An error of `on_result` also stops their runs.
     pub fn for_each_with_status<T: Send, R: Send>(
         &self,
@@ -160,13 +160,14 @@ impl Executor {
                     let (result, task) = thread.join().unwrap_or_else(|panic| resume_unwind(panic));
                     // The task may have ended because it saw a stop first.
                     self.poll_stop(&mut errors);
-                    let report = |it| on_result(task, it).inspect_err(|_| self.stop(Stop::Failure));
+                    let report =
+                        |it| on_result(task, it).inspect_err(|_| self.stop(Cancelled::Failure));
                     errors.extend(result.and_then(report).err());
                     ended += 1;
                 }
             }
         });
-        errors.into_iter().min_by_key(anyhow::Error::is::<Stop>).map_or(Ok(()), Err)
+        errors.into_iter().min_by_key(anyhow::Error::is::<Cancelled>).map_or(Ok(()), Err)
     }
 
     /// Records a stop as the first of `errors`.
@@ -174,7 +175,8 @@ impl Executor {
         let Some((cause, _)) = self.stopped().filter(|_| errors.is_empty()) else { return };
         errors.push(cause.into());
         if !self.grace.is_zero() {
-            let hint = if cause == Stop::Signal { " (a second signal skips this)" } else { "" };
+            let hint =
+                if cause == Cancelled::Signal { " (a second signal skips this)" } else { "" };
             status_line::print_above(&format!(
                 "{cause}: active runs check what they have recorded{hint}"
             ));
@@ -182,7 +184,7 @@ impl Executor {
     }
 
     /// Runs `job` in a process, and waits until that has ended or was stopped.
-    pub fn run(&self, job: &Job) -> Result<Exit> {
+    pub fn run(&self, job: &Job) -> Result<ProcessOutput> {
         let exit = job.run(&self.options, self.measures_load, || {
             let (cause, since) = self.stopped()?;
             Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
@@ -195,7 +197,7 @@ impl Executor {
     }
 
     /// Runs `plan` to its verdict, with `directory` as its run directory.
-    pub fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<Outcome> {
+    pub fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<RunOutcome> {
         let mut plan = plan.clone();
         plan.suite.waive.extend_from_slice(&self.waivers);
         self.run(&Job::of_plan(&plan, directory, "")?)?.outcome()
@@ -212,7 +214,7 @@ impl Executor {
     ) -> Result<usize> {
         let (executor, mut count) = (Executor { jobs: Some(times), ..self.clone() }, 0);
         let run = |number: &usize| self.run_plan(plan, &scratch.join(number.to_string()));
-        let on_result = |_, outcome: Outcome| {
+        let on_result = |_, outcome: RunOutcome| {
             count += usize::from(outcome.shows(signature));
             Ok(())
         };
@@ -256,9 +258,9 @@ mod tests {
     #[test]
     fn tasks_that_a_stop_leaves_undone_are_an_error() {
         let work = |executor: &Executor, _| {
-            executor.stop(Stop::TimeLimit);
+            executor.stop(Cancelled::TimeLimit);
             Ok(())
         };
-        assert_eq!(execute(1, work), (vec![1], Some(Stop::TimeLimit.to_string())));
+        assert_eq!(execute(1, work), (vec![1], Some(Cancelled::TimeLimit.to_string())));
     }
 }

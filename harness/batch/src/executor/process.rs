@@ -23,8 +23,8 @@ use sandbox::isolation::fork_setup;
 
 use super::POLL_INTERVAL;
 use super::server_load::ServerLoad;
-use super::stop::Stop;
-use crate::outcome::Outcome;
+use super::stop::Cancelled;
+use crate::outcome::RunOutcome;
 use crate::{read, write_yaml};
 
 /// The environment variable that marks the process of a job.
@@ -47,7 +47,7 @@ pub struct Job {
 }
 
 /// What the process of a run has left.
-pub struct Exit {
+pub struct ProcessOutput {
     pub status: Status,
     pub(crate) took: Duration,
     pub(crate) results: Option<(Summary, Vec<Finding>)>,
@@ -59,7 +59,7 @@ pub struct Exit {
     pub(crate) had_light_load: bool,
     /// Whether a run or benchmark has written its verdict.
     has_report: bool,
-    stop: Option<Stop>,
+    stop: Option<Cancelled>,
     directory: PathBuf,
 }
 
@@ -79,8 +79,8 @@ impl Job {
         &self,
         options: &[String],
         measures_load: bool,
-        poll_stop: impl Fn() -> Option<(Stop, bool)>,
-    ) -> Result<Exit> {
+        poll_stop: impl Fn() -> Option<(Cancelled, bool)>,
+    ) -> Result<ProcessOutput> {
         let (begun, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
         let mut load = measures_load.then(|| ServerLoad::below(child.id()));
         let exit = loop {
@@ -103,7 +103,7 @@ impl Job {
             self.wait_for_descendants();
         }
         let had_light_load = load.is_some_and(|it| it.is_light());
-        Ok(Exit { had_light_load, ..self.read_exit(exit, stop, begun.elapsed()) })
+        Ok(ProcessOutput { had_light_load, ..self.read_exit(exit, stop, begun.elapsed()) })
     }
 
     fn spawn(&self, options: &[String]) -> Result<Child> {
@@ -154,7 +154,12 @@ impl Job {
         }
     }
 
-    fn read_exit(&self, exit: ExitStatus, stop: Option<Stop>, took: Duration) -> Exit {
+    fn read_exit(
+        &self,
+        exit: ExitStatus,
+        stop: Option<Cancelled>,
+        took: Duration,
+    ) -> ProcessOutput {
         let mut suites = fs::read_dir(&self.directory).into_iter().flatten().flatten();
         let below = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
         let directory = below.unwrap_or_else(|| self.directory.clone());
@@ -167,7 +172,7 @@ impl Job {
         };
         let status = status(exit.code(), report, stop.is_some());
         let error = last_error(&self.read_output().unwrap_or_default(), exit);
-        Exit {
+        ProcessOutput {
             status,
             took,
             results,
@@ -181,8 +186,8 @@ impl Job {
     }
 }
 
-impl Exit {
-    /// Returns an error unless there is a verdict: the [`Stop`] if there was one. A stopped run shows nothing, so
+impl ProcessOutput {
+    /// Returns an error unless there is a verdict: the [`Cancelled`] if there was one. A stopped run shows nothing, so
     /// its directory is removed.
     pub fn require_verdict(&self) -> Result<()> {
         match (self.status, self.stop) {
@@ -195,14 +200,14 @@ impl Exit {
         }
     }
 
-    /// Returns the outcome of a run, or the error of [`Exit::require_verdict`].
-    pub fn outcome(self) -> Result<Outcome> {
+    /// Returns the outcome of a run, or the error of [`ProcessOutput::require_verdict`].
+    pub fn outcome(self) -> Result<RunOutcome> {
         self.require_verdict()?;
         let (summary, findings) = self.results.context("a benchmark has no findings")?;
         let verdict =
             if self.status == Status::Invalid { Verdict::Invalid } else { summary.verdict };
         let operations = summary.operations.total();
-        Ok(Outcome {
+        Ok(RunOutcome {
             verdict,
             findings,
             symptoms: summary.anomalies,

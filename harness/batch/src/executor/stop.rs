@@ -20,7 +20,7 @@ static SIGNALS: AtomicU8 = AtomicU8::new(0);
 
 /// The error of work that was left undone, with the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Stop {
+pub enum Cancelled {
     #[error("the time limit is reached")]
     TimeLimit,
     #[error("stopping at the first failure")]

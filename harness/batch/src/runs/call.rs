@@ -8,12 +8,12 @@ use jiff::Timestamp;
 use results::batch::{Run, Status};
 use serde::{Deserialize, Serialize};
 
-use super::explored::{Explored, MergedExploration};
+use super::explored::{ExplorationShard, MergedExploration};
 use super::selection::{Selection, Shard};
 
 /// One invocation of a command with a verdict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Call {
+pub struct Invocation {
     pub(super) started: Timestamp,
     /// The command line without the program.
     #[serde(default)]
@@ -29,8 +29,8 @@ pub struct Call {
     pub(super) directory: Option<PathBuf>,
     /// Which part of an exploration it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) exploration: Option<Explored>,
-    pub ending: Ending,
+    pub(crate) exploration: Option<ExplorationShard>,
+    pub ending: InvocationEnd,
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
@@ -41,7 +41,7 @@ pub struct Call {
 /// How a call has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Ending {
+pub enum InvocationEnd {
     /// It is under way, or it was killed.
     Unfinished,
     /// It has started every run, and waited for it.
@@ -55,19 +55,19 @@ pub enum Ending {
     WrongUsage,
 }
 
-impl Call {
-    pub(super) fn start(arguments: String) -> Call {
+impl Invocation {
+    pub(super) fn start(arguments: String) -> Invocation {
         let here = std::env::current_dir().unwrap_or_default();
         let in_repository =
             std::env::var_os("GITHUB_WORKSPACE").and_then(|it| here.strip_prefix(it).ok());
-        Call {
+        Invocation {
             started: Timestamp::now(),
             arguments,
             working_directory: in_repository.unwrap_or(&here).display().to_string(),
             selection: None,
             directory: None,
             exploration: None,
-            ending: Ending::Unfinished,
+            ending: InvocationEnd::Unfinished,
             error: None,
             runs: Vec::new(),
         }
@@ -91,25 +91,25 @@ impl Call {
     pub(super) fn own_cases(&self, united: &[MergedExploration]) -> impl Iterator<Item = &Run> {
         let is_united = self.is_in(united);
         let is_undecided =
-            |run: &Run| self.ending == Ending::Complete && run.status == Status::Unknown;
+            |run: &Run| self.ending == InvocationEnd::Complete && run.status == Status::Unknown;
         self.runs.iter().filter(move |run| !self.is_batch() && (!is_united || is_undecided(run)))
     }
 
     /// Whether it was interrupted, and one of `all` has later done the same to its end. Each has its own `--results`.
-    pub(super) fn is_repeated_by(&self, all: &[Call]) -> bool {
-        let words = |call: &Call| shlex::split(&call.arguments).map(without_results);
-        let is_repetition = |it: &Call| {
-            it.ending == Ending::Complete
+    pub(super) fn is_repeated_by(&self, all: &[Invocation]) -> bool {
+        let words = |call: &Invocation| shlex::split(&call.arguments).map(without_results);
+        let is_repetition = |it: &Invocation| {
+            it.ending == InvocationEnd::Complete
                 && it.started > self.started
                 && it.working_directory == self.working_directory
                 && words(it).is_some_and(|it| Some(it) == words(self))
         };
-        self.ending == Ending::Interrupted && all.iter().any(is_repetition)
+        self.ending == InvocationEnd::Interrupted && all.iter().any(is_repetition)
     }
 
     /// Returns a problem if this is a shard that has ended, and its state is in none of the `united` explorations.
     pub(super) fn missing_state(&self, united: &[MergedExploration]) -> Option<String> {
-        let has_state = self.is_shard_of_exploration() && self.ending == Ending::Complete;
+        let has_state = self.is_shard_of_exploration() && self.ending == InvocationEnd::Complete;
         (has_state && !self.is_in(united))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
@@ -146,37 +146,46 @@ impl Call {
     }
 
     /// Returns why results of this call are lacking, unless its runs show that, or a retry among `all` supplies them.
-    pub(super) fn problem(&self, all: &[Call], united: &[MergedExploration]) -> Option<String> {
-        let completes_shard = |it: &Call| {
+    pub(super) fn problem(
+        &self,
+        all: &[Invocation],
+        united: &[MergedExploration],
+    ) -> Option<String> {
+        let completes_shard = |it: &Invocation| {
             let both = it.exploration.as_ref().zip(self.exploration.as_ref());
-            it.ending == Ending::Complete
+            it.ending == InvocationEnd::Complete
                 && both.is_some_and(|(other, own)| own.is_same_shard(other))
         };
-        let is_retry = |it: &Call| {
+        let is_retry = |it: &Invocation| {
             it.arguments == self.arguments
                 && it.working_directory == self.working_directory
                 && it.started > self.started
         };
         let predicate = match self.ending {
-            Ending::Complete | Ending::TimeLimit | Ending::FailFast => return None,
-            Ending::Unfinished | Ending::Interrupted if self.is_batch() => return None,
+            InvocationEnd::Complete | InvocationEnd::TimeLimit | InvocationEnd::FailFast => {
+                return None;
+            }
+            InvocationEnd::Unfinished | InvocationEnd::Interrupted if self.is_batch() => {
+                return None;
+            }
             // An exploration saves its bugs after each run.
             _ if self.is_in(united) && all.iter().any(completes_shard) => return None,
             // It may have found a violation that it could not record, and a retry must not clear that.
-            Ending::Unfinished => {
+            InvocationEnd::Unfinished => {
                 "has no result: it is still running, or it was killed.".to_owned()
             }
             _ if all.iter().any(is_retry) || self.is_repeated_by(all) => return None,
-            Ending::Interrupted => "was interrupted.".to_owned(),
-            Ending::Failed | Ending::WrongUsage => {
+            InvocationEnd::Interrupted => "was interrupted.".to_owned(),
+            InvocationEnd::Failed | InvocationEnd::WrongUsage => {
                 format!("failed: {}", self.error.as_deref().unwrap_or_default())
             }
         };
         Some(format!("`schism {}` {predicate}", self.arguments))
     }
 
-    pub(super) fn is_copy_of(&self, other: &Call) -> bool {
-        let results = |call: &Call| call.runs.iter().map(|run| run.status).collect::<Vec<_>>();
+    pub(super) fn is_copy_of(&self, other: &Invocation) -> bool {
+        let results =
+            |call: &Invocation| call.runs.iter().map(|run| run.status).collect::<Vec<_>>();
         (self.started, &self.arguments, &self.selection, &self.exploration, self.ending)
             == (other.started, &other.arguments, &other.selection, &other.exploration, other.ending)
             && results(self) == results(other)

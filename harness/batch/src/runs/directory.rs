@@ -18,8 +18,8 @@ use results::batch::Report;
 use results::bench::Bench;
 use walkdir::{DirEntry, WalkDir};
 
-use super::call::Ending;
-use super::record::Record;
+use super::call::InvocationEnd;
+use super::record::BatchRecord;
 
 /// Returns the directory of a run in the directory of its batch.
 pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
@@ -47,7 +47,7 @@ pub fn claim(directory: &Path) -> Result<File> {
         );
     }
     if !holds_only_wrong_usage(directory) {
-        Record::FILES.into_iter().try_for_each(|name| ensure_unused(directory, name))?;
+        BatchRecord::FILES.into_iter().try_for_each(|name| ensure_unused(directory, name))?;
     }
     Ok(lock)
 }
@@ -65,10 +65,11 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
 
 /// Whether the record in `directory` is of a command that tested nothing, so that the corrected one may replace it.
 fn holds_only_wrong_usage(directory: &Path) -> bool {
-    let text = decoding::read(directory.join(Record::FILE)).unwrap_or_default();
+    let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
-    Record::parse(&text, directory).is_ok_and(|Record { merged, calls, .. }| {
-        !merged && calls.iter().all(|it| it.ending == Ending::WrongUsage && it.runs.is_empty())
+    BatchRecord::parse(&text, directory).is_ok_and(|BatchRecord { merged, calls, .. }| {
+        !merged
+            && calls.iter().all(|it| it.ending == InvocationEnd::WrongUsage && it.runs.is_empty())
     })
 }
 
@@ -88,7 +89,8 @@ fn search(root: &Path) -> Result<Vec<PathBuf>> {
     let is_searched = |entry: &DirEntry| {
         let path = entry.path();
         let is_run = || {
-            (has(path, "plan.yaml") || crash::SavedState::is_in(path)) && !has(path, Record::FILE)
+            (has(path, "plan.yaml") || crash::SavedState::is_in(path))
+                && !has(path, BatchRecord::FILE)
         };
         // The files of nodes may be many, and belong to other users.
         let is_of_nodes = path.ends_with("nodes")
@@ -118,8 +120,10 @@ fn search(root: &Path) -> Result<Vec<PathBuf>> {
                 return Err(error).with_context(|| format!("failed to read {}", root.display()));
             }
         };
-        if has(&path, Record::FILE) || has(&path, Report::JUNIT) && has(&path, Report::MARKDOWN) {
-            found.push(path.join(Record::FILE));
+        if has(&path, BatchRecord::FILE)
+            || has(&path, Report::JUNIT) && has(&path, Report::MARKDOWN)
+        {
+            found.push(path.join(BatchRecord::FILE));
         }
     }
     Ok(found)

@@ -10,7 +10,7 @@ use super::Shard;
 
 /// The part of an exploration that one call was.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Explored {
+pub struct ExplorationShard {
     /// The ID of the call in `explore.json`.
     pub id: String,
     /// The name of the exploration, which names its suites.
@@ -31,9 +31,9 @@ pub struct MergedExploration {
     pub cases: Vec<Run>,
 }
 
-impl Explored {
+impl ExplorationShard {
     /// Whether both calls were asked for the same shard.
-    pub(super) fn is_same_shard(&self, other: &Explored) -> bool {
+    pub(super) fn is_same_shard(&self, other: &ExplorationShard) -> bool {
         self.shard != Shard::WHOLE && self.shard == other.shard && self.round == other.round
     }
 }

@@ -25,19 +25,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
-pub use call::{Ending, without_results};
+pub use call::{InvocationEnd, without_results};
 use clap::ValueEnum;
 use directory::{attempt_directory, run_directory};
 pub use directory::{claim, ensure_unused, records};
-pub use explored::{Explored, MergedExploration};
+pub use explored::{ExplorationShard, MergedExploration};
 use plan::Plan;
 use plan::suite::Suite;
-pub use record::Record;
-pub use recorder::Recorder;
+pub use record::BatchRecord;
+pub use recorder::BatchRecorder;
 use results::batch::{Run, Status};
 pub use selection::{Selection, Shard};
 
-use crate::executor::{Executor, Exit, Job, Stop};
+use crate::executor::{Cancelled, Executor, Job, ProcessOutput};
 
 /// The message of a run that has no verdict because it was stopped.
 const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
@@ -50,20 +50,20 @@ const HOST_ERRORS_MAX: usize = 5;
 /// The parameters of one call.
 pub struct Batch {
     /// The suites of `selection`, by name.
-    pub suites: BTreeMap<String, Member>,
+    pub suites: BTreeMap<String, BatchSuite>,
     pub selection: Selection,
     /// A directory that was [claimed](claim).
     pub directory: PathBuf,
     pub executor: Executor,
     /// Whether to stop at the first run that is invalid, or in which the harness fails.
     pub fail_fast: bool,
-    pub keep: Keep,
+    pub keep: KeepPolicy,
     /// How often a run is repeated if it is unknown because of the test or the machine.
     pub retries: u8,
 }
 
 /// A suite of a batch.
-pub struct Member {
+pub struct BatchSuite {
     pub suite: Suite,
     /// Its file, unless it is embedded.
     pub file: Option<String>,
@@ -73,7 +73,7 @@ pub struct Member {
 
 /// Which run directories to keep.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub enum Keep {
+pub enum KeepPolicy {
     /// Runs that are not valid, including those with known failures
     #[default]
     Failed,
@@ -84,7 +84,7 @@ pub enum Keep {
 }
 
 /// What happens in a batch. A run's start or end is in the record by the time it is reported.
-pub enum Event<'e> {
+pub enum BatchEvent<'e> {
     /// The record exists, and so many runs are to come.
     Started(usize),
     RunStarted(&'e Run),
@@ -99,21 +99,21 @@ impl Batch {
     /// If the record cannot be saved, or the hosts are gone. Active runs are stopped then.
     pub fn execute(
         &self,
-        recorder: &mut Recorder,
+        recorder: &mut BatchRecorder,
         review: &dyn Fn(&mut Run) -> Result<()>,
-        on_event: &dyn Fn(Event<'_>),
+        on_event: &dyn Fn(BatchEvent<'_>),
     ) -> Result<()> {
         recorder.call.selection = Some(self.selection.clone());
         recorder.save()?;
         let recorder = RefCell::new(recorder);
         let planned: Vec<_> = self.selection.runs().collect();
-        on_event(Event::Started(planned.len()));
+        on_event(BatchEvent::Started(planned.len()));
         let tasks = planned.into_iter().map(|(suite, seed)| {
             let run = self.unfinished_run(suite, seed);
             recorder.borrow_mut().add(run.clone());
             // The record then lists the run as not started. A lasting error is reported when the run ends.
             let _ = recorder.borrow().save();
-            on_event(Event::RunStarted(&run));
+            on_event(BatchEvent::RunStarted(&run));
             run
         });
         let mut host_errors = 0;
@@ -127,7 +127,7 @@ impl Batch {
                 recorder.call.runs[index] = run;
                 let reviewed = review(&mut recorder.call.runs[index]);
                 self.finish_run(recorder, index).and(reviewed)?;
-                on_event(Event::RunEnded(&recorder.call.runs[index]));
+                on_event(BatchEvent::RunEnded(&recorder.call.runs[index]));
                 ensure!(
                     host_errors < HOST_ERRORS_MAX,
                     "gave up after {HOST_ERRORS_MAX} runs in a row that did not complete on the hosts"
@@ -141,17 +141,17 @@ impl Batch {
         }
         recorder.borrow_mut().call.ending =
             match result.err().map(anyhow::Error::downcast).transpose()? {
-                None => Ending::Complete,
-                Some(Stop::TimeLimit) => Ending::TimeLimit,
-                Some(Stop::Failure) => Ending::FailFast,
-                Some(Stop::Signal) => Ending::Interrupted,
+                None => InvocationEnd::Complete,
+                Some(Cancelled::TimeLimit) => InvocationEnd::TimeLimit,
+                Some(Cancelled::Failure) => InvocationEnd::FailFast,
+                Some(Cancelled::Signal) => InvocationEnd::Interrupted,
             };
         Ok(())
     }
 
     /// Returns the entry of a run that starts now, which stays true if this process is killed.
     fn unfinished_run(&self, suite: &str, seed: u64) -> Run {
-        let Member { file, command, .. } = &self.suites[suite];
+        let BatchSuite { file, command, .. } = &self.suites[suite];
         Run {
             message: NOT_CHECKED.to_owned(),
             file: file.clone(),
@@ -185,7 +185,7 @@ impl Batch {
         }
     }
 
-    fn is_transient(&self, suite: &str, exit: &Exit) -> bool {
+    fn is_transient(&self, suite: &str, exit: &ProcessOutput) -> bool {
         // The load on other machines is not measured.
         let had_light_load = exit.had_light_load && !self.is_on_hosts(suite);
         let results = exit.results.as_ref().filter(|_| exit.status == Status::Unknown);
@@ -196,17 +196,17 @@ impl Batch {
     /// Frees the `directory` of `run`, which is the attempt with this `number`.
     fn set_aside(&self, run: &mut Run, directory: &Path, number: usize) -> std::io::Result<()> {
         let kept = attempt_directory(directory, number);
-        if self.keep == Keep::None {
+        if self.keep == KeepPolicy::None {
             fs::remove_dir_all(directory)
         } else {
             fs::rename(directory, &kept)
         }?;
-        run.directory = (self.keep != Keep::None).then_some(kept);
+        run.directory = (self.keep != KeepPolicy::None).then_some(kept);
         Ok(())
     }
 
     /// Saves the result of a run, and only then removes its directory.
-    fn finish_run(&self, recorder: &mut Recorder, index: usize) -> Result<()> {
+    fn finish_run(&self, recorder: &mut BatchRecorder, index: usize) -> Result<()> {
         let runs = &mut recorder.call.runs;
         let status = runs[index].status;
         let detailed = || runs.iter().filter(|run| run.status == status && !run.details.is_empty());
@@ -216,9 +216,9 @@ impl Batch {
             runs[index].details.clear();
         }
         let unwanted = runs[index].directory.take_if(|_| match self.keep {
-            Keep::Failed => status == Status::Valid,
-            Keep::All => false,
-            Keep::None => true,
+            KeepPolicy::Failed => status == Status::Valid,
+            KeepPolicy::All => false,
+            KeepPolicy::None => true,
         });
         recorder.save()?;
         if let Some(directory) = unwanted {
@@ -226,17 +226,17 @@ impl Batch {
             let _ = fs::remove_dir_all(directory);
         }
         if self.fail_fast && matches!(status, Status::Invalid | Status::Error) {
-            self.executor.stop(Stop::Failure);
+            self.executor.stop(Cancelled::Failure);
         }
         Ok(())
     }
 }
 
 /// Fills in `run` from what its process has left.
-fn conclude(run: &mut Run, exit: Result<Exit>, keep: Keep) {
+fn conclude(run: &mut Run, exit: Result<ProcessOutput>, keep: KeepPolicy) {
     match exit {
         Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
-        Ok(Exit { status, took, results, error, has_exited_with_verdict, .. }) => {
+        Ok(ProcessOutput { status, took, results, error, has_exited_with_verdict, .. }) => {
             (run.status, run.duration_ms) = (status, took.as_millis() as u64);
             match (status, results) {
                 (Status::CutShort, None) => {}
@@ -251,7 +251,7 @@ fn conclude(run: &mut Run, exit: Result<Exit>, keep: Keep) {
                         run.message = format!("The harness failed: {error}.");
                     }
                     // That of a recorded run replays its directory.
-                    if keep != Keep::None && status != Status::Valid {
+                    if keep != KeepPolicy::None && status != Status::Valid {
                         run.repeat = summary.run.repeat;
                     }
                 }

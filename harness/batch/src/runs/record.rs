@@ -16,7 +16,7 @@ use anyhow::{Context, Result, ensure};
 use results::batch::{Conclusion, Report, Scope, Totals};
 use serde::{Deserialize, Serialize};
 
-use super::call::Call;
+use super::call::Invocation;
 use super::explored::MergedExploration;
 use super::standing;
 
@@ -29,27 +29,27 @@ const FORMAT: u64 = 5;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Record {
+pub struct BatchRecord {
     /// Whether this is meant to be the whole batch, so that every shard must be among the calls.
     #[serde(default)]
     pub merged: bool,
     /// For each part that could not be merged, why.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<String>,
-    pub calls: Vec<Call>,
+    pub calls: Vec<Invocation>,
     /// Each merge unites these again, from the files beside its parts.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
     pub explorations: Vec<MergedExploration>,
 }
 
-impl Record {
+impl BatchRecord {
     pub const FILE: &str = "batch.json";
     /// The record and its reports.
-    pub(crate) const FILES: [&str; 3] = [Record::FILE, Report::JUNIT, Report::MARKDOWN];
+    pub(crate) const FILES: [&str; 3] = [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
 
     /// Parses the record that lies in `directory`. The directories of its runs are looked for beside it, because it may
     /// come from another machine.
-    pub fn parse(text: &str, directory: &Path) -> Result<Record> {
+    pub fn parse(text: &str, directory: &Path) -> Result<BatchRecord> {
         #[derive(Deserialize)]
         struct Version {
             format: u64,
@@ -59,7 +59,7 @@ impl Record {
             (1..=FORMAT).contains(&format),
             "it has format {format}, and this schism reads formats up to {FORMAT}: upgrade it"
         );
-        let mut record: Record = serde_json::from_str(text).context("it is corrupted")?;
+        let mut record: BatchRecord = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
         for call in &mut record.calls {
             call.validate()?;
@@ -69,7 +69,7 @@ impl Record {
     }
 
     /// Adds the calls of `part`, by their start. A call that is there already counts once.
-    pub fn join(&mut self, part: Record) {
+    pub fn join(&mut self, part: BatchRecord) {
         for call in part.calls {
             let first = self.calls.partition_point(|known| known.started < call.started);
             let end = self.calls.partition_point(|known| known.started <= call.started);
@@ -108,7 +108,7 @@ impl Record {
             failures: F,
             scope: BTreeMap<String, Scope>,
             #[serde(flatten)]
-            record: &'r Record,
+            record: &'r BatchRecord,
         }
         let file = File {
             format: FORMAT,
@@ -122,12 +122,14 @@ impl Record {
         serde_json::to_string_pretty(&file).context("failed to encode the record")
     }
 
-    /// Writes those of the [`Record::FILES`] to `directory` that are `wanted`, each atomically.
+    /// Writes those of the [`BatchRecord::FILES`] to `directory` that are `wanted`, each atomically.
     pub fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;
         let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];
-        for (name, text) in Record::FILES.into_iter().zip(texts).filter(|(name, _)| wanted(name)) {
+        for (name, text) in
+            BatchRecord::FILES.into_iter().zip(texts).filter(|(name, _)| wanted(name))
+        {
             results::write_report(&directory.join(name), text.as_bytes())
                 .context("failed to save the result")?;
         }

@@ -8,14 +8,14 @@ use std::path::{Path, PathBuf, absolute};
 use anyhow::Result;
 use results::batch::Run;
 
-use super::call::Call;
+use super::call::Invocation;
 use super::directory::claim;
-use super::explored::Explored;
-use super::record::Record;
+use super::explored::ExplorationShard;
+use super::record::BatchRecord;
 
 /// A call, and the directories in which it is recorded.
-pub struct Recorder {
-    pub call: Call,
+pub struct BatchRecorder {
+    pub call: Invocation,
     /// A directory for this result alone, with its lock.
     claimed: Option<(Location, File)>,
     /// A directory in which the command writes reports of its own.
@@ -39,9 +39,13 @@ impl Location {
     }
 }
 
-impl Recorder {
-    pub fn new(arguments: &str) -> Recorder {
-        Recorder { call: Call::start(secrets::mask(arguments)), claimed: None, shared: None }
+impl BatchRecorder {
+    pub fn new(arguments: &str) -> BatchRecorder {
+        BatchRecorder {
+            call: Invocation::start(secrets::mask(arguments)),
+            claimed: None,
+            shared: None,
+        }
     }
 
     /// Records the call in `directory`, which must not hold another result.
@@ -54,14 +58,14 @@ impl Recorder {
     pub fn share(&mut self, directory: &Path) -> Result<()> {
         self.shared = Some(Location::new(directory)?);
         self.save()?;
-        for report in Record::FILES.into_iter().filter(|&name| name != Record::FILE) {
+        for report in BatchRecord::FILES.into_iter().filter(|&name| name != BatchRecord::FILE) {
             let _ = fs::remove_file(directory.join(report));
         }
         Ok(())
     }
 
     /// Records which part of an exploration the call is.
-    pub fn set_exploration(&mut self, part: Explored) -> Result<()> {
+    pub fn set_exploration(&mut self, part: ExplorationShard) -> Result<()> {
         self.call.exploration = Some(part);
         self.save()
     }
@@ -83,13 +87,16 @@ impl Recorder {
         self.call.runs.push(run);
     }
 
-    pub fn record(&self) -> Record {
+    pub fn record(&self) -> BatchRecord {
         self.record_in(self.directory().unwrap_or(Path::new(".")))
     }
 
-    fn record_in(&self, directory: &Path) -> Record {
+    fn record_in(&self, directory: &Path) -> BatchRecord {
         let directory = (!self.call.is_batch()).then(|| directory.to_owned());
-        Record { calls: vec![Call { directory, ..self.call.clone() }], ..Record::default() }
+        BatchRecord {
+            calls: vec![Invocation { directory, ..self.call.clone() }],
+            ..BatchRecord::default()
+        }
     }
 
     /// Saves the record, and its reports in a claimed directory.
@@ -103,7 +110,7 @@ impl Recorder {
             self.record_in(directory).save(directory, |_| true)?;
         }
         if let Some(directory) = self.shared.as_ref().map(Location::path) {
-            let wanted = |name: &str| name == Record::FILE || wanted(&directory.join(name));
+            let wanted = |name: &str| name == BatchRecord::FILE || wanted(&directory.join(name));
             self.record_in(directory).save(directory, wanted)?;
         }
         Ok(())

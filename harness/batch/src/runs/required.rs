@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use results::batch::{Conclusion, Report, Run};
 use results::known::KnownOutcome;
 
-use super::call::{Call, Ending};
-use super::record::Record;
+use super::call::{Invocation, InvocationEnd};
+use super::record::BatchRecord;
 use super::selection::Shard;
 
 /// Fails `report` for each required failure that no run of `record` shows. If a run that is lacking or has failed
 /// could have shown it, there is only a note.
-pub(super) fn check(record: &Record, report: &mut Report) {
+pub(super) fn check(record: &BatchRecord, report: &mut Report) {
     let united = record.explorations.iter().flat_map(|it| &it.cases);
     let mut failures = missing(record.calls.iter().flat_map(|it| &it.runs).chain(united));
     // Such a call has failed by itself, which a merge must not clear.
@@ -35,9 +35,9 @@ pub(super) fn check(record: &Record, report: &mut Report) {
 }
 
 /// Whether `call` leaves no run to another shard or to a retry.
-fn is_whole_job(call: &Call) -> bool {
+fn is_whole_job(call: &Invocation) -> bool {
     call.shard() == Shard::WHOLE
-        && call.ending == Ending::Complete
+        && call.ending == InvocationEnd::Complete
         && call.runs.iter().all(|it| it.status.is_success())
 }
 

@@ -9,7 +9,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use anyhow::{Result, ensure};
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use serde::{Deserialize, Serialize};
 
 use crate::Seeds;
@@ -34,8 +34,8 @@ pub struct Selection {
     pub seeds: Seeds,
     pub shard: Shard,
     /// What `--set` has given. With other values, a suite and seed are another run.
-    #[serde(default, skip_serializing_if = "Values::is_empty")]
-    pub variables: Values,
+    #[serde(default, skip_serializing_if = "VariableValues::is_empty")]
+    pub variables: VariableValues,
 }
 
 impl Shard {
@@ -132,7 +132,7 @@ mod tests {
 
     fn selection(suites: usize, seeds: &str, shard: &str) -> Selection {
         let suites = (b'a'..).take(suites).map(|name| char::from(name).to_string()).collect();
-        let variables = Values::new();
+        let variables = VariableValues::new();
         Selection {
             suites,
             seeds: seeds.parse().unwrap(),

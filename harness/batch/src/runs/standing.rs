@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools as _;
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use results::batch::{Conclusion, Report, Run, Status, Totals};
 
-use super::call::{Call, Ending};
-use super::record::Record;
+use super::call::{Invocation, InvocationEnd};
+use super::record::BatchRecord;
 use super::required;
 use super::selection::{Selection, Shard};
 
@@ -22,7 +22,7 @@ struct Attempt<'r> {
     /// `None` if it was never started.
     run: Option<&'r Run>,
     /// `None` if its shard is missing, or it is a case of several calls.
-    call: Option<&'r Call>,
+    call: Option<&'r Invocation>,
 }
 
 /// The shards of one batch that no call has reported on.
@@ -33,7 +33,7 @@ struct Gap<'r> {
 }
 
 /// Returns what `record` shows.
-pub(super) fn report(record: &Record) -> Report {
+pub(super) fn report(record: &BatchRecord) -> Report {
     let gaps = if record.merged { gaps(&record.calls) } else { Vec::new() };
     let standing = standing(&record.calls, &gaps);
     let united = &record.explorations;
@@ -64,7 +64,7 @@ pub(super) fn report(record: &Record) -> Report {
         gaps.iter().map(Gap::sentence).chain(record.unread.clone()).chain(errors).collect();
     let searches = united.iter().filter_map(|it| it.cases.last());
     let efforts = searches.map(|it| format!("Exploration of {}: {}", it.suite, it.message));
-    let shard = record.calls.first().map(Call::shard);
+    let shard = record.calls.first().map(Invocation::shard);
     let mut report = Report {
         conclusion: conclusion(&attempts, &problems),
         shard: shard.filter(|&it| !record.merged && it != Shard::WHOLE).map(String::from),
@@ -81,10 +81,10 @@ pub(super) fn report(record: &Record) -> Report {
     report
 }
 
-type BestAttempts<'r> = BTreeMap<((&'r str, u64), &'r Values), Attempt<'r>>;
+type BestAttempts<'r> = BTreeMap<((&'r str, u64), &'r VariableValues), Attempt<'r>>;
 
 /// Returns the attempt that stands for each suite, seed and set of variables. Of equal ones it is the last.
-fn standing<'r>(calls: &'r [Call], gaps: &[Gap<'r>]) -> BestAttempts<'r> {
+fn standing<'r>(calls: &'r [Invocation], gaps: &[Gap<'r>]) -> BestAttempts<'r> {
     let mut standing = BestAttempts::new();
     let mut offer = |key, status, run, call| {
         let attempt = Attempt { status, run, call };
@@ -148,8 +148,9 @@ impl Attempt<'_> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        let was_asked_to_stop =
-            |call: &Call| matches!(call.ending, Ending::TimeLimit | Ending::FailFast);
+        let was_asked_to_stop = |call: &Invocation| {
+            matches!(call.ending, InvocationEnd::TimeLimit | InvocationEnd::FailFast)
+        };
         match self.status {
             Status::Valid | Status::Known => Conclusion::Valid,
             Status::Passed => Conclusion::Passed,
@@ -167,7 +168,7 @@ impl Attempt<'_> {
 
 /// Returns the missing shards. Calls belong to one batch if they have the same suites, seeds, variables and number
 /// of shards.
-fn gaps(calls: &[Call]) -> Vec<Gap<'_>> {
+fn gaps(calls: &[Invocation]) -> Vec<Gap<'_>> {
     let mut gaps = BTreeMap::new();
     for selection in calls.iter().filter_map(|call| call.selection.as_ref()) {
         let Selection { suites, seeds, shard, variables } = selection;
@@ -193,7 +194,7 @@ impl Gap<'_> {
 }
 
 /// Returns a sentence for each round of an exploration that lacks shards.
-fn missing_explorers(record: &Record) -> Vec<String> {
+fn missing_explorers(record: &BatchRecord) -> Vec<String> {
     let mut rounds = BTreeMap::<_, BTreeSet<u16>>::new();
     for part in
         record.calls.iter().filter(|_| record.merged).filter_map(|it| it.exploration.as_ref())
@@ -223,24 +224,26 @@ fn early_ends(standing: &BestAttempts<'_>) -> Vec<String> {
         standing.values().filter(|it| matches!(it.status, Status::CutShort | Status::NotStarted));
     let ends: BTreeSet<_> =
         undone.filter_map(|it| it.call).map(|it| (it.shard(), it.ending)).collect();
-    let sentence = |(shard, ending): (Shard, Ending)| {
+    let sentence = |(shard, ending): (Shard, InvocationEnd)| {
         let subject =
             if shard == Shard::WHOLE { "The batch".to_owned() } else { format!("Shard {shard}") };
         let predicate = match ending {
-            Ending::Complete | Ending::Failed | Ending::WrongUsage => return None,
-            Ending::Unfinished => {
+            InvocationEnd::Complete | InvocationEnd::Failed | InvocationEnd::WrongUsage => {
+                return None;
+            }
+            InvocationEnd::Unfinished => {
                 "had not ended when its record was written: it is still running, or it was killed"
             }
-            Ending::TimeLimit => "reached its time limit",
-            Ending::FailFast => "stopped at its first failure",
-            Ending::Interrupted => "was interrupted",
+            InvocationEnd::TimeLimit => "reached its time limit",
+            InvocationEnd::FailFast => "stopped at its first failure",
+            InvocationEnd::Interrupted => "was interrupted",
         };
         Some(format!("{subject} {predicate}."))
     };
     ends.into_iter().filter_map(sentence).collect()
 }
 
-fn retries(calls: &[Call]) -> Option<String> {
+fn retries(calls: &[Invocation]) -> Option<String> {
     let batches =
         calls.iter().filter_map(|call| Some((&call.selection.as_ref()?.variables, &call.runs)));
     let runs =

@@ -18,12 +18,12 @@ const FAILURES_UNKNOWN: f64 = 0.001;
 const FAILURES_INVALID: f64 = 0.01;
 
 /// The settings of a load, by their names.
-pub(crate) type Load = BTreeMap<String, String>;
+pub(crate) type LoadSettings = BTreeMap<String, String>;
 
 /// The circumstances and the result of one run or round.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions {
-    pub(crate) load: Load,
+    pub(crate) load: LoadSettings,
     /// `None` for a run of a suite, which does not record it.
     pub(crate) machine: Option<String>,
     /// `None` before it has run.
@@ -51,7 +51,7 @@ impl Conditions {
 
     /// Describes a suite, before it runs. Its cluster is what a comparison varies.
     pub fn of_suite(suite: &Suite) -> Conditions {
-        let mut load = Load::new();
+        let mut load = LoadSettings::new();
         let phases = (suite.phases.warm_up, suite.phases.faults, suite.phases.recovery);
         load.insert("phases".to_owned(), format!("{phases:?}"));
         flatten("workloads", &to_value(&suite.workloads), &mut load);

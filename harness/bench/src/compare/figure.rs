@@ -14,7 +14,7 @@ const NONE: f64 = 0.5;
 
 /// What was measured. Names of workloads and functions come first, so that figures are sorted by them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Figure {
+pub struct ComparedMetric {
     /// Workload, or workload and function: `register`, `register.read`.
     pub of: String,
     pub quantity: Quantity,
@@ -57,13 +57,13 @@ impl fmt::Display for Quantity {
 
 /// Whether figures include the times in which the load generator was behind its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Delays {
+pub(super) enum DelayAccounting {
     Included,
     Removed,
 }
 
 /// Returns the figures of a run. Percentiles for which it has too few operations are left out.
-pub(super) fn figures(summary: &Summary, delays: Delays) -> BTreeMap<Figure, f64> {
+pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<ComparedMetric, f64> {
     let mut figures = BTreeMap::new();
     let seconds = working_seconds(summary);
     for (workload, it) in &summary.workloads {
@@ -73,11 +73,12 @@ pub(super) fn figures(summary: &Summary, delays: Delays) -> BTreeMap<Figure, f64
         let all = (counts.total() + it.load.map_or(0, |load| load.due - load.sent)).max(1);
         let ok = (counts.ok as f64).max(NONE);
         let mut add = |of: &str, quantity, value: f64| {
-            figures.insert(Figure { of: of.to_owned(), quantity }, value);
+            figures.insert(ComparedMetric { of: of.to_owned(), quantity }, value);
         };
         add(workload, Quantity::Throughput, ok / seconds);
         add(workload, Quantity::Answered, ok * 100.0 / all as f64);
-        let is_late = delays == Delays::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
+        let is_late =
+            delays == DelayAccounting::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
         for (name, function) in functions() {
             for (quantity, value) in
                 percentiles(function.service_us.filter(|_| is_late).or(function.latency_us))
@@ -90,10 +91,10 @@ pub(super) fn figures(summary: &Summary, delays: Delays) -> BTreeMap<Figure, f64
 }
 
 /// Returns the figures of a benchmark: its highest sustained rate, and throughput, answers and latencies at each rate.
-pub(super) fn of_steps(steps: &[Step], delays: Delays) -> BTreeMap<Figure, f64> {
+pub(super) fn of_steps(steps: &[Step], delays: DelayAccounting) -> BTreeMap<ComparedMetric, f64> {
     let throughput = |step: &Step| match delays {
-        Delays::Included => step.throughput().max(NONE),
-        Delays::Removed => step.undelayed_throughput(step.throughput()).max(NONE),
+        DelayAccounting::Included => step.throughput().max(NONE),
+        DelayAccounting::Removed => step.undelayed_throughput(step.throughput()).max(NONE),
     };
     let highest = Step::sustained(steps).map(throughput).fold(NONE, f64::max);
     // Without a step that was too much, the highest rate is only what was asked for.
@@ -107,8 +108,11 @@ pub(super) fn of_steps(steps: &[Step], delays: Delays) -> BTreeMap<Figure, f64> 
             for (quantity, percentile) in
                 [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)]
             {
-                let share =
-                    if delays == Delays::Removed { step.undelayed_share(percentile) } else { 1.0 };
+                let share = if delays == DelayAccounting::Removed {
+                    step.undelayed_share(percentile)
+                } else {
+                    1.0
+                };
                 figures.push((
                     format!("{} {kind}", step.name()),
                     quantity,
@@ -119,7 +123,7 @@ pub(super) fn of_steps(steps: &[Step], delays: Delays) -> BTreeMap<Figure, f64> 
     }
     figures
         .into_iter()
-        .filter_map(|(of, quantity, value)| Some((Figure { of, quantity }, value?)))
+        .filter_map(|(of, quantity, value)| Some((ComparedMetric { of, quantity }, value?)))
         .collect()
 }
 

@@ -26,11 +26,11 @@ use checker::{Undecided, Waived};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
 pub use self::conditions::{Conditions, flatten};
-pub(crate) use self::figure::{Figure, Quantity};
+pub(crate) use self::figure::{ComparedMetric, Quantity};
 pub use self::ratio::{FEWEST_RUNS, Ratio};
-pub(crate) use self::side::{PropertyName, Run, Side};
-pub use self::side::{Round, read_rounds};
-pub use self::turns::Turns;
+pub use self::side::{BenchRound, read_rounds};
+pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
+pub use self::turns::AlternatingRuns;
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
 const CHANCE: f64 = 0.05;
@@ -39,7 +39,7 @@ const SUSPICIOUS: f64 = 0.2;
 
 /// How two sides differ in one respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Change {
+pub(crate) enum Difference {
     None,
     Better,
     /// It looks worse, but so few runs can show that by chance.
@@ -57,18 +57,18 @@ pub struct PropertyChange {
     pub(crate) runs: [usize; 2],
     /// A run that broke it, of the second side if there is one.
     pub(crate) example: PathBuf,
-    pub(crate) change: Change,
+    pub(crate) change: Difference,
 }
 
 /// A figure that all runs have.
 #[derive(Clone, Debug)]
 pub struct FigureChange {
-    pub figure: Figure,
+    pub figure: ComparedMetric,
     /// The median before and after.
     pub medians: [f64; 2],
     /// `None` with fewer than three runs on a side.
     pub ratio: Option<Ratio>,
-    pub(crate) change: Change,
+    pub(crate) change: Difference,
 }
 
 /// The result of a comparison.
@@ -87,7 +87,7 @@ pub struct Comparison {
     pub promises: Vec<PropertyChange>,
     pub figures: Vec<FigureChange>,
     /// The figures that some run lacks, such as a percentile for which it has too few operations.
-    pub(crate) missing_figures: BTreeSet<Figure>,
+    pub(crate) missing_figures: BTreeSet<ComparedMetric>,
 }
 
 impl Comparison {
@@ -102,7 +102,7 @@ impl Comparison {
                 ensure!(one == other, "a sweep can only be compared with another sweep");
             }
         }
-        let (mut before, mut after) = (Side::read(before)?, Side::read(after)?);
+        let (mut before, mut after) = (ComparisonSide::read(before)?, ComparisonSide::read(after)?);
         // So that one run can be compared with all others of its suite.
         before.runs.retain(|run| after.runs.iter().all(|other| other.directory != run.directory));
         ensure!(!before.runs.is_empty(), "both sides are the same runs");
@@ -116,12 +116,12 @@ impl Comparison {
     }
 
     /// Compares two sides. `pairs` says that they have as many runs, which were made alternately.
-    pub(crate) fn of(before: &Side, after: &Side, pairs: bool) -> Comparison {
+    pub(crate) fn of(before: &ComparisonSide, after: &ComparisonSide, pairs: bool) -> Comparison {
         Comparison::at(before, after, pairs, CHANCE)
     }
 
     /// Compares two sides so that equal ones differ with the probability `alpha`.
-    fn at(before: &Side, after: &Side, pairs: bool, alpha: f64) -> Comparison {
+    fn at(before: &ComparisonSide, after: &ComparisonSide, pairs: bool, alpha: f64) -> Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let broken = before.runs.iter().chain(&after.runs).flat_map(|run| run.broken.clone());
@@ -129,20 +129,23 @@ impl Comparison {
         let level = alpha / broken.len().max(1) as f64;
         let promises = broken.into_iter().map(|promise| {
             let broken = [before.broke(&promise), after.broke(&promise)];
-            let broke = |run: &&Run| run.broken.contains(&promise);
+            let broke = |run: &&ComparedRun| run.broken.contains(&promise);
             let example = after.runs.iter().chain(&before.runs).find(broke);
             let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every unknown run hides a violation.
             let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
             let change = match change_of_promise(broken, runs, level) {
-                Change::Better if change_of_promise(at_worst, runs, level) != Change::Better => {
-                    Change::None
+                Difference::Better
+                    if change_of_promise(at_worst, runs, level) != Difference::Better =>
+                {
+                    Difference::None
                 }
                 change => change,
             };
             PropertyChange { promise, broken, runs, example, change }
         });
-        let loops = |side: &Side| side.runs.iter().map(|run| run.workloads.clone()).collect();
+        let loops =
+            |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];
         let lacks_latencies = all[0] != all[1];
         let mut missing_figures = before
@@ -161,7 +164,7 @@ impl Comparison {
         let figures = common.iter().map(|(figure, before, after)| {
             let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
-            let change = ratio.map_or(Change::None, |ratio| change_of_figure(figure, ratio));
+            let change = ratio.map_or(Difference::None, |ratio| change_of_figure(figure, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
             FigureChange { figure: figure.clone(), medians, ratio, change }
         });
@@ -179,31 +182,34 @@ impl Comparison {
     }
 
     /// Returns the most severe change.
-    pub(crate) fn worst(&self) -> Change {
+    pub(crate) fn worst(&self) -> Difference {
         let promises = self.promises.iter().map(|it| it.change);
-        promises.chain(self.figures.iter().map(|it| it.change)).fold(Change::None, Change::max)
+        promises
+            .chain(self.figures.iter().map(|it| it.change))
+            .fold(Difference::None, Difference::max)
     }
 }
 
 /// Returns the figures of `run`, and for each median the p99 that belongs to it.
-fn expected_figures(run: &Run) -> impl Iterator<Item = Figure> {
+fn expected_figures(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
     let medians = run.figures.keys().filter(|it| it.quantity == Quantity::Median);
     run.figures
         .keys()
         .cloned()
-        .chain(medians.map(|it| Figure { of: it.of.clone(), quantity: Quantity::P99 }))
+        .chain(medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 }))
 }
 
 /// If some rounds have a run on each side, leaves only these and returns true. A round lacks a run if that was
 /// interrupted.
-fn pair(before: &mut Side, after: &mut Side) -> bool {
-    let rounds = |side: &Side| -> BTreeSet<(PathBuf, u64)> {
-        let rounds = side.runs.iter().filter_map(Turns::round);
+fn pair(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
+    let rounds = |side: &ComparisonSide| -> BTreeSet<(PathBuf, u64)> {
+        let rounds = side.runs.iter().filter_map(AlternatingRuns::round);
         rounds.map(|(above, round)| (above.to_owned(), round)).collect()
     };
     let both = &rounds(before) & &rounds(after);
-    let is_paired = |run: &Run| {
-        Turns::round(run).is_some_and(|(above, round)| both.contains(&(above.to_owned(), round)))
+    let is_paired = |run: &ComparedRun| {
+        AlternatingRuns::round(run)
+            .is_some_and(|(above, round)| both.contains(&(above.to_owned(), round)))
     };
     if !both.is_empty() {
         before.runs.retain(is_paired);
@@ -212,17 +218,17 @@ fn pair(before: &mut Side, after: &mut Side) -> bool {
     !both.is_empty()
 }
 
-fn change_of_figure(figure: &Figure, ratio: Ratio) -> Change {
+fn change_of_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     match (ratio.is_higher(), ratio.is_lower()) {
-        (false, false) => Change::None,
-        (is_higher, _) if is_higher == figure.quantity.should_be_high() => Change::Better,
-        _ => Change::Worse,
+        (false, false) => Difference::None,
+        (is_higher, _) if is_higher == figure.quantity.should_be_high() => Difference::Better,
+        _ => Difference::Worse,
     }
 }
 
 /// Compares how many runs broke a promise, of all `runs` on each side. `level` is the probability of chance below
 /// which a difference counts as one.
-fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Change {
+fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
     let all = |of: [usize; 2]| (of[0] + of[1]) as u64;
     // The probability that as many or more of the runs that broke it are on this side.
     let by_chance = |side: usize| {
@@ -231,10 +237,10 @@ fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Change
         drawn.map_or(1.0, |drawn| drawn.sf(fewer as u64))
     };
     match [by_chance(0), by_chance(1)] {
-        [_, after] if after <= level => Change::Worse,
-        [before, _] if before <= level => Change::Better,
-        [_, after] if after <= SUSPICIOUS || broken[0] == 0 => Change::Unclear,
-        _ => Change::None,
+        [_, after] if after <= level => Difference::Worse,
+        [before, _] if before <= level => Difference::Better,
+        [_, after] if after <= SUSPICIOUS || broken[0] == 0 => Difference::Unclear,
+        _ => Difference::None,
     }
 }
 

@@ -12,7 +12,8 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::side::read_versioned;
 use super::{
-    CHANCE, Change, Comparison, Figure, PropertyChange, Run, Side, change_of_promise, conditions,
+    CHANCE, ComparedMetric, ComparedRun, Comparison, ComparisonSide, Difference, PropertyChange,
+    change_of_promise, conditions,
 };
 
 /// Whether `directory` is that of a sweep.
@@ -46,7 +47,7 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
     for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
         all.promises.extend(promises(name, *cells, homes, chance));
         let figures = Comparison::at(old, new, false, chance).figures.into_iter();
-        all.figures.extend(figures.filter(|it| it.change != Change::None).map(|mut it| {
+        all.figures.extend(figures.filter(|it| it.change != Difference::None).map(|mut it| {
             it.figure.of = format!("{name}: {}", it.figure.of);
             it
         }));
@@ -58,7 +59,7 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
 fn gaps(
     sweeps: [&Sweep; 2],
     pairs: &[(String, [&Cell; 2])],
-    sides: &[[Side; 2]],
+    sides: &[[ComparisonSide; 2]],
 ) -> Vec<Undecided> {
     let other_load = pairs.iter().zip(sides).find_map(|((name, _), [old, new])| {
         Some(
@@ -87,23 +88,23 @@ fn gaps(
 }
 
 /// Reads the runs of a cell, with the figures of its keyspace.
-fn side(home: &Path, cell: &Cell) -> Result<Side> {
+fn side(home: &Path, cell: &Cell) -> Result<ComparisonSide> {
     let mut runs = Vec::new();
     for run in &cell.runs {
-        runs.extend(Side::read(&home.join(run))?.runs);
+        runs.extend(ComparisonSide::read(&home.join(run))?.runs);
     }
     let of_function = format!("{}.", cell.keyspace);
     for run in &mut runs {
         run.figures.retain(|it, _| it.of == cell.keyspace || it.of.starts_with(&of_function));
     }
-    Ok(Side { runs })
+    Ok(ComparisonSide { runs })
 }
 
 /// Returns a run for each seed of one sweep, with the geometric mean of each figure over the cells that always have it.
-fn means(cells: &[[Side; 2]], sweep: usize) -> Side {
+fn means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSide {
     let seeds = cells.iter().map(|sides| sides[sweep].runs.len()).min().unwrap_or(0);
     let runs = (0..seeds).map(|seed| {
-        let mut logarithms = BTreeMap::<&Figure, Vec<f64>>::new();
+        let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
         for sides in cells {
             let figures = sides[sweep].runs[seed].figures.iter();
             for (figure, value) in
@@ -112,13 +113,13 @@ fn means(cells: &[[Side; 2]], sweep: usize) -> Side {
                 logarithms.entry(figure).or_default().push(value.ln());
             }
         }
-        let means = logarithms.into_iter().map(|(Figure { of, quantity }, all)| {
-            let figure = Figure { of: format!("all cells: {of}"), quantity: *quantity };
+        let means = logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
+            let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
             (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
         });
-        Run { figures: means.collect(), ..Run::default() }
+        ComparedRun { figures: means.collect(), ..ComparedRun::default() }
     });
-    Side { runs: runs.collect() }
+    ComparisonSide { runs: runs.collect() }
 }
 
 /// Returns the promises of a cell whose verdict was gained or lost, or that are broken clearly more or less often.
@@ -150,13 +151,13 @@ fn change(
     runs: [usize; 2],
     is_guaranteed: bool,
     chance: f64,
-) -> Option<Change> {
+) -> Option<Difference> {
     match (change_of_promise(broken, runs, chance), broken.into()) {
-        (clear @ (Change::Worse | Change::Better), _) => Some(clear),
-        (_, (0, 1..)) if is_guaranteed => Some(Change::Worse),
-        (_, (1.., 0)) if is_guaranteed => Some(Change::Better),
-        (_, (0, after)) if after == runs[1] => Some(Change::Unclear),
-        (_, (0, 1..) | (1.., 0)) => Some(Change::None),
+        (clear @ (Difference::Worse | Difference::Better), _) => Some(clear),
+        (_, (0, 1..)) if is_guaranteed => Some(Difference::Worse),
+        (_, (1.., 0)) if is_guaranteed => Some(Difference::Better),
+        (_, (0, after)) if after == runs[1] => Some(Difference::Unclear),
+        (_, (0, 1..) | (1.., 0)) => Some(Difference::None),
         _ => None,
     }
 }
@@ -168,12 +169,15 @@ mod tests {
     #[test]
     fn a_single_violation_loses_a_verdict_only_where_it_was_guaranteed() {
         let of = |broken, is_guaranteed| change(broken, [3, 3], is_guaranteed, 0.001);
-        assert_eq!([of([0, 1], true), of([1, 0], true)], [Change::Worse, Change::Better].map(Some));
+        assert_eq!(
+            [of([0, 1], true), of([1, 0], true)],
+            [Difference::Worse, Difference::Better].map(Some)
+        );
         assert_eq!(
             [of([0, 1], false), of([0, 3], false)],
-            [Change::None, Change::Unclear].map(Some)
+            [Difference::None, Difference::Unclear].map(Some)
         );
         assert_eq!([of([0, 0], true), of([1, 3], false)], [None; 2]);
-        assert_eq!(change([1, 19], [20, 20], false, 0.001), Some(Change::Worse));
+        assert_eq!(change([1, 19], [20, 20], false, 0.001), Some(Difference::Worse));
     }
 }

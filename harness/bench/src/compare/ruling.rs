@@ -3,7 +3,7 @@
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
 
-use super::{Change, Comparison, Figure, FigureChange, Side, conditions};
+use super::{ComparedMetric, Comparison, ComparisonSide, Difference, FigureChange, conditions};
 
 /// A latency, or a rate, whose ratio is beyond these is worth more runs, even if that may be chance.
 const LATENCY_RATIO_MAX: f64 = 3.0;
@@ -23,9 +23,13 @@ impl FigureChange {
 
 impl Comparison {
     /// Compares two sides, and finds what makes their measurements unsound.
-    pub(super) fn checked(before: &Side, after: &Side, pairs: bool) -> Comparison {
+    pub(super) fn checked(
+        before: &ComparisonSide,
+        after: &ComparisonSide,
+        pairs: bool,
+    ) -> Comparison {
         let mut comparison = Comparison::of(before, after, pairs);
-        let [old, new] = [before, after].map(Side::conditions);
+        let [old, new] = [before, after].map(ComparisonSide::conditions);
         comparison.gaps = conditions::gaps(&old, &new, pairs);
         comparison.gaps.extend(conditions::more_failures(&old, &new).into_iter().map(|it| {
             it.map_or_else(
@@ -35,11 +39,13 @@ impl Comparison {
         }));
         comparison.waived = conditions::waived(&old, &new);
         let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), pairs);
-        if (comparison.with_change(Change::Worse).count() > 0)
-            != (undelayed.with_change(Change::Worse).count() > 0)
+        if (comparison.with_change(Difference::Worse).count() > 0)
+            != (undelayed.with_change(Difference::Worse).count() > 0)
         {
             let worse = names(
-                comparison.with_change(Change::Worse).chain(undelayed.with_change(Change::Worse)),
+                comparison
+                    .with_change(Difference::Worse)
+                    .chain(undelayed.with_change(Difference::Worse)),
             );
             comparison.gaps.push(Reason::LateGenerator.because(format!(
                 "the generator's delays decide whether these are worse: {worse}"
@@ -60,9 +66,9 @@ impl Comparison {
         for figure in comparison
             .figures
             .iter_mut()
-            .filter(|it| it.change == Change::None && it.may_be_much_worse())
+            .filter(|it| it.change == Difference::None && it.may_be_much_worse())
         {
-            figure.change = Change::Unclear;
+            figure.change = Difference::Unclear;
         }
         comparison
     }
@@ -71,15 +77,16 @@ impl Comparison {
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
         let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
-        let is_slower = self.with_change(Change::Worse).count() > 0
+        let is_slower = self.with_change(Difference::Worse).count() > 0
             && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
-        let is_violated = is_slower || self.promises.iter().any(|it| it.change == Change::Worse);
+        let is_violated =
+            is_slower || self.promises.iter().any(|it| it.change == Difference::Worse);
         let mut ruling = Ruling::of(is_violated, gaps, waivers);
         ruling.waived.extend(self.waived.iter().cloned());
         ruling
     }
 
-    fn with_change(&self, change: Change) -> impl Iterator<Item = &Figure> {
+    fn with_change(&self, change: Difference) -> impl Iterator<Item = &ComparedMetric> {
         self.figures.iter().filter(move |it| it.change == change).map(|it| &it.figure)
     }
 
@@ -92,12 +99,15 @@ impl Comparison {
         let properties = self
             .promises
             .iter()
-            .filter(|it| it.change == Change::Unclear)
+            .filter(|it| it.change == Difference::Unclear)
             .map(|it| &it.promise)
             .join(", ");
         let details = [
             ("violated more often, which may be chance", properties),
-            ("much worse, but the runs vary too much", names(self.with_change(Change::Unclear))),
+            (
+                "much worse, but the runs vary too much",
+                names(self.with_change(Difference::Unclear)),
+            ),
         ];
         let details = details.into_iter().filter(|(_, names)| !names.is_empty());
         details.map(|(how, names)| Reason::Inconclusive.because(format!("{names}: {how}")))
@@ -117,7 +127,7 @@ impl Comparison {
     }
 }
 
-fn names<'f>(figures: impl Iterator<Item = &'f Figure>) -> String {
+fn names<'f>(figures: impl Iterator<Item = &'f ComparedMetric>) -> String {
     let mut names = figures.map(|it| format!("{} {}", it.of, it.quantity));
     let shown = names.by_ref().take(NAMES_MAX).join(", ");
     match names.count() {

@@ -12,9 +12,9 @@ use results::{RunDirectory, RunInfo, Summary};
 use serde::de::DeserializeOwned;
 use walkdir::{DirEntry, WalkDir};
 
-use super::Turns;
+use super::AlternatingRuns;
 use super::conditions::Conditions;
-use super::figure::{Delays, Figure, figures, is_open_loop, of_steps};
+use super::figure::{ComparedMetric, DelayAccounting, figures, is_open_loop, of_steps};
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
 const DEPTH: usize = 6;
@@ -24,14 +24,14 @@ pub(crate) type PropertyName = String;
 
 /// One run: the promises that it broke, and its figures.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Run {
+pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
     pub(crate) broken: BTreeSet<PropertyName>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
-    pub(crate) figures: BTreeMap<Figure, f64>,
+    pub(crate) figures: BTreeMap<ComparedMetric, f64>,
     /// The figures without the delays of the load generator.
-    pub(crate) undelayed: BTreeMap<Figure, f64>,
+    pub(crate) undelayed: BTreeMap<ComparedMetric, f64>,
     pub(crate) conditions: Conditions,
     /// Its workloads, and whether each was an open loop.
     pub(crate) workloads: BTreeMap<String, bool>,
@@ -39,23 +39,24 @@ pub(crate) struct Run {
 
 /// The runs of one side, in the order of their names. All have the same workloads.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Side {
-    pub(crate) runs: Vec<Run>,
+pub(crate) struct ComparisonSide {
+    pub(crate) runs: Vec<ComparedRun>,
 }
 
 /// A finished benchmark.
-pub struct Round {
+pub struct BenchRound {
     pub directory: PathBuf,
     pub bench: Bench,
     /// How the gate in which it was a new round ended, if that did not pass.
     pub(crate) failed_gate: Option<String>,
 }
 
-impl Round {
-    fn read(directory: PathBuf) -> Result<Round> {
+impl BenchRound {
+    fn read(directory: PathBuf) -> Result<BenchRound> {
         let bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
-        let file =
-            Turns::home_of_new(&directory).map(|it| it.join(Gate::FILE)).filter(|it| it.is_file());
+        let file = AlternatingRuns::home_of_new(&directory)
+            .map(|it| it.join(Gate::FILE))
+            .filter(|it| it.is_file());
         let gate: Option<Gate> = file.map(|it| read_versioned(&it, Gate::FORMAT)).transpose()?;
         let failed_gate = gate.and_then(|gate| {
             let ending = match gate.ruling.verdict() {
@@ -66,7 +67,7 @@ impl Round {
             };
             Some(format!("the gate against {} {ending}", gate.baseline?))
         });
-        Ok(Round { directory, bench, failed_gate })
+        Ok(BenchRound { directory, bench, failed_gate })
     }
 
     fn conditions(&self) -> Conditions {
@@ -76,7 +77,7 @@ impl Round {
     }
 
     /// Returns the conditions of the `rounds` of a gate.
-    pub fn gated(rounds: &[Round]) -> Vec<Conditions> {
+    pub fn gated(rounds: &[BenchRound]) -> Vec<Conditions> {
         rounds
             .iter()
             .map(|it| it.conditions().with_rates(it.bench.steps.iter().map(Step::name)))
@@ -84,10 +85,10 @@ impl Round {
     }
 }
 
-impl Side {
+impl ComparisonSide {
     /// Reads all finished runs at `path`: a run directory, or a directory with runs of one suite.
-    pub(crate) fn read(path: &Path) -> Result<Side> {
-        let (mut runs, mut suites) = (Vec::<Run>::new(), BTreeSet::new());
+    pub(crate) fn read(path: &Path) -> Result<ComparisonSide> {
+        let (mut runs, mut suites) = (Vec::<ComparedRun>::new(), BTreeSet::new());
         for directory in run_directories(path)? {
             let is_bench = directory.join(Bench::FILE).is_file();
             let (info, run) = if is_bench { read_bench(directory) } else { read_run(directory) }?;
@@ -106,7 +107,7 @@ impl Side {
                 path.display()
             );
         }
-        Ok(Side { runs })
+        Ok(ComparisonSide { runs })
     }
 
     pub(super) fn conditions(&self) -> Vec<Conditions> {
@@ -114,12 +115,12 @@ impl Side {
     }
 
     /// Returns this side without the delays of the load generator.
-    pub(super) fn undelayed(&self) -> Side {
-        Side {
+    pub(super) fn undelayed(&self) -> ComparisonSide {
+        ComparisonSide {
             runs: self
                 .runs
                 .iter()
-                .map(|run| Run { figures: run.undelayed.clone(), ..run.clone() })
+                .map(|run| ComparedRun { figures: run.undelayed.clone(), ..run.clone() })
                 .collect(),
         }
     }
@@ -135,16 +136,16 @@ impl Side {
     }
 
     /// Returns the values of `figure`, or `None` if a run lacks it.
-    pub(super) fn values(&self, figure: &Figure) -> Option<Vec<f64>> {
+    pub(super) fn values(&self, figure: &ComparedMetric) -> Option<Vec<f64>> {
         self.runs.iter().map(|run| run.figures.get(figure).copied()).collect()
     }
 }
 
 /// Reads the finished benchmarks at `path` and below it, in the order of their directories.
-pub fn read_rounds(path: &Path) -> Result<Vec<Round>> {
+pub fn read_rounds(path: &Path) -> Result<Vec<BenchRound>> {
     let directories =
         run_directories(path)?.into_iter().filter(|it| it.join(Bench::FILE).is_file());
-    let mut rounds = directories.map(Round::read).collect::<Result<Vec<_>>>()?;
+    let mut rounds = directories.map(BenchRound::read).collect::<Result<Vec<_>>>()?;
     rounds.retain(|it| !it.bench.run.interrupted);
     Ok(rounds)
 }
@@ -164,11 +165,11 @@ fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
             walk.skip_current_dir();
         }
     }
-    directories.retain(|it| !Turns::is_baseline_below(it, &top));
+    directories.retain(|it| !AlternatingRuns::is_baseline_below(it, &top));
     Ok(directories)
 }
 
-fn read_run(directory: PathBuf) -> Result<(RunInfo, Run)> {
+fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let files = RunDirectory::open(&directory)?;
     let summary: Summary = read(&files.summary())?;
     let findings: Vec<Finding> = read(&files.findings())?;
@@ -176,28 +177,28 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, Run)> {
         summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
     let is_unknown = summary.verdict == Verdict::Unknown;
     let plan = decoding::read_text(files.plan()).ok().and_then(|it| Plan::parse("plan", &it).ok());
-    let run = Run {
+    let run = ComparedRun {
         directory,
         is_unknown,
         broken: broken(&findings),
-        figures: figures(&summary, Delays::Included),
-        undelayed: figures(&summary, Delays::Removed),
+        figures: figures(&summary, DelayAccounting::Included),
+        undelayed: figures(&summary, DelayAccounting::Removed),
         conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
         workloads,
     };
     Ok((summary.run, run))
 }
 
-fn read_bench(directory: PathBuf) -> Result<(RunInfo, Run)> {
-    let round = Round::read(directory)?;
+fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
+    let round = BenchRound::read(directory)?;
     let conditions = round.conditions();
-    let Round { directory, bench, .. } = round;
-    let run = Run {
+    let BenchRound { directory, bench, .. } = round;
+    let run = ComparedRun {
         directory,
         broken: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
         is_unknown: bench.ruling.verdict() == Verdict::Unknown,
-        figures: of_steps(&bench.steps, Delays::Included),
-        undelayed: of_steps(&bench.steps, Delays::Removed),
+        figures: of_steps(&bench.steps, DelayAccounting::Included),
+        undelayed: of_steps(&bench.steps, DelayAccounting::Removed),
         conditions,
         workloads: [("a benchmark".to_owned(), true)].into(),
     };

@@ -16,13 +16,13 @@ pub(super) fn normal(random: &mut ChaCha8Rng) -> f64 {
 
 /// Draws runs of two sides that alternated on a machine whose speed drifts by 10 %, with 3 % of noise in each figure.
 /// The second side is `slower` times as slow.
-fn turns(random: &mut ChaCha8Rng, slower: f64) -> [Side; 2] {
-    let mut sides = [Side::default(), Side::default()];
+fn turns(random: &mut ChaCha8Rng, slower: f64) -> [ComparisonSide; 2] {
+    let mut sides = [ComparisonSide::default(), ComparisonSide::default()];
     for _ in 0..ROUNDS {
         let machine = (0.1 * normal(random)).exp();
         for (side, factor) in sides.iter_mut().zip([1.0, slower]) {
             let mut value = |factor: f64| 100.0 * factor * (0.03 * normal(random)).exp();
-            let of = |name: &str, quantity| Figure { of: name.to_owned(), quantity };
+            let of = |name: &str, quantity| ComparedMetric { of: name.to_owned(), quantity };
             let figures = [
                 (of("r", Quantity::Throughput), value(1.0 / (machine * factor))),
                 (of("r.read", Quantity::Median), value(machine * factor)),
@@ -30,14 +30,14 @@ fn turns(random: &mut ChaCha8Rng, slower: f64) -> [Side; 2] {
                 (of("r.write", Quantity::Median), value(machine * factor)),
                 (of("r.write", Quantity::P99), value(machine * factor)),
             ];
-            side.runs.push(Run { figures: figures.into(), ..Run::default() });
+            side.runs.push(ComparedRun { figures: figures.into(), ..ComparedRun::default() });
         }
     }
     sides
 }
 
 /// Returns the part of drawn comparisons whose result is `change`.
-fn share(change: Change, slower: f64) -> f64 {
+fn share(change: Difference, slower: f64) -> f64 {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let drawn = (0..TRIALS).filter(|_| {
         let [before, after] = turns(&mut random, slower);
@@ -48,52 +48,60 @@ fn share(change: Change, slower: f64) -> f64 {
 
 #[test]
 fn equal_sides_differ_in_at_most_one_of_twenty_comparisons() {
-    let none = share(Change::None, 1.0);
+    let none = share(Difference::None, 1.0);
     assert!(none >= 0.95, "only {none} without a difference");
 }
 
 #[test]
 fn a_tenth_slower_is_found_though_the_machine_drifts_as_much() {
-    let worse = share(Change::Worse, 1.1);
+    let worse = share(Difference::Worse, 1.1);
     assert!(worse >= 0.95, "only {worse} found");
 }
 
 #[test]
 fn a_broken_promise_is_worse_only_if_chance_would_hardly_spare_the_other_side() {
     let change = |broken, runs| change_of_promise(broken, runs, CHANCE);
-    assert_eq!(change([0, 10], [10, 10]), Change::Worse);
-    assert_eq!(change([10, 0], [10, 10]), Change::Better);
-    assert_eq!(change([0, 1], [1, 1]), Change::Unclear);
-    assert_eq!(change([1, 5], [10, 10]), Change::Unclear);
-    assert_eq!(change([1, 0], [10, 10]), Change::None);
-    assert_eq!(change([10, 10], [10, 10]), Change::None);
-    assert_eq!(change([4, 5], [10, 10]), Change::None);
+    assert_eq!(change([0, 10], [10, 10]), Difference::Worse);
+    assert_eq!(change([10, 0], [10, 10]), Difference::Better);
+    assert_eq!(change([0, 1], [1, 1]), Difference::Unclear);
+    assert_eq!(change([1, 5], [10, 10]), Difference::Unclear);
+    assert_eq!(change([1, 0], [10, 10]), Difference::None);
+    assert_eq!(change([10, 10], [10, 10]), Difference::None);
+    assert_eq!(change([4, 5], [10, 10]), Difference::None);
 }
 
 #[test]
 fn unknown_runs_are_no_evidence_for_a_side() {
-    let invalid = Run { broken: ["lost-writes".to_owned()].into(), ..Run::default() };
-    let before = Side { runs: vec![invalid; 5] };
+    let invalid =
+        ComparedRun { broken: ["lost-writes".to_owned()].into(), ..ComparedRun::default() };
+    let before = ComparisonSide { runs: vec![invalid; 5] };
     let change = |unknown| {
-        let runs = (0..5).map(|run| Run { is_unknown: run < unknown, ..Run::default() }).collect();
-        Comparison::of(&before, &Side { runs }, true).worst()
+        let runs = (0..5)
+            .map(|run| ComparedRun { is_unknown: run < unknown, ..ComparedRun::default() })
+            .collect();
+        Comparison::of(&before, &ComparisonSide { runs }, true).worst()
     };
-    assert_eq!([0, 2, 3].map(change), [Change::Better, Change::None, Change::None]);
+    assert_eq!([0, 2, 3].map(change), [Difference::Better, Difference::None, Difference::None]);
 }
 
 /// Returns three runs with this median, and with the second one without the generator's delays.
-fn side([measured, undelayed]: [f64; 2]) -> Side {
-    let median = |us: f64| [(Figure { of: "r".to_owned(), quantity: Quantity::Median }, us)].into();
-    let run = |factor| Run {
+fn side([measured, undelayed]: [f64; 2]) -> ComparisonSide {
+    let median =
+        |us: f64| [(ComparedMetric { of: "r".to_owned(), quantity: Quantity::Median }, us)].into();
+    let run = |factor| ComparedRun {
         figures: median(measured * factor),
         undelayed: median(undelayed * factor),
-        ..Run::default()
+        ..ComparedRun::default()
     };
-    Side { runs: [1.0, 1.01, 1.02].map(run).into() }
+    ComparisonSide { runs: [1.0, 1.01, 1.02].map(run).into() }
 }
 
 /// Returns the verdict, and the reasons that are not `waived`.
-fn rule(before: &Side, after: &Side, waived: Option<Reason>) -> (Verdict, Vec<Reason>) {
+fn rule(
+    before: &ComparisonSide,
+    after: &ComparisonSide,
+    waived: Option<Reason>,
+) -> (Verdict, Vec<Reason>) {
     let waivers = Vec::from_iter(waived.map(|it| format!("{it}=a test").parse().unwrap()));
     let ruling = Comparison::checked(before, after, false).ruling(&waivers);
     (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).collect())

@@ -4,7 +4,7 @@ use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
 use results::{Style, align_columns, gaps};
 
-use super::{Change, Comparison, FigureChange, PropertyChange, Quantity};
+use super::{Comparison, Difference, FigureChange, PropertyChange, Quantity};
 
 /// Formats a comparison: its result in a sentence, then each violated property, each figure, and the gaps.
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
@@ -40,7 +40,7 @@ pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
             let reasons = ruling.undecided.iter().map(|it| it.reason.name().replace('-', " "));
             format!("Unknown: {}", reasons.unique().join(", "))
         }
-        Verdict::Valid if comparison.worst() == Change::Better => "Better".to_owned(),
+        Verdict::Valid if comparison.worst() == Difference::Better => "Better".to_owned(),
         Verdict::Valid => "No difference found".to_owned(),
     };
     let [before, after] = comparison.runs;
@@ -60,10 +60,10 @@ fn property_row(
 ) -> [String; 4] {
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
     let change = match change {
-        Change::None => "",
-        Change::Better => "violated less often",
-        Change::Unclear => "not significant",
-        Change::Worse => "violated more often",
+        Difference::None => "",
+        Difference::Better => "violated less often",
+        Difference::Unclear => "not significant",
+        Difference::Worse => "violated more often",
     };
     [promise.replace('\n', " "), before, after, change.to_owned()]
 }
@@ -85,10 +85,10 @@ fn figure_row(of: &FigureChange) -> [String; 5] {
         format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
     });
     let change = match of.change {
-        Change::Worse => "worse",
-        Change::Better => "better",
-        Change::Unclear => "not significant",
-        Change::None => "",
+        Difference::Worse => "worse",
+        Difference::Better => "better",
+        Difference::Unclear => "not significant",
+        Difference::None => "",
     };
     [name, before, after, ratio, change.to_owned()]
 }

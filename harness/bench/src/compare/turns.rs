@@ -9,17 +9,17 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use batch::Seeds;
 use batch::executor::Executor;
-use batch::subject::Subject;
+use batch::subject::RunSubject;
 
-use super::Run;
+use super::ComparedRun;
 
 /// Names of the directories of both sides.
 const SIDES: [&str; 2] = ["before", "after"];
 
 /// Two suites to run alternately, or only the second.
-pub struct Turns {
-    pub before: Option<Subject>,
-    pub after: Subject,
+pub struct AlternatingRuns {
+    pub before: Option<RunSubject>,
+    pub after: RunSubject,
     /// The seed of each round, for both sides.
     pub seeds: Seeds,
     pub executor: Executor,
@@ -27,14 +27,14 @@ pub struct Turns {
     pub runs: PathBuf,
 }
 
-impl Turns {
+impl AlternatingRuns {
     /// Returns the directory of each side.
     pub fn sides(&self) -> [PathBuf; 2] {
         SIDES.map(|side| self.runs.join(side))
     }
 
     /// Returns the directory above both sides and the number of the round if `run` was made by such a comparison.
-    pub(super) fn round(run: &Run) -> Option<(&Path, u64)> {
+    pub(super) fn round(run: &ComparedRun) -> Option<(&Path, u64)> {
         let mut above = run.directory.ancestors().skip(2);
         let round = above.next()?.file_name()?.to_str()?.parse().ok()?;
         let side = above.next()?;

@@ -22,7 +22,9 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use checker::{Reason, Undecided};
-use plan::suite::{DURATION_MAX, Step, Suite, SuiteError, ValidationError, known_keyspace, steps};
+use plan::suite::{
+    DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, known_keyspace, steps,
+};
 use plan::targets::Capability;
 use results::Percentile;
 use settings::{Keyspace, Policy};
@@ -91,7 +93,9 @@ impl Benchmark {
             let is_in_file = has_key(text, "bench")
                 && document.resolve(&Options::default()).is_err_and(|it| it.path == mistake.path);
             match &mistake.path[..] {
-                [Step::Key(section), Step::Key(option)] if section == "bench" && !is_in_file => {
+                [PathSegment::Key(section), PathSegment::Key(option)]
+                    if section == "bench" && !is_in_file =>
+                {
                     anyhow!("--{option}: {}", mistake.message)
                 }
                 _ => SuiteError::meaning(name, text, mistake).into(),

@@ -5,12 +5,12 @@ use results::bench::Check;
 
 /// The checks and gaps of a benchmark or a gate, before waivers are applied.
 #[derive(Default)]
-pub struct Conclusion {
+pub struct BenchChecks {
     pub checks: Vec<Check>,
     pub gaps: Vec<Gap>,
 }
 
-impl Conclusion {
+impl BenchChecks {
     /// Adds a check, or why it could not be decided.
     pub(crate) fn add(&mut self, check: Result<Check, Undecided>) {
         match check {
@@ -24,7 +24,7 @@ impl Conclusion {
     }
 }
 
-impl Extend<Result<Check, Undecided>> for Conclusion {
+impl Extend<Result<Check, Undecided>> for BenchChecks {
     fn extend<I: IntoIterator<Item = Result<Check, Undecided>>>(&mut self, checks: I) {
         for check in checks {
             self.add(check);

@@ -23,7 +23,7 @@ const IDLE_MIN: Duration = Duration::from_millis(10);
 const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
 
 /// A source of operations, which also takes their results.
-pub(super) trait Demand {
+pub(super) trait OperationSource {
     /// Takes an operation that is due, for a connection to `node` that has had room since `free_since`.
     fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight>;
     /// Takes the result of an operation.
@@ -101,7 +101,7 @@ impl Connection {
     pub(super) fn visit(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl Demand,
+        demand: &mut impl OperationSource,
         records: &mut Records,
         now: &mut Instant,
     ) -> bool {
@@ -134,7 +134,7 @@ impl Connection {
     fn receive(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl Demand,
+        demand: &mut impl OperationSource,
         records: &mut Records,
         now: &mut Instant,
     ) {
@@ -163,7 +163,7 @@ impl Connection {
     pub(super) fn tick(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl Demand,
+        demand: &mut impl OperationSource,
         now: Instant,
     ) {
         if self.slots.iter().flatten().any(|flight| now - flight.sent > self.timeout) {
@@ -192,7 +192,7 @@ impl Connection {
     }
 
     /// Fails all operations in flight, and begins to connect again.
-    fn close(&mut self, demand: &mut impl Demand, why: &str, now: Instant) {
+    fn close(&mut self, demand: &mut impl OperationSource, why: &str, now: Instant) {
         for (ticket, slot) in self.slots.iter_mut().enumerate() {
             let Some(flight) = slot.take() else { continue };
             self.free.push((ticket, now));

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::generator::TICK;
 
-pub(super) struct Delays {
+pub(super) struct GeneratorDelays {
     measured: Range<Instant>,
     /// When the generator must run next, even if it has nothing to do.
     next_tick: Instant,
@@ -24,12 +24,16 @@ pub(super) struct Delays {
     pub(super) total: Duration,
 }
 
-impl Delays {
+impl GeneratorDelays {
     /// Starts tracking `now`, for operations with this `timeout`.
-    pub(super) fn new(now: Instant, measured: Range<Instant>, timeout: Duration) -> Delays {
+    pub(super) fn new(
+        now: Instant,
+        measured: Range<Instant>,
+        timeout: Duration,
+    ) -> GeneratorDelays {
         // An operation may wait that long for a connection, and then for its reply.
         let horizon = 3 * timeout;
-        Delays {
+        GeneratorDelays {
             measured,
             next_tick: now + TICK,
             recent: VecDeque::new(),
@@ -94,7 +98,7 @@ mod tests {
     fn delays_that_overlap_count_once_and_only_from_when_an_operation_was_due() {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
-        let mut delays = Delays::new(start, at(20)..at(1000), Duration::from_secs(1));
+        let mut delays = GeneratorDelays::new(start, at(20)..at(1000), Duration::from_secs(1));
         assert!(delays.note_action(at(5), at(50)) && !delays.note_action(at(46), at(50)));
         for ms in [50, 60, 74, 184] {
             delays.note_tick(at(ms));

@@ -4,7 +4,7 @@
 //! Operations go to whichever connection is free, so a dead or slow node leaves few traces in the percentiles.
 
 use checker::{Reason, Undecided};
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use results::bench::{Check, NodeShare, Period, Recording, Step};
 
 use crate::definition::{Benchmark, Spike, Threshold};
@@ -150,7 +150,7 @@ fn uneven_share(
 }
 
 fn may_lose_members(benchmark: &Benchmark) -> bool {
-    benchmark.suite.faults.iter().any(|it| it.has(Tag::ChangesMembers))
+    benchmark.suite.faults.iter().any(|it| it.has(FaultTag::ChangesMembers))
 }
 
 /// Returns what the settings of a benchmark leave out of the figures of a step.

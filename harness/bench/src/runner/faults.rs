@@ -22,16 +22,16 @@ use run::clients::Clients;
 use run::conductor::Conductor;
 use run::evidence::fault_checker;
 use run::evidence::service_log::ServiceLog;
-use run::history::clock::Clock;
+use run::history::clock::RunClock;
 use run::history::recorder::{Observer, Recorder};
 use run::judge::{judge_run, read_history};
-use run::progress::Progress;
+use run::progress::ProgressDisplay;
 use run::supervisor::context::RunContext;
 use run::timeline::container_workloads::ContainerWorkloads;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-use super::{Conclusion, Servers, Session};
+use super::{BenchChecks, BenchSession, Servers};
 
 /// What the nemesis tells the generator, in the order of their times.
 pub(super) enum FaultEvent {
@@ -92,9 +92,9 @@ impl FaultRun<'_> {
     pub(super) async fn measure(
         &self,
         mut cluster: Cluster,
-        session: Session,
+        session: BenchSession,
         servers: Servers,
-    ) -> Result<Conclusion> {
+    ) -> Result<BenchChecks> {
         let FaultRun { plan, directory, journal, clients } = *self;
         let (loaded, has_loaded) = oneshot::channel();
         let (sender, events) = mpsc::unbounded_channel();
@@ -104,12 +104,12 @@ impl FaultRun<'_> {
         }
         let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
         let leader_watch = cluster.watch_leaders();
-        let clock = Clock::start();
+        let clock = RunClock::start();
         journal.record_origin(clock.beginning().into_std(), clock.origin);
         let recorder = Recorder::create(&directory.history(), clock)?;
         let forwarder = Arc::new(Mutex::new(Forwarder(sender)));
         recorder.observe(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
-        let progress = Progress::new(plan.faults.len());
+        let progress = ProgressDisplay::new(plan.faults.len());
         progress.set_hidden(true);
         let service = ServiceLog::new(&clients.workloads);
         let run = RunContext {

@@ -17,7 +17,7 @@ use tokio::time::{Instant, timeout};
 use workloads::bench::Records;
 
 use super::CONNECT_TIMEOUT;
-use super::connection::{Connection, Demand};
+use super::connection::{Connection, OperationSource};
 use super::servers::Server;
 use crate::definition::Benchmark;
 
@@ -75,7 +75,7 @@ impl Generator {
     }
 
     /// Carries out operations until `demand` is over and none is in flight.
-    pub(super) async fn drive(&mut self, demand: &mut impl Demand) -> io::Result<()> {
+    pub(super) async fn drive(&mut self, demand: &mut impl OperationSource) -> io::Result<()> {
         // Tokio's budget would end each turn after some connections, and starve the others.
         tokio::task::coop::unconstrained(poll_fn(|context| self.turn(context, demand))).await
     }
@@ -83,7 +83,7 @@ impl Generator {
     fn turn(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl Demand,
+        demand: &mut impl OperationSource,
     ) -> Poll<io::Result<()>> {
         let mut now = Instant::now();
         let (first, count) = (self.first, self.connections.len());

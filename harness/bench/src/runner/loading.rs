@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use tokio::time::Instant;
 use workloads::bench::{Operations, Response};
 
-use super::connection::{Demand, InFlight};
+use super::connection::{InFlight, OperationSource};
 
 /// Loading is given up after so many timeouts without a stored record.
 const TIMEOUTS: u32 = 3;
@@ -40,7 +40,7 @@ impl Loading<'_> {
     }
 }
 
-impl Demand for Loading<'_> {
+impl OperationSource for Loading<'_> {
     fn take(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
         let operation = if self.is_over(now) { None } else { self.operations.load() };
         Some(InFlight { operation: operation?, node, due: now, sent: now })

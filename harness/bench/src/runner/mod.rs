@@ -40,12 +40,12 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations};
 
-pub use self::conclusion::Conclusion;
+pub use self::conclusion::BenchChecks;
 use self::faults::{FaultEvent, FaultLink, FaultRun};
 use self::generator::Generator;
 use self::loading::Loading;
 pub use self::servers::Servers;
-use self::stalls::Probing;
+use self::stalls::StallProbes;
 use self::step::Measurement;
 use crate::definition::{Benchmark, Pace, Ramp};
 
@@ -56,7 +56,7 @@ const PROBING_TIMEOUTS: u32 = 5;
 const PROBING_MAX: Duration = Duration::from_secs(30);
 
 /// A benchmark that is about to run.
-pub struct Session {
+pub struct BenchSession {
     pub benchmark: Benchmark,
     /// Whether the servers already hold the initial records.
     pub skip_load: bool,
@@ -77,9 +77,9 @@ struct Load {
     faults: Option<UnboundedReceiver<FaultEvent>>,
 }
 
-impl Session {
+impl BenchSession {
     /// Starts the cluster of `plan`, and measures it under the plan's faults.
-    pub async fn on_cluster(self, plan: &Plan, directory: &RunDirectory) -> Result<Conclusion> {
+    pub async fn on_cluster(self, plan: &Plan, directory: &RunDirectory) -> Result<BenchChecks> {
         let (mut cluster, journal) = if plan.faults.is_empty() {
             (Cluster::start(plan, directory).await?, None)
         } else {
@@ -123,7 +123,7 @@ impl Session {
     }
 
     /// Measures servers that are running.
-    pub async fn on_servers(self, servers: Servers) -> Result<Conclusion> {
+    pub async fn on_servers(self, servers: Servers) -> Result<BenchChecks> {
         self.start_generator(servers, None).await
     }
 
@@ -132,7 +132,7 @@ impl Session {
         self,
         servers: Servers,
         faults: Option<FaultLink>,
-    ) -> impl Future<Output = Result<Conclusion>> {
+    ) -> impl Future<Output = Result<BenchChecks>> {
         let measured = spawn_blocking(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             block_on(&runtime, self.measure(&servers, faults))
@@ -140,7 +140,7 @@ impl Session {
         async { measured.await.context("the generator panicked")? }
     }
 
-    async fn measure(&self, servers: &Servers, faults: Option<FaultLink>) -> Result<Conclusion> {
+    async fn measure(&self, servers: &Servers, faults: Option<FaultLink>) -> Result<BenchChecks> {
         let mut load = self.load(servers).await?;
         if let Some(FaultLink { loaded, mut events }) = faults {
             let has_started = loaded.send(()).is_ok() && events.recv().await.is_some();
@@ -190,7 +190,7 @@ impl Session {
             let limit = self.probing_limit();
             (self.report)(&format!("        waiting up to {limit:?} for a stalled node to answer"));
             generator
-                .drive(&mut Probing::new(&mut measurement.stalls, Instant::now() + limit))
+                .drive(&mut StallProbes::new(&mut measurement.stalls, Instant::now() + limit))
                 .await?;
         }
         let mut recording = measurement.finish(Instant::now());
@@ -242,8 +242,8 @@ impl Session {
     }
 
     /// Checks the `steps` that count. `generator_limit` is the rate at which the generator has ended a ramp.
-    fn conclude(&self, steps: &[Recording], generator_limit: Option<u32>) -> Conclusion {
-        let mut conclusion = Conclusion::default();
+    fn conclude(&self, steps: &[Recording], generator_limit: Option<u32>) -> BenchChecks {
+        let mut conclusion = BenchChecks::default();
         conclusion.extend(steps.iter().flat_map(|step| self.checks_of_step(step)));
         let fastest = steps.iter().max_by_key(|step| Step::of(step).throughput() as u64);
         let fastest = fastest.expect("a benchmark has a rate");

@@ -6,7 +6,7 @@ use results::bench::{Outcome, Period, Timeline};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 
-use super::Session;
+use super::BenchSession;
 use super::faults::FaultEvent;
 use super::step::processor_time;
 use crate::definition::Spike;
@@ -31,7 +31,7 @@ enum SpikeState {
 
 impl Periods {
     pub(super) fn new(
-        session: &Session,
+        session: &BenchSession,
         rate: u32,
         start: Instant,
         events: Option<UnboundedReceiver<FaultEvent>>,

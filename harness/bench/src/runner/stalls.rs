@@ -8,7 +8,7 @@
 //! Reads and writes stall separately: a node that waits for its disk or for a write quorum still answers reads.
 //!
 //! All connections share one schedule, so a shed operation has no node and waits for any. If a stall outlasts its step,
-//! [`Probing`] finds its end. Operations that were due at about the same time are grouped, which bounds the memory.
+//! [`StallProbes`] finds its end. Operations that were due at about the same time are grouped, which bounds the memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +17,7 @@ use results::bench::{Estimates, Outcome, Slot, reports_no_reply};
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operation, Request, Response};
 
-use super::connection::{Demand, InFlight};
+use super::connection::{InFlight, OperationSource};
 
 /// A backlog with more groups halves its resolution. This must exceed the number of slots of a step.
 const GROUPS_MAX: usize = 8192;
@@ -139,20 +139,20 @@ impl Backlog {
 }
 
 /// Sends one unmeasured request at a time to each silent node, until it answers or the deadline passes.
-pub(super) struct Probing<'s> {
+pub(super) struct StallProbes<'s> {
     stalls: &'s mut Stalls,
     deadline: Instant,
     /// The nodes with a probe in flight.
     probed: BTreeSet<usize>,
 }
 
-impl Probing<'_> {
-    pub(super) fn new(stalls: &mut Stalls, deadline: Instant) -> Probing<'_> {
-        Probing { stalls, deadline, probed: BTreeSet::new() }
+impl StallProbes<'_> {
+    pub(super) fn new(stalls: &mut Stalls, deadline: Instant) -> StallProbes<'_> {
+        StallProbes { stalls, deadline, probed: BTreeSet::new() }
     }
 }
 
-impl Demand for Probing<'_> {
+impl OperationSource for StallProbes<'_> {
     fn take(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
         let operation = self.stalls.probe_for(node)?;
         let probe = InFlight { operation, node, due: now, sent: now };

@@ -14,15 +14,15 @@ use std::time::Duration;
 use plan::suite::Rate;
 use results::Latencies;
 use results::bench::{Interval, NodeShare, Outcome, Period, Recording, Slot, reports_no_reply};
-use run::clients::arrivals::Times;
+use run::clients::arrivals::ArrivalTimes;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{BenchProtocol, Kind, Operations, Response};
 
-use super::Session;
-use super::connection::{Demand, InFlight};
-use super::delays::Delays;
+use super::BenchSession;
+use super::connection::{InFlight, OperationSource};
+use super::delays::GeneratorDelays;
 use super::faults::FaultEvent;
 use super::periods::Periods;
 use super::queue_growth::QueueGrowth;
@@ -37,12 +37,12 @@ const SILENT_OPERATIONS_MAX: u64 = 10;
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
 pub(super) struct Measurement<'s> {
-    session: &'s Session,
+    session: &'s BenchSession,
     operations: &'s mut Operations,
     start: Instant,
     measured: Range<Instant>,
     /// The times of an open loop, and when its next operation is due.
-    schedule: Option<(Times, Instant)>,
+    schedule: Option<(ArrivalTimes, Instant)>,
     interval: Duration,
     processor_at_start: Duration,
     next_report: Instant,
@@ -51,14 +51,14 @@ pub(super) struct Measurement<'s> {
     /// When each node last answered, and how many operations all had answered by then.
     last_answers: Vec<(Instant, u64)>,
     queue: QueueGrowth,
-    delays: Delays,
+    delays: GeneratorDelays,
     periods: Option<Periods>,
 }
 
 impl<'s> Measurement<'s> {
     /// Begins a step at this rate, or as a closed loop.
     pub(super) fn begin(
-        session: &'s Session,
+        session: &'s BenchSession,
         operations: &'s mut Operations,
         rate: Option<u32>,
         nodes: Vec<NodeShare>,
@@ -83,14 +83,15 @@ impl<'s> Measurement<'s> {
             operations,
             start,
             measured: start + warm_up..start + warm_up + duration,
-            schedule: rate.map(|it| (Times { rate: over_time(it), part: 1.0, random }, start)),
+            schedule: rate
+                .map(|it| (ArrivalTimes { rate: over_time(it), part: 1.0, random }, start)),
             interval,
             processor_at_start: processor_time(),
             next_report: start + REPORT_EVERY,
             stalls: Stalls::new(start),
             last_answers: vec![(start + warm_up, 0); nodes.len()],
             queue: QueueGrowth::new(duration),
-            delays: Delays::new(
+            delays: GeneratorDelays::new(
                 start,
                 start + warm_up..start + warm_up + duration,
                 session.benchmark.timeout,
@@ -200,7 +201,7 @@ impl<'s> Measurement<'s> {
     }
 }
 
-impl Demand for Measurement<'_> {
+impl OperationSource for Measurement<'_> {
     fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight> {
         let due = if self.schedule.is_some() {
             self.shed(now);

@@ -15,27 +15,27 @@ use workloads::{Invocation, elements};
 
 /// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
 pub(super) trait RespMapping: Clone + Send + Sync + 'static {
-    /// Carries out `invocation`. An error says which [`Step`] failed, because only some steps can
+    /// Carries out `invocation`. An error says which [`FailedStep`] failed, because only some steps can
     /// have had an effect.
     fn speak<'a>(
         &'a mut self,
         connection: &'a mut Connection,
         invocation: &'a Invocation,
-    ) -> impl Future<Output = Result<Answer, Step>> + Send + 'a;
+    ) -> impl Future<Output = Result<Answer, FailedStep>> + Send + 'a;
 }
 
 /// The step of an operation that failed.
 #[derive(Debug)]
-pub(super) enum Step {
+pub(super) enum FailedStep {
     /// A read that precedes the write. If it fails, the operation had no effect.
     Reading(RequestError),
     /// The request that has the operation's effect.
     Acting(RequestError),
 }
 
-impl From<RequestError> for Step {
-    fn from(trouble: RequestError) -> Step {
-        Step::Acting(trouble)
+impl From<RequestError> for FailedStep {
+    fn from(trouble: RequestError) -> FailedStep {
+        FailedStep::Acting(trouble)
     }
 }
 
@@ -66,8 +66,8 @@ impl<P: RespMapping> Client for RespClient<P> {
         Box::pin(async move {
             let (f, trouble) = match self.protocol.speak(&mut self.connection, invocation).await {
                 Ok((value, version)) => return Completion::Ok(value, version),
-                Err(Step::Reading(trouble)) => (&Function::Read, trouble),
-                Err(Step::Acting(trouble)) => (&invocation.f, trouble),
+                Err(FailedStep::Reading(trouble)) => (&Function::Read, trouble),
+                Err(FailedStep::Acting(trouble)) => (&invocation.f, trouble),
             };
             if !trouble.can_continue() {
                 self.connection.give_up();
@@ -82,8 +82,8 @@ impl<P: RespMapping> Client for RespClient<P> {
 }
 
 /// Returns the error for a function that the workload does not have, which only a bug can cause.
-pub(super) fn unknown(f: &Function) -> Step {
-    Step::Reading(RequestError::Refused(format!("ERR this workload has no operation {f:?}")))
+pub(super) fn unknown(f: &Function) -> FailedStep {
+    FailedStep::Reading(RequestError::Refused(format!("ERR this workload has no operation {f:?}")))
 }
 
 /// Reads one node's own copy of a key: its values, and their version.
@@ -100,9 +100,9 @@ pub(super) async fn read_replica(
 pub(super) async fn read_siblings(
     connection: &mut Connection,
     key: &str,
-) -> Result<(Vec<u8>, Vec<Vec<u8>>), Step> {
-    let reply = connection.request(&["KV.GET", key]).await.map_err(Step::Reading)?;
-    versioned(&reply).ok_or_else(|| Step::Reading(garbled(&reply)))
+) -> Result<(Vec<u8>, Vec<Vec<u8>>), FailedStep> {
+    let reply = connection.request(&["KV.GET", key]).await.map_err(FailedStep::Reading)?;
+    versioned(&reply).ok_or_else(|| FailedStep::Reading(garbled(&reply)))
 }
 
 /// Parses `[version or context, [value…]]`; an empty list means that the key holds nothing.

@@ -16,7 +16,7 @@ use workloads::elements::integer;
 use workloads::objects::fields;
 use workloads::request_error::{RequestError, garbled};
 
-use super::mapping::{RespMapping, Step, unknown};
+use super::mapping::{FailedStep, RespMapping, unknown};
 use super::register::{read, set_if};
 
 #[derive(Clone)]
@@ -27,7 +27,7 @@ impl RespMapping for ObjectProtocol {
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
-    ) -> Result<Answer, Step> {
+    ) -> Result<Answer, FailedStep> {
         let Invocation { f, key, value } = invocation;
         let [owner, lease] =
             &["owner", "lease_ms"].map(|name| fields::number(value, name).unwrap_or(0).to_string());

@@ -7,7 +7,7 @@ use workloads::client::Answer;
 use workloads::connection::Connection;
 use workloads::request_error::RequestError;
 
-use super::mapping::{RespMapping, Step, read_replica, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, unknown};
 use super::register::CENTURY;
 
 #[derive(Clone)]
@@ -20,7 +20,7 @@ impl RespMapping for PipelineProtocol {
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
-    ) -> Result<Answer, Step> {
+    ) -> Result<Answer, FailedStep> {
         match invocation {
             Invocation { f: Function::ReadReplica, key, .. } => {
                 let (values, version) = read_replica(connection, &format!("{key}/a")).await?;

@@ -19,7 +19,7 @@ use workloads::elements::integer;
 use workloads::request_error::{RequestError, garbled};
 use workloads::{ClientOptions, Invocation, filler};
 
-use super::mapping::{RespMapping, Step, read_replica, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, unknown};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
 pub(super) const CENTURY: &str = "3155760000";
@@ -46,7 +46,7 @@ impl RespMapping for RegisterProtocol {
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
-    ) -> Result<Answer, Step> {
+    ) -> Result<Answer, FailedStep> {
         let Invocation { f, key, value } = invocation;
         match (f, value) {
             (Function::Read, _) => {

@@ -15,7 +15,7 @@ use workloads::connection::Connection;
 use workloads::request_error::garbled;
 use workloads::{Adds, Invocation, elements};
 
-use super::mapping::{RespMapping, Step, read_replica, read_siblings, union, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, union, unknown};
 
 /// Adds of multiples of this number always read first, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
@@ -35,7 +35,7 @@ impl RespMapping for SetProtocol {
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
-    ) -> Result<Answer, Step> {
+    ) -> Result<Answer, FailedStep> {
         let Invocation { f, key, value } = invocation;
         match (f, value) {
             (Function::Read, _) => {
@@ -63,7 +63,7 @@ impl SetProtocol {
         connection: &mut Connection,
         key: &str,
         element: i64,
-    ) -> Result<(), Step> {
+    ) -> Result<(), FailedStep> {
         let last = self.written.remove(key);
         let (context, mut set) = if self.adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
             let (context, siblings) = read_siblings(connection, key).await?;
@@ -89,7 +89,7 @@ async fn put(
     key: &str,
     set: &BTreeSet<i64>,
     context: &[u8],
-) -> Result<Vec<u8>, Step> {
+) -> Result<Vec<u8>, FailedStep> {
     let text = elements::encode(set);
     let mut request: Vec<&[u8]> = vec![b"KV.PUT", key.as_bytes(), text.as_bytes()];
     if !context.is_empty() {

@@ -22,7 +22,7 @@ use workloads::connection::Connection;
 use workloads::elements::integer;
 use workloads::request_error::garbled;
 
-use super::mapping::{RespMapping, Step, read_replica, read_siblings, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, unknown};
 
 #[derive(Clone)]
 pub(super) struct MvRegisterProtocol;
@@ -32,7 +32,7 @@ impl RespMapping for MvRegisterProtocol {
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
-    ) -> Result<Answer, Step> {
+    ) -> Result<Answer, FailedStep> {
         let Invocation { f, key, value } = invocation;
         match (f, value) {
             (Function::Read, _) => {
@@ -54,7 +54,7 @@ impl RespMapping for MvRegisterProtocol {
 }
 
 /// Reads the key in `request`, then sends the request with the context of that read.
-async fn update(connection: &mut Connection, request: &[&[u8]]) -> Result<Answer, Step> {
+async fn update(connection: &mut Connection, request: &[&[u8]]) -> Result<Answer, FailedStep> {
     let key = String::from_utf8_lossy(request[1]);
     let (context, siblings) = read_siblings(connection, &key).await?;
     let mut request = request.to_vec();

@@ -79,7 +79,7 @@ impl Fault for CrashAt {
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
         requires: &[crate::CRASH_POINTS],
-        tags: &[Tag::HoldsNodes, Tag::InterceptsDisk],
+        tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
         offers: &[
             (
                 "crash in the log",
@@ -95,7 +95,11 @@ impl Fault for CrashAt {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CrashSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &CrashSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let points = [at, &["points".into()]].concat();
         if spec.points.is_empty() {
             return Err(ValidationError::at(&points, "names no point"));
@@ -110,7 +114,11 @@ impl Fault for CrashAt {
         Ok(())
     }
 
-    fn draw(spec: &CrashSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
+    fn draw(
+        spec: &CrashSpec,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let power_loss = spec.power_loss;
         let victims = spec.process().victims(scene, rng).into_iter();
         let crash = |node| {
@@ -130,7 +138,7 @@ impl Fault for CrashAt {
 }
 
 #[async_trait]
-impl FaultAction for CrashAt {
+impl Nemesis for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.before = cx.cluster.disk(&self.what.node)?.hits()?.crashes;
         self.stops = cx.cluster.disk(&self.what.node)?.set_stop_at_point(self.what.power_loss)?;

@@ -6,7 +6,7 @@
 use std::slice::from_ref;
 
 use anyhow::Context as _;
-use cluster::{Disk, FirstSteps};
+use cluster::{Disk, StartOutcome};
 use faults::prelude::*;
 
 use crate::foreign;
@@ -33,18 +33,23 @@ impl Fault for ForeignDisk {
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
         requires: &[crate::DISK_IDENTITY, Capability::Placement],
-        selects: Selects::ONE_DISK,
-        tags: &[Tag::HoldsNodes, Tag::LosesDisk, Tag::NeedsOneMachine, Tag::AssumesFixedMembers],
+        selects: NodeSelection::ONE_DISK,
+        tags: &[
+            FaultTag::HoldsNodes,
+            FaultTag::LosesDisk,
+            FaultTag::NeedsOneMachine,
+            FaultTag::AssumesFixedMembers,
+        ],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -56,7 +61,7 @@ impl Fault for ForeignDisk {
 }
 
 #[async_trait]
-impl FaultAction for ForeignDisk {
+impl Nemesis for ForeignDisk {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let node = from_ref(&self.node);
         let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
@@ -68,10 +73,12 @@ impl FaultAction for ForeignDisk {
         let deleted = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
         cx.evidence.note("keys deleted in the other cluster", deleted);
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
-        cx.evidence.set_effective(deleted > 0 && start != Some(FirstSteps::Unknown));
+        cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
         match start {
-            Some(FirstSteps::Refused(why)) => cx.evidence.note(OUTCOME, format!("refused: {why}")),
-            Some(FirstSteps::Runs) => cx.evidence.note(OUTCOME, "it started, and answers"),
+            Some(StartOutcome::Refused(why)) => {
+                cx.evidence.note(OUTCOME, format!("refused: {why}"))
+            }
+            Some(StartOutcome::Runs) => cx.evidence.note(OUTCOME, "it started, and answers"),
             _ => cx.evidence.note(OUTCOME, "neither answered nor refused"),
         }
         Ok(())

@@ -31,24 +31,24 @@ impl Fault for LeftoverNode {
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
         requires: &[crate::DISK_IDENTITY, Capability::Placement],
-        selects: Selects::ONE_DISK,
+        selects: NodeSelection::ONE_DISK,
         tags: &[
-            Tag::HoldsNodes,
-            Tag::LosesDisk,
-            Tag::CutsLinks,
-            Tag::NeedsOneMachine,
-            Tag::AssumesFixedMembers,
+            FaultTag::HoldsNodes,
+            FaultTag::LosesDisk,
+            FaultTag::CutsLinks,
+            FaultTag::NeedsOneMachine,
+            FaultTag::AssumesFixedMembers,
         ],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         spec.draw_each(scene, rng)
@@ -60,7 +60,7 @@ impl Fault for LeftoverNode {
 }
 
 #[async_trait]
-impl FaultAction for LeftoverNode {
+impl Nemesis for LeftoverNode {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let node = from_ref(&self.node);
         let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {

@@ -11,7 +11,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster::FirstSteps;
+use cluster::StartOutcome;
 use faults::prelude::*;
 
 fault_options! {
@@ -41,21 +41,27 @@ impl Fault for SwapDisks {
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
         requires: &[crate::DISK_IDENTITY],
-        selects: Selects::Together("has no effect, because exactly two nodes swap their disks"),
+        selects: NodeSelection::Together(
+            "has no effect, because exactly two nodes swap their disks",
+        ),
         nodes_help: "Two of these, or a single one and any other; default: any two.",
-        tags: &[Tag::HoldsNodes, Tag::NeedsOneMachine, Tag::AssumesFixedMembers],
+        tags: &[FaultTag::HoldsNodes, FaultTag::NeedsOneMachine, FaultTag::AssumesFixedMembers],
         offers: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &SwapSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(_: &SwapSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
             return Err(ValidationError::at(at, "needs a cluster of at least two nodes"));
         }
         Ok(())
     }
 
-    fn draw(spec: &SwapSpec, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<Self::Act>> {
+    fn draw(
+        spec: &SwapSpec,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<Self::Act>> {
         let mut pair = spec.process().victims(scene, rng);
         let mut nodes =
             if spec.nodes.len() < 2 { scene.suite.node_names() } else { spec.nodes.clone() };
@@ -78,7 +84,7 @@ impl SwapDisks {
 }
 
 #[async_trait]
-impl FaultAction for SwapDisks {
+impl Nemesis for SwapDisks {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         // A node that is still starting may not have written its name to an empty disk. The other
         // node would claim that disk, and the first could never start on it again.
@@ -98,7 +104,7 @@ impl FaultAction for SwapDisks {
         self.swap(&mut cx)?;
         cx.evidence.set_effective(true);
         let steps = cx.cluster.start_and_watch(&self.nodes).await?;
-        self.is_noticed = steps.values().any(|it| matches!(it, FirstSteps::Refused(_)));
+        self.is_noticed = steps.values().any(|it| matches!(it, StartOutcome::Refused(_)));
         let outcome: BTreeMap<String, String> =
             steps.into_iter().map(|(node, steps)| (node, describe(steps))).collect();
         cx.evidence.note_each("with the other's disk", &outcome);
@@ -118,11 +124,11 @@ impl FaultAction for SwapDisks {
     }
 }
 
-fn describe(steps: FirstSteps) -> String {
+fn describe(steps: StartOutcome) -> String {
     match steps {
-        FirstSteps::Runs => "it started, and answers".to_owned(),
-        FirstSteps::Refused(why) => format!("refused to start on another node's disk: {why}"),
-        FirstSteps::Unknown => "neither answered nor refused".to_owned(),
+        StartOutcome::Runs => "it started, and answers".to_owned(),
+        StartOutcome::Refused(why) => format!("refused to start on another node's disk: {why}"),
+        StartOutcome::Unknown => "neither answered nor refused".to_owned(),
     }
 }
 

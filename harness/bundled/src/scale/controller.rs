@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use plan::scale::{Action, Meter, Scaler, Survey};
+use plan::scale::{LoadSurvey, Meter, Scaler, ScalingAction};
 use plan::targets::membership::{Change, ChangeError};
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
@@ -98,7 +98,7 @@ impl ScaleController {
         let addresses = &self.given | &self.known;
         let (map, mut survey) = match survey::ask(&addresses, &self.options).await {
             Ok((map, survey)) => (Some(map), survey),
-            Err(_) => (None, Survey::default()),
+            Err(_) => (None, LoadSurvey::default()),
         };
         if let Some(map) = &map {
             self.known = map.members.iter().map(store::Member::client_address).collect();
@@ -109,9 +109,9 @@ impl ScaleController {
         self.journal.record_decision(&decision, &observation)?;
         match map {
             Some(map) if !self.is_dry_run => match decision.action {
-                Action::Hold => Ok(()),
-                Action::Grow => self.grow(&map),
-                Action::Shrink => self.shrink(&map).await,
+                ScalingAction::Hold => Ok(()),
+                ScalingAction::Grow => self.grow(&map),
+                ScalingAction::Shrink => self.shrink(&map).await,
             },
             _ => Ok(()),
         }
@@ -119,7 +119,7 @@ impl ScaleController {
 
     /// Reports what has become of the node that was started last. Until it has joined, that is a change
     /// under way.
-    fn poll_joining(&mut self, map: &ClusterMap, survey: &mut Survey) -> Result<()> {
+    fn poll_joining(&mut self, map: &ClusterMap, survey: &mut LoadSurvey) -> Result<()> {
         let Some(started) = &mut self.started else { return Ok(()) };
         let event = match started.poll(map)? {
             JoinProgress::Joining(why) => {

@@ -10,7 +10,7 @@ use plan::scale::Policy;
 use plan::suite::{SuiteError, ValidationError, steps};
 use plan::targets::Description;
 use serde::Deserialize;
-use targets::yaml::{Addresses, Definition, Member, Variables};
+use targets::yaml::{Addresses, Definition, TemplateNode, TemplateVariables};
 
 /// The name of the file with the configuration of a node.
 const CONFIGURATION: &str = "node.yaml";
@@ -81,7 +81,7 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
         client: SocketAddr::new(ip, 1).to_string(),
         peer: SocketAddr::new(ip, 2).to_string(),
     });
-    let member = Member { node: "member".to_owned(), ip, addresses };
+    let member = TemplateNode { node: "member".to_owned(), ip, addresses };
     let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
     let launch = definition.render_launch(variables, None)?;
     let Some(text) = launch.files.get(CONFIGURATION) else {
@@ -121,11 +121,11 @@ pub(super) fn variables(
     number: usize,
     client: SocketAddr,
     directory: &Path,
-    members: Vec<Member>,
-) -> Variables {
+    members: Vec<TemplateNode>,
+) -> TemplateVariables {
     let home = directory.join(node);
     let data = home.join("data");
-    Variables {
+    TemplateVariables {
         support_nodes: Vec::new(),
         datacentres: plan::suite::Places::new(),
         node: node.to_owned(),

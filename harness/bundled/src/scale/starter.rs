@@ -16,7 +16,7 @@ use anyhow::{Context, Result, bail};
 use plan::targets::Launch;
 use store::cluster::map::ClusterMap;
 use store_cli::PASSWORD_VARIABLE;
-use targets::yaml::{Addresses, Definition, Member};
+use targets::yaml::{Addresses, Definition, TemplateNode};
 use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
@@ -99,8 +99,8 @@ impl JoiningNode {
 }
 
 /// Returns the members of `map`, for templates.
-fn members(map: &ClusterMap) -> Vec<Member> {
-    let members = map.members.iter().map(|member| Member {
+fn members(map: &ClusterMap) -> Vec<TemplateNode> {
+    let members = map.members.iter().map(|member| TemplateNode {
         node: member.node.clone(),
         ip: member.client.ip(),
         addresses: Some(Addresses {

@@ -16,25 +16,29 @@ mod trial;
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use batch::seed_search::Search;
-pub use row::Row;
+use batch::seed_search::SeedSearch;
+pub use row::SelftestRow;
 use store::Bug;
 pub use table::table;
-use trial::Trial;
+use trial::SelftestTrial;
 
 /// Executes the selftest, and calls `print` with a line for each trial. Returns the results so far, and whether
 /// all trials were made.
-pub fn run_trials(search: &Search, bugs: &[Bug], print: impl Fn(&str)) -> (Vec<Row>, Result<()>) {
+pub fn run_trials(
+    search: &SeedSearch,
+    bugs: &[Bug],
+    print: impl Fn(&str),
+) -> (Vec<SelftestRow>, Result<()>) {
     // Seed by seed, so that a selftest that stops early has tried every bug.
     let trials = itertools::iproduct!(search.seeds.iter(), bugs, [false, true]);
-    let trials = trials.map(|(seed, &bug, is_control)| Trial { bug, seed, is_control });
+    let trials = trials.map(|(seed, &bug, is_control)| SelftestTrial { bug, seed, is_control });
     let (mut rows, mut done, all) = (BTreeMap::new(), 0, trials.size_hint().0);
-    let work = |trial: &Trial| trial.execute(search);
+    let work = |trial: &SelftestTrial| trial.execute(search);
     let result = search.executor.for_each(trials, work, |trial, report| {
         done += 1;
         let repeat = if report.is_as_expected() { String::new() } else { trial.repeat() };
         print(&format!("{done}/{all}  {trial}: {report}{repeat}"));
-        rows.entry(trial.bug).or_insert_with(|| Row::new(trial.bug)).add(&report);
+        rows.entry(trial.bug).or_insert_with(|| SelftestRow::new(trial.bug)).add(&report);
         Ok(())
     });
     (rows.into_values().collect(), result)

@@ -3,28 +3,28 @@
 use checker::Verdict;
 use store::Bug;
 
-use super::trial::{Found, Report};
+use super::trial::{DetectionCost, TrialReport};
 
 /// The results of one bug: how often it was found, what that took, and the verdicts on its control
 /// runs.
 #[derive(Clone, Debug)]
-pub struct Row {
+pub struct SelftestRow {
     pub bug: Bug,
-    pub(super) found: Vec<Found>,
+    pub(super) found: Vec<DetectionCost>,
     pub(super) missed: usize,
     pub(super) controls: Vec<Verdict>,
 }
 
-impl Row {
-    pub(super) fn new(bug: Bug) -> Row {
-        Row { bug, found: Vec::new(), missed: 0, controls: Vec::new() }
+impl SelftestRow {
+    pub(super) fn new(bug: Bug) -> SelftestRow {
+        SelftestRow { bug, found: Vec::new(), missed: 0, controls: Vec::new() }
     }
 
-    pub(super) fn add(&mut self, report: &Report) {
+    pub(super) fn add(&mut self, report: &TrialReport) {
         match report {
-            Report::Found(found) => self.found.push(*found),
-            Report::Missed { .. } => self.missed += 1,
-            Report::Control(verdict) => self.controls.push(*verdict),
+            TrialReport::Found(found) => self.found.push(*found),
+            TrialReport::Missed { .. } => self.missed += 1,
+            TrialReport::Control(verdict) => self.controls.push(*verdict),
         }
     }
 
@@ -50,7 +50,7 @@ impl Row {
     /// Returns a quantile of `measure` over the seeds with which the bug was found.
     pub(super) fn quantile<T: Ord + Copy>(
         &self,
-        measure: fn(&Found) -> T,
+        measure: fn(&DetectionCost) -> T,
         per_mille: usize,
     ) -> Option<T> {
         results::quantile(itertools::sorted(self.found.iter().map(measure)).as_slice(), per_mille)
@@ -69,16 +69,16 @@ mod tests {
 
     #[test]
     fn a_bug_that_was_missed_once_and_a_twin_that_was_accused_are_failures_of_the_harness() {
-        let found = Found { runs: 1, took: Duration::ZERO, operations: 1, witness: 1 };
-        let row = |reports: &[Report]| {
-            let mut row = Row::new(Bug::ALL[0]);
+        let found = DetectionCost { runs: 1, took: Duration::ZERO, operations: 1, witness: 1 };
+        let row = |reports: &[TrialReport]| {
+            let mut row = SelftestRow::new(Bug::ALL[0]);
             for report in reports {
                 row.add(report);
             }
             row.verdict()
         };
-        let (found, missed) = (Report::Found(found), Report::Missed { runs: 2 });
-        let control = Report::Control;
+        let (found, missed) = (TrialReport::Found(found), TrialReport::Missed { runs: 2 });
+        let control = TrialReport::Control;
         assert_eq!(row(&[found.clone(), control(Verdict::Valid)]), Verdict::Valid);
         assert_eq!(row(&[found.clone(), missed, control(Verdict::Valid)]), Verdict::Invalid);
         assert_eq!(row(&[found.clone(), control(Verdict::Unknown)]), Verdict::Unknown);

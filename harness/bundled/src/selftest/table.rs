@@ -2,7 +2,7 @@
 
 use checker::Verdict;
 
-use super::row::Row;
+use super::row::SelftestRow;
 use super::trial::detector;
 
 const HEAD: [&str; 8] = [
@@ -17,13 +17,13 @@ const HEAD: [&str; 8] = [
 ];
 
 /// Returns the table with aligned columns.
-pub fn table(rows: &[Row]) -> String {
+pub fn table(rows: &[SelftestRow]) -> String {
     let head = HEAD.map(str::to_owned);
     let lines: Vec<[String; 8]> = std::iter::once(head).chain(rows.iter().map(cells)).collect();
     results::align_columns("", &lines, 0..0).trim_end().to_owned()
 }
 
-fn cells(row: &Row) -> [String; 8] {
+fn cells(row: &SelftestRow) -> [String; 8] {
     let searches = row.found.len() + row.missed;
     let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     let seconds = |per_mille| {
@@ -45,7 +45,7 @@ fn cells(row: &Row) -> [String; 8] {
 
 /// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there
 /// are any.
-fn controls(row: &Row) -> String {
+fn controls(row: &SelftestRow) -> String {
     let count = |verdict| row.count_controls(verdict);
     let others = [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|it| count(*it) > 0);
     let others = others.map(|verdict| format!(", {} {verdict}", count(verdict)));
@@ -58,19 +58,24 @@ mod tests {
 
     use store::Bug;
 
-    use super::super::trial::{Found, Report};
+    use super::super::trial::{DetectionCost, TrialReport};
     use super::*;
 
     #[test]
     fn each_bug_has_a_line_with_its_price() {
-        let mut row = Row::new(Bug::AckOneShort);
+        let mut row = SelftestRow::new(Bug::AckOneShort);
         for seconds in [3, 2, 9] {
             let took = Duration::from_secs(seconds);
-            row.add(&Report::Found(Found { runs: 1, took, operations: 100 * seconds, witness: 3 }));
+            row.add(&TrialReport::Found(DetectionCost {
+                runs: 1,
+                took,
+                operations: 100 * seconds,
+                witness: 3,
+            }));
         }
-        row.add(&Report::Missed { runs: 9 });
-        row.add(&Report::Control(Verdict::Valid));
-        row.add(&Report::Control(Verdict::Unknown));
+        row.add(&TrialReport::Missed { runs: 9 });
+        row.add(&TrialReport::Control(Verdict::Valid));
+        row.add(&TrialReport::Control(Verdict::Unknown));
         insta::assert_snapshot!(table(&[row]), @r"
         bug            found  median s  95 % s  operations  counterexample  found by         control run
         ack-one-short  3/4    3.0       9.0     300         3               linearizability  1/2 valid, 1 unknown

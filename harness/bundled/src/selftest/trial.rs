@@ -4,10 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
-use batch::Outcome;
-use batch::seed_search::{NextRun, Progress, Search};
+use batch::RunOutcome;
+use batch::seed_search::{NextRun, SearchProgress, SeedSearch};
 use checker::Verdict;
-use plan::suite::{Embedded, Suite};
+use plan::suite::{EmbeddedSuite, Suite};
 use store::Bug;
 
 /// Distance between the seeds of repeated runs, so that they do not overlap with those of other
@@ -16,7 +16,7 @@ const SEEDS_APART: u64 = 1_000_000;
 
 /// One trial.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Trial {
+pub(super) struct SelftestTrial {
     pub(super) bug: Bug,
     pub(super) seed: u64,
     /// Whether the bug is left out.
@@ -25,9 +25,9 @@ pub(super) struct Trial {
 
 /// The result of a trial.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Report {
+pub(super) enum TrialReport {
     /// The expected checker found the bug.
-    Found(Found),
+    Found(DetectionCost),
     /// The checker did not find the bug in this number of runs.
     Missed { runs: u64 },
     /// The verdict on the control run.
@@ -36,7 +36,7 @@ pub(super) enum Report {
 
 /// How much it took to find a bug.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Found {
+pub(super) struct DetectionCost {
     pub(super) runs: u64,
     pub(super) took: Duration,
     pub(super) operations: u64,
@@ -44,19 +44,19 @@ pub(super) struct Found {
     pub(super) witness: usize,
 }
 
-impl Report {
+impl TrialReport {
     /// Returns whether the result is as expected.
     pub(super) fn is_as_expected(&self) -> bool {
-        matches!(self, Report::Found(_) | Report::Control(Verdict::Valid))
+        matches!(self, TrialReport::Found(_) | TrialReport::Control(Verdict::Valid))
     }
 }
 
-impl Trial {
+impl SelftestTrial {
     /// Executes the trial. Runs are kept only if the result is not as expected.
-    pub(super) fn execute(&self, search: &Search) -> Result<Report> {
+    pub(super) fn execute(&self, search: &SeedSearch) -> Result<TrialReport> {
         let home = search.runs.join(format!("{}-{}", self.name(), self.seed));
         let suite = if self.is_control { suite_of(self.bug).healthy() } else { suite_of(self.bug) };
-        let report = Report::Missed { runs: 0 };
+        let report = TrialReport::Missed { runs: 0 };
         let progress = TrialProgress { trial: *self, report, took: Duration::ZERO, operations: 0 };
         Ok(search.repeat(&suite, &home, progress)?.report)
     }
@@ -74,31 +74,31 @@ impl Trial {
 
 /// The report of a trial if it ended now, and the totals of its runs.
 struct TrialProgress {
-    trial: Trial,
-    report: Report,
+    trial: SelftestTrial,
+    report: TrialReport,
     took: Duration,
     operations: u64,
 }
 
-impl Progress for TrialProgress {
-    fn next_run(&self, search: &Search) -> Option<NextRun> {
-        let Report::Missed { runs } = self.report else { return None };
+impl SearchProgress for TrialProgress {
+    fn next_run(&self, search: &SeedSearch) -> Option<NextRun> {
+        let TrialReport::Missed { runs } = self.report else { return None };
         let seed = self.trial.seed.wrapping_add(runs * SEEDS_APART);
         (runs == 0 || self.took < search.timeout)
             .then(|| NextRun { seed, directory_name: runs.to_string() })
     }
 
-    fn record(&mut self, _: u64, outcome: &Outcome) {
-        let Report::Missed { runs } = self.report else { return };
+    fn record(&mut self, _: u64, outcome: &RunOutcome) {
+        let TrialReport::Missed { runs } = self.report else { return };
         self.took += outcome.took;
         self.operations += outcome.operations;
         let (runs, took, operations) = (runs + 1, self.took, self.operations);
         let detector = detector(self.trial.bug);
         let sizes = outcome.anomalies_of(&detector).iter().map(|anomaly| anomaly.witness.len());
         self.report = match sizes.min() {
-            _ if self.trial.is_control => Report::Control(outcome.verdict),
-            Some(witness) => Report::Found(Found { runs, took, operations, witness }),
-            None => Report::Missed { runs },
+            _ if self.trial.is_control => TrialReport::Control(outcome.verdict),
+            Some(witness) => TrialReport::Found(DetectionCost { runs, took, operations, witness }),
+            None => TrialReport::Missed { runs },
         };
     }
 
@@ -113,27 +113,29 @@ pub(super) fn detector(bug: Bug) -> String {
 }
 
 fn suite_of(bug: Bug) -> Suite {
-    let suite = Embedded::named(bug.name()).expect("every bug has a suite");
+    let suite = EmbeddedSuite::named(bug.name()).expect("every bug has a suite");
     Suite::parse(suite.name, suite.text).expect("embedded suites are valid")
 }
 
-impl fmt::Display for Trial {
+impl fmt::Display for SelftestTrial {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}, seed {}", self.name(), self.seed)
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for TrialReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Report::Found(Found { runs: 1, took, .. }) => write!(f, "found in {took:.1?}"),
-            Report::Found(Found { runs, took, .. }) => {
+            TrialReport::Found(DetectionCost { runs: 1, took, .. }) => {
+                write!(f, "found in {took:.1?}")
+            }
+            TrialReport::Found(DetectionCost { runs, took, .. }) => {
                 write!(f, "found in {took:.1?}, in run {runs}")
             }
-            Report::Missed { runs: 1 } => f.write_str("NOT FOUND in a run"),
-            Report::Missed { runs } => write!(f, "NOT FOUND in {runs} runs"),
-            Report::Control(Verdict::Valid) => f.write_str("valid"),
-            Report::Control(verdict) => {
+            TrialReport::Missed { runs: 1 } => f.write_str("NOT FOUND in a run"),
+            TrialReport::Missed { runs } => write!(f, "NOT FOUND in {runs} runs"),
+            TrialReport::Control(Verdict::Valid) => f.write_str("valid"),
+            TrialReport::Control(verdict) => {
                 write!(f, "{}, although no bug is planted", verdict.to_string().to_uppercase())
             }
         }

@@ -24,7 +24,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-use super::protocol::{Call, FromAgent, NodeCall, Status, ToAgent, line};
+use super::protocol::{AgentCall, FromAgent, NodeCall, ProcessStatus, ToAgent, line};
 use super::transport::{Build, Transport};
 use crate::instance::LOG;
 use crate::tasks::{JoinSet, spawn_blocking};
@@ -59,7 +59,7 @@ pub struct Agent {
 struct State {
     calls: u64,
     pending: BTreeMap<u64, Unanswered>,
-    status: Status,
+    status: ProcessStatus,
     /// When the last heartbeat was answered, and the longest time by which an answer was late.
     answered: Option<Instant>,
     longest_delay: Duration,
@@ -77,13 +77,13 @@ struct Unanswered {
 }
 
 /// A call that was sent.
-pub(super) struct Pending {
+pub(super) struct PendingCall {
     limit: Duration,
     name: Arc<str>,
     reply: mpsc::Receiver<Result<Value, String>>,
 }
 
-impl Pending {
+impl PendingCall {
     /// Blocks the thread until the answer is there.
     ///
     /// This is no nested `block_on`, which would consume the wake-ups of the thread's other futures.
@@ -134,22 +134,22 @@ impl Connection {
 impl Agent {
     /// Makes a call about the node. `T` is the answer that its documentation names.
     pub(crate) async fn ask<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
-        self.call(Call::Node(call)).await
+        self.call(AgentCall::Node(call)).await
     }
 
     /// Makes a call about the node in code that is not async, which waits for the files of a local node
     /// too. Clients go on meanwhile. *Requires* a runtime with worker threads, and a caller outside them.
     pub(crate) fn ask_blocking<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
-        self.send(Call::Node(call))?.wait()
+        self.send(AgentCall::Node(call))?.wait()
     }
 
-    pub(super) async fn call<T: DeserializeOwned>(&self, call: Call) -> Result<T> {
+    pub(super) async fn call<T: DeserializeOwned>(&self, call: AgentCall) -> Result<T> {
         let pending = self.send(call)?;
         Ok(serde_json::from_value(spawn_blocking(|| pending.wait()).await??)?)
     }
 
     /// Sends a call without waiting for its answer.
-    pub(super) fn send(&self, call: Call) -> Result<Pending> {
+    pub(super) fn send(&self, call: AgentCall) -> Result<PendingCall> {
         let (sender, reply) = mpsc::channel();
         let mut state = self.state();
         self.ensure_connected(&state)?;
@@ -159,7 +159,7 @@ impl Agent {
         state.pending.insert(number, Unanswered { sent: Instant::now(), limit, caller: sender });
         let sent = self.outbox.send(ToAgent::Call(number, call));
         sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
-        Ok(Pending { limit, name: Arc::clone(&self.name), reply })
+        Ok(PendingCall { limit, name: Arc::clone(&self.name), reply })
     }
 
     /// Returns the longest time by which the answer to a heartbeat was late, since this was last asked.
@@ -175,7 +175,7 @@ impl Agent {
     }
 
     /// Returns the latest state of the node's process. *Errors*: the connection is lost.
-    pub(crate) fn status(&self) -> Result<Status> {
+    pub(crate) fn status(&self) -> Result<ProcessStatus> {
         let state = self.state();
         self.ensure_connected(&state).map(|()| state.status)
     }

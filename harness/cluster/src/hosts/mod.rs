@@ -23,11 +23,11 @@ use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
 pub use connection::Agent;
-use connection::{Connection, Pending};
+use connection::{Connection, PendingCall};
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::grudge::Grudge;
-use protocol::{Call, Hello, Welcome};
+use protocol::{AgentCall, Hello, Welcome};
 pub(super) use protocol::{FirewallCall, NodeCall};
 use results::RunDirectory;
 use serde::de::DeserializeOwned;
@@ -53,7 +53,7 @@ impl Hosts {
         let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
             let connection = Connection::open(node, host, &build, run.node(node)).await?;
             let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };
-            let welcome: Welcome = connection.agent.call(Call::Hello(hello)).await?;
+            let welcome: Welcome = connection.agent.call(AgentCall::Hello(hello)).await?;
             let (name, client) = (node.clone(), (welcome.address, ports[0]).into());
             spawn_blocking(move || distance::ensure_near(&name, client)).await??;
             anyhow::Ok((node.clone(), (connection, welcome)))
@@ -118,7 +118,7 @@ impl Hosts {
         node: &str,
         call: FirewallCall,
     ) -> Result<T> {
-        self.agent(node).send(Call::Firewall(call))?.wait()
+        self.agent(node).send(AgentCall::Firewall(call))?.wait()
     }
 
     /// Ends all agents, and waits until they have removed what they have made.
@@ -163,7 +163,8 @@ impl Hosts {
     /// Makes a call to each host, all before waiting for any. Returns the answers in the order of the
     /// nodes.
     fn call_all<T: DeserializeOwned>(&self, call: impl Fn(&str) -> FirewallCall) -> Result<Vec<T>> {
-        let sent = self.all.keys().map(|node| self.agent(node).send(Call::Firewall(call(node))));
-        sent.collect::<Result<Vec<Pending>>>()?.into_iter().map(Pending::wait).collect()
+        let sent =
+            self.all.keys().map(|node| self.agent(node).send(AgentCall::Firewall(call(node))));
+        sent.collect::<Result<Vec<PendingCall>>>()?.into_iter().map(PendingCall::wait).collect()
     }
 }

@@ -18,7 +18,7 @@ use sandbox::process::ExitEvidence;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::instance::{ProcessOrder, Request, Setup};
+use crate::instance::{MachineRequest, NodeSetup, ProcessOrder};
 
 /// The first line of an agent.
 pub(super) const READY: &str = "schism: ready";
@@ -27,7 +27,7 @@ pub(super) const READY: &str = "schism: ready";
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToAgent {
     /// A call, with the number by which its reply is recognised.
-    Call(u64, Call),
+    Call(u64, AgentCall),
     /// The harness is still there.
     Heartbeat,
     /// The run is over.
@@ -36,20 +36,20 @@ pub(super) enum ToAgent {
 
 /// What an agent is asked to do.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Call {
+pub(super) enum AgentCall {
     /// The first call. Answered by [`Welcome`].
     Hello(Hello),
     Firewall(FirewallCall),
     Node(NodeCall),
 }
 
-impl Call {
+impl AgentCall {
     /// Returns for how long the agent may wait before it answers.
     pub(super) fn timeout(&self) -> Duration {
         match self {
-            Call::Node(NodeCall::Run { patience, .. } | NodeCall::ReadClock { patience, .. }) => {
-                *patience
-            }
+            AgentCall::Node(
+                NodeCall::Run { patience, .. } | NodeCall::ReadClock { patience, .. },
+            ) => *patience,
             _ => Duration::ZERO,
         }
     }
@@ -97,8 +97,8 @@ pub(crate) enum FirewallCall {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum NodeCall {
     /// Prepares the node. Comes before all other calls about it.
-    Create(Box<Setup>),
-    Request(Request),
+    Create(Box<NodeSetup>),
+    Request(MachineRequest),
     Order(ProcessOrder),
     /// Runs a command of the target, while other calls go on.
     Run {
@@ -123,7 +123,7 @@ pub(super) enum FromAgent {
     /// The answer to the call with this number, or why it failed.
     Reply(u64, Result<Value, String>),
     /// The state of the node's process, and what was added to its log since the last status.
-    Status(Status, String),
+    Status(ProcessStatus, String),
     /// The agent is still there, and has renewed its cuts.
     Alive,
 }
@@ -136,7 +136,7 @@ impl FromAgent {
 
 /// The state of a node's last process.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Status {
+pub(crate) struct ProcessStatus {
     pub(crate) exit: Option<ExitEvidence>,
     /// Its id, and how long it has waited for a processor.
     pub(crate) waited: Option<(i32, Duration)>,

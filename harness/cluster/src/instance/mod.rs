@@ -1,6 +1,6 @@
 //! A node on the machine where it runs: its directory, its process, its clock and its disk.
 //!
-//! Everything that the harness does to a node is a [`Request`] or a [`ProcessOrder`], and is answered
+//! Everything that the harness does to a node is a [`MachineRequest`] or a [`ProcessOrder`], and is answered
 //! by a JSON value. Both are plain data, so that they can be sent to another machine, where the same
 //! code carries them out. What an exit or an answer means for the run is decided elsewhere.
 
@@ -18,7 +18,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 pub(super) use clock::{ClockRequest, ClockState};
 use nix::sys::signal::Signal;
-pub(super) use request::Request;
+pub(super) use request::MachineRequest;
 use sandbox::clock::{ClockController, VdsoClock};
 use sandbox::disk::DataDirectory;
 pub use sandbox::footprint::DataLocation;
@@ -30,7 +30,7 @@ use sandbox::network::silence::Silence;
 use sandbox::process::{Connections, ExitEvidence, NodeProcess, Start, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-pub(super) use setup::{Controls, Setup};
+pub(super) use setup::{FaultControls, NodeSetup};
 use workloads::antithesis::AssertionLog;
 
 /// How long a node may take to shut down before it is killed, except in a `restart`.
@@ -73,11 +73,11 @@ pub struct Instance {
 pub(super) enum ProcessOrder {
     /// Starts the process.
     Start,
-    /// Sends SIGKILL. Answered by [`Ended`].
+    /// Sends SIGKILL. Answered by [`ProcessEnd`].
     Kill,
-    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Answered by [`Ended`].
+    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Answered by [`ProcessEnd`].
     PowerOff,
-    /// Sends the stop signal, and SIGKILL if that does not end it in time. Answered by [`Ended`].
+    /// Sends the stop signal, and SIGKILL if that does not end it in time. Answered by [`ProcessEnd`].
     Terminate,
     /// Sends SIGSTOP. Answered by the states of its threads, or `None` if it has ended.
     Pause,
@@ -89,7 +89,7 @@ pub(super) enum ProcessOrder {
 
 /// How a process ended that was ordered to.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct Ended {
+pub(super) struct ProcessEnd {
     /// Whether it still ran when the order came.
     pub(super) was_running: bool,
     pub(super) exit: ExitEvidence,
@@ -121,7 +121,7 @@ impl Instance {
         }
         let (signal, process) = (self.stop_signal, self.process()?);
         let was_running = process.is_running()?;
-        let ended = |exit| json!(Ended { was_running, exit });
+        let ended = |exit| json!(ProcessEnd { was_running, exit });
         match order {
             ProcessOrder::Kill => Ok(ended(process.kill().await?)),
             ProcessOrder::PowerOff => Ok(ended(self.power_off().await?)),

@@ -18,7 +18,7 @@ use super::{Instance, own_program, unless_ended};
 
 /// A request to the machine of a node. Those that name no answer are answered by `()`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Request {
+pub(crate) enum MachineRequest {
     /// Writes a file into the node's directory.
     Write { file: String, text: String },
     /// Answered by a file of the node's directory, or `None` if there is none.
@@ -99,21 +99,23 @@ pub(crate) enum Request {
 
 impl Instance {
     /// Carries out `request`, and returns its answer.
-    pub(crate) fn answer(&mut self, request: Request) -> Result<Value> {
+    pub(crate) fn answer(&mut self, request: MachineRequest) -> Result<Value> {
         Ok(match request {
-            Request::Write { file, text } => {
+            MachineRequest::Write { file, text } => {
                 self.footprint.ignore(&file);
                 json!(self.data.write_beside(&file, &text)?)
             }
-            Request::Read { file } => json!(std::fs::read_to_string(self.home.join(file)).ok()),
-            Request::Assertions => {
+            MachineRequest::Read { file } => {
+                json!(std::fs::read_to_string(self.home.join(file)).ok())
+            }
+            MachineRequest::Assertions => {
                 json!(self.assertions.as_ref().map(AssertionLog::read).transpose()?)
             }
-            Request::SetProgram(program) => {
+            MachineRequest::SetProgram(program) => {
                 self.start.program = program.map_or_else(own_program, |it| Ok(it.into()))?;
                 Value::Null
             }
-            Request::SetCommand { command, environment, program } => {
+            MachineRequest::SetCommand { command, environment, program } => {
                 let (first, arguments) =
                     command.split_first().context("the command has no program")?;
                 for program in program.iter().chain([first]) {
@@ -127,28 +129,28 @@ impl Instance {
                 self.start.environment.extend(environment);
                 Value::Null
             }
-            Request::Export(variables) => json!(self.start.environment.extend(variables)),
-            Request::Executables => json!(self.process()?.executables()),
-            Request::LacksFiles => json!(self.process()?.lacks_files()),
-            Request::DenyFiles => {
+            MachineRequest::Export(variables) => json!(self.start.environment.extend(variables)),
+            MachineRequest::Executables => json!(self.process()?.executables()),
+            MachineRequest::LacksFiles => json!(self.process()?.lacks_files()),
+            MachineRequest::DenyFiles => {
                 let process = self.process()?;
                 unless_ended(process.deny_files(), process)?
             }
-            Request::AllowFiles => {
+            MachineRequest::AllowFiles => {
                 let process = self.process()?;
                 json!(!unless_ended(process.allow_files().map(|()| true), process)?.is_null())
             }
-            Request::Clock(request) => self.answer_for_clock(&request)?,
-            Request::OrderDisk(orders) => json!(self.order_disk(&orders)?),
-            Request::MarkReady => json!(self.footprint.mark_ready()),
-            Request::SurveyFiles => json!(self.survey_files()),
-            Request::LocateData => json!(self.footprint.locate(&self.data)),
-            Request::BeginShutdown => {
+            MachineRequest::Clock(request) => self.answer_for_clock(&request)?,
+            MachineRequest::OrderDisk(orders) => json!(self.order_disk(&orders)?),
+            MachineRequest::MarkReady => json!(self.footprint.mark_ready()),
+            MachineRequest::SurveyFiles => json!(self.survey_files()),
+            MachineRequest::LocateData => json!(self.footprint.locate(&self.data)),
+            MachineRequest::BeginShutdown => {
                 let (signal, port) = (self.stop_signal, self.port);
                 self.shutdown = self.process()?.begin_shutdown(signal, port)?;
                 Value::Null
             }
-            Request::PollShutdown => {
+            MachineRequest::PollShutdown => {
                 let exit = self.exit()?;
                 let wrapped = self.shutdown.take_if(|_| exit.is_some());
                 if let Some(shutdown) = &mut self.shutdown {
@@ -156,40 +158,40 @@ impl Instance {
                 }
                 json!(wrapped.and_then(|it| it.exit).or(exit))
             }
-            Request::Hits => json!(self.hits()?),
-            Request::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
-            Request::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
-            Request::Arm { fault, breakpoint, cuts_power } => {
+            MachineRequest::Hits => json!(self.hits()?),
+            MachineRequest::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
+            MachineRequest::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
+            MachineRequest::Arm { fault, breakpoint, cuts_power } => {
                 let silence = self.silence.clone().filter(|_| cuts_power);
                 json!(self.observer()?.arm_with(fault, breakpoint, silence)?)
             }
-            Request::StopAtPoint(stops) => json!(self.set_stop_at_point(stops)?),
-            Request::DiscardConnections => json!(self.discard_connections()?),
-            Request::Disarm { fault, only_if_hit } => {
+            MachineRequest::StopAtPoint(stops) => json!(self.set_stop_at_point(stops)?),
+            MachineRequest::DiscardConnections => json!(self.discard_connections()?),
+            MachineRequest::Disarm { fault, only_if_hit } => {
                 json!(self.observer()?.disarm(fault, only_if_hit))
             }
-            Request::RestoreCrashState(model, number) => {
+            MachineRequest::RestoreCrashState(model, number) => {
                 json!(self.data.restore_crash_state(model, number)?)
             }
-            Request::SaveBackup => json!(self.data.save_backup()?),
-            Request::RestoreBackup => json!(self.data.restore_backup()?),
-            Request::Settle => json!(self.data.settle()?),
-            Request::Erase => {
+            MachineRequest::SaveBackup => json!(self.data.save_backup()?),
+            MachineRequest::RestoreBackup => json!(self.data.restore_backup()?),
+            MachineRequest::Settle => json!(self.data.settle()?),
+            MachineRequest::Erase => {
                 self.is_disk_new = true;
                 json!(self.data.erase()?)
             }
-            Request::CopyDisk => json!(self.data.save_copy()?),
-            Request::RollBackDisk => json!(self.data.roll_back()?),
-            Request::LosePower { seed, stream, append_holes } => {
+            MachineRequest::CopyDisk => json!(self.data.save_copy()?),
+            MachineRequest::RollBackDisk => json!(self.data.roll_back()?),
+            MachineRequest::LosePower { seed, stream, append_holes } => {
                 json!(self.data.lose_power(append_holes, &mut seed.stream(&stream))?)
             }
-            Request::Corrupt { files, mode, seed, stream } => {
+            MachineRequest::Corrupt { files, mode, seed, stream } => {
                 json!(self.data.corrupt(&files, mode, &mut seed.stream(&stream))?)
             }
-            Request::CountOnDisk => {
+            MachineRequest::CountOnDisk => {
                 json!(count_entries(self.data.path()).context("failed to read the data directory")?)
             }
-            Request::Unmount => json!(self.data.unmount()?),
+            MachineRequest::Unmount => json!(self.data.unmount()?),
         })
     }
 

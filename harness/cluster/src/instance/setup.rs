@@ -21,14 +21,14 @@ use super::{Footprint, Instance, disk_of, write_file};
 
 /// What a machine must know to run a node. All paths are those of that machine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Setup {
+pub(crate) struct NodeSetup {
     pub(crate) name: String,
     /// The node's directory.
     pub(crate) home: PathBuf,
     pub(crate) start: Start,
     /// Files to be written into the directory, by name.
     pub(crate) files: BTreeMap<String, String>,
-    pub(crate) controls: Controls,
+    pub(crate) controls: FaultControls,
     /// Whether its clock takes orders. Reading them costs more than reading the system clock.
     pub(crate) has_clock_faults: bool,
     /// Whether its disk takes orders, which costs some speed.
@@ -39,7 +39,7 @@ pub(crate) struct Setup {
 
 /// How orders for the clock and the disk reach a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Controls {
+pub(crate) enum FaultControls {
     /// It follows them itself, by its options `--clock` and `--disk-faults`.
     Options,
     /// It does not know of them: a library is loaded into it, and its data directory is a mounted disk.
@@ -58,11 +58,11 @@ pub(crate) enum Controls {
 impl Instance {
     /// Writes the files of a node without starting it. It will run in the namespace `network`.
     pub(crate) fn create(
-        setup: Setup,
+        setup: NodeSetup,
         network: Option<OwnedFd>,
         rootfs: Option<Rootfs>,
     ) -> Result<Instance> {
-        let Setup {
+        let NodeSetup {
             name,
             home,
             start,
@@ -72,7 +72,7 @@ impl Instance {
             has_disk_faults,
             records_disk,
         } = setup;
-        if let Controls::Outside { program, remedy, .. } = &controls {
+        if let FaultControls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
                 .into_iter()
                 .try_for_each(|it| ensure_installed(it, rootfs.as_ref(), remedy))?;
@@ -110,8 +110,8 @@ impl Instance {
             own_files: Vec::new(),
         };
         match controls {
-            Controls::Options => instance.pass_options(),
-            Controls::Outside { program, port, stop_signal, .. } => {
+            FaultControls::Options => instance.pass_options(),
+            FaultControls::Outside { program, port, stop_signal, .. } => {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);

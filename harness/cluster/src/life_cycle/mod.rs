@@ -10,4 +10,4 @@ mod launch;
 mod supervision;
 
 pub(super) use after_start::AfterStart;
-pub(super) use supervision::{Exit, Supervision};
+pub(super) use supervision::{Supervision, UnplannedExit};

@@ -13,7 +13,7 @@ use plan::targets::{NodeKind, RestartPolicy};
 use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, timeout};
 
-use crate::node::{Excuse, Node};
+use crate::node::{ExpectedExit, Node};
 use crate::tasks::JoinSet;
 use crate::{Cluster, Crash};
 
@@ -40,9 +40,9 @@ pub struct Supervision {
     delay: Duration,
     restarts: u32,
     /// The crashes that have yet to be reported.
-    pub(crate) crashes: Vec<Exit>,
+    pub(crate) crashes: Vec<UnplannedExit>,
     /// The exits that a restart has followed, and that were no violation.
-    pub tolerated: Vec<Exit>,
+    pub tolerated: Vec<UnplannedExit>,
     after_start: JoinSet<()>,
 }
 
@@ -53,7 +53,7 @@ struct Backoff {
 }
 
 /// An exit that no fault has caused.
-pub struct Exit {
+pub struct UnplannedExit {
     pub status: ExitEvidence,
     pub ending: logs::Ending,
     pub time: Instant,
@@ -110,7 +110,9 @@ impl Cluster {
             if node.is_started {
                 node.handle_exit()?;
             }
-            for Exit { status, ending, is_shutdown, .. } in node.supervision.crashes.drain(..) {
+            for UnplannedExit { status, ending, is_shutdown, .. } in
+                node.supervision.crashes.drain(..)
+            {
                 // This file is only for people who read the logs. What counts is recorded in the history.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
                 let when = if is_shutdown { " during its shutdown" } else { "" };
@@ -184,7 +186,7 @@ impl Node {
         let uptime = self.uptime().unwrap_or_default();
         let excuse = self.excuse(status)?;
         // The fault that has ordered an exit has yet to read its status.
-        self.is_started = excuse == Some(Excuse::ReachedPoint);
+        self.is_started = excuse == Some(ExpectedExit::ReachedPoint);
         if excuse.is_some() {
             return Ok(());
         }
@@ -202,7 +204,7 @@ impl Node {
             self.probe.target.info.job_hint
         );
         let is_during_test = self.supervision.has_test_begun;
-        let exit = Exit {
+        let exit = UnplannedExit {
             status,
             ending: self.ending(),
             time: Instant::now(),

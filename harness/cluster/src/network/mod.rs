@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::links::reach_clients;
-use plan::fault::{Act, Tag};
+use plan::fault::{Act, FaultTag};
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 use plan::seed::Seed;
@@ -27,9 +27,9 @@ pub use sandbox::network::{fabric, relays};
 use crate::hosts::{Agent, Hosts};
 
 /// Number of packets dropped so far, by directed pair.
-pub type Dropped = BTreeMap<(String, String), u64>;
+pub type DroppedPackets = BTreeMap<(String, String), u64>;
 /// What happened to the packets of impaired links so far, by directed pair.
-pub type Carriage = BTreeMap<(String, String), Carried>;
+pub type LinkStatistics = BTreeMap<(String, String), Carried>;
 
 /// Ports on which nodes with an address of their own listen for clients, and for other nodes.
 pub const CLIENT_PORT: u16 = 7000;
@@ -44,7 +44,7 @@ pub fn ports(suite: &Suite) -> Vec<u16> {
 /// Refuses a fault that relays cannot produce. The error calls it `name`.
 pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
     ensure!(
-        !act.has(Tag::NeedsNamespaces),
+        !act.has(FaultTag::NeedsNamespaces),
         "`{}`{} needs network namespaces, not relays; see `schism doctor`",
         act.kind(),
         if act.links.as_ref().is_some_and(reach_clients) { " with `clients`" } else { "" }

@@ -7,9 +7,9 @@ use plan::Plan;
 use plan::targets::{Capability, Launch};
 use sandbox::process::{Connections, ExitEvidence, FilesEvidence, ResetEvidence};
 
-use super::{Excuse, Node};
+use super::{ExpectedExit, Node};
 use crate::GREETING_TIMEOUT;
-use crate::instance::{ProcessOrder, Request};
+use crate::instance::{MachineRequest, ProcessOrder};
 
 impl Node {
     /// Resets connections of the node, if it is running.
@@ -27,23 +27,24 @@ impl Node {
 
     /// Silences a killed node until its next start. Returns why its connections remain, if they do.
     pub fn discard_connections(&mut self) -> Result<Option<String>> {
-        self.runner.ask(Request::DiscardConnections)
+        self.runner.ask(MachineRequest::DiscardConnections)
     }
 
     /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
     /// serve clients yet: it could not start without files, and that would be no bug.
     pub async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {
         if !self.is_started
-            || !self.runner.ask::<bool>(Request::LacksFiles)? && !self.answers_new_client().await
+            || !self.runner.ask::<bool>(MachineRequest::LacksFiles)?
+                && !self.answers_new_client().await
         {
             return Ok(None);
         }
-        self.runner.ask(Request::DenyFiles)
+        self.runner.ask(MachineRequest::DenyFiles)
     }
 
     /// Restores the limit of open files. Returns false if the node has exited meanwhile.
     pub fn allow_files(&mut self) -> Result<bool> {
-        Ok(self.is_started && self.runner.ask(Request::AllowFiles)?)
+        Ok(self.is_started && self.runner.ask(MachineRequest::AllowFiles)?)
     }
 
     pub async fn answers_new_client(&self) -> bool {
@@ -54,7 +55,7 @@ impl Node {
     pub fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
         self.update_state()?;
         if let Some(exit) = self.ended()?
-            && self.excuse(exit)? == Some(Excuse::Command)
+            && self.excuse(exit)? == Some(ExpectedExit::Command)
         {
             self.is_started = false;
         }
@@ -63,7 +64,7 @@ impl Node {
 
     /// Returns the executables of the node's processes, as the kernel reports them.
     pub fn executables(&mut self) -> Result<Vec<String>> {
-        self.runner.ask(Request::Executables)
+        self.runner.ask(MachineRequest::Executables)
     }
 
     /// Sets the program for the next start. `None` is the first one, or for `schism node` the build of this run.
@@ -80,7 +81,7 @@ impl Node {
             return Ok(());
         }
         let first = self.launch.command.first().filter(|_| target.info.needs_sandbox);
-        self.runner.ask(Request::SetProgram(program.or(first.cloned())))
+        self.runner.ask(MachineRequest::SetProgram(program.or(first.cloned())))
     }
 
     /// Applies the differences between `launch` and the last one. The server may have rewritten its other files.
@@ -91,6 +92,6 @@ impl Node {
         files.into_iter().try_for_each(|(name, text)| self.write(&name, text))?;
         self.launch =
             Launch { fail_on_log: std::mem::take(&mut self.launch.fail_on_log), ..launch };
-        self.runner.ask(Request::SetCommand { command, environment, program })
+        self.runner.ask(MachineRequest::SetCommand { command, environment, program })
     }
 }

@@ -16,14 +16,14 @@ use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 use plan::targets::Launch;
 use results::events::{EventKind, Journal};
-pub(super) use runner::Runner;
+pub(super) use runner::NodeRunner;
 use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 pub(super) use server::instance_setup;
 pub use shutdown::has_fatal_signal;
 pub(super) use shutdown::{PANICKED, Stopping};
 
-use crate::instance::{Ended, ProcessOrder, Request, write_file};
+use crate::instance::{MachineRequest, ProcessEnd, ProcessOrder, write_file};
 use crate::life_cycle::Supervision;
 use crate::marks;
 use crate::members::MemberState;
@@ -36,7 +36,7 @@ use crate::tasks::JoinSet;
 pub struct Node {
     /// Its part of the run directory.
     pub directory: PathBuf,
-    pub(super) runner: Runner,
+    pub(super) runner: NodeRunner,
     pub(super) client: SocketAddr,
     pub probe: Probe,
     pub launch: Launch,
@@ -78,7 +78,7 @@ pub struct Node {
 
 /// Why the end of a process is not a crash of the store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Excuse {
+pub(super) enum ExpectedExit {
     /// The node had orders to kill itself at a point of its work, and reached it.
     ReachedPoint,
     /// The disk is damaged or has refused an operation. A store may end then.
@@ -89,7 +89,12 @@ pub(super) enum Excuse {
 
 impl Node {
     /// Returns a node that has not been started.
-    pub(super) fn new(probe: Probe, launch: Launch, runner: Runner, directory: PathBuf) -> Node {
+    pub(super) fn new(
+        probe: Probe,
+        launch: Launch,
+        runner: NodeRunner,
+        directory: PathBuf,
+    ) -> Node {
         Node {
             directory,
             runner,
@@ -125,7 +130,7 @@ impl Node {
         self.log_start = self.log_length();
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
-            self.runner.ask::<()>(Request::Export(exported))?;
+            self.runner.ask::<()>(MachineRequest::Export(exported))?;
         }
         self.record(EventKind::Start, "");
         self.runner.order::<()>(ProcessOrder::Start).await?;
@@ -159,9 +164,9 @@ impl Node {
         if !self.is_started {
             return self.hold();
         }
-        let Ended { was_running, exit } = self.end_process(order).await?;
+        let ProcessEnd { was_running, exit } = self.end_process(order).await?;
         let is_ours = was_running && exit.signal == Some(Signal::SIGKILL as i32);
-        if is_ours || self.excuse(exit)? == Some(Excuse::BadDisk) {
+        if is_ours || self.excuse(exit)? == Some(ExpectedExit::BadDisk) {
             self.is_started = false;
         }
         Ok(self.hold()?.or(is_ours.then_some(exit)))
@@ -173,12 +178,12 @@ impl Node {
         if !self.is_started {
             return self.hold();
         }
-        let Ended { was_running, exit } = self.shut_down(Stopping::WithPeers).await?;
+        let ProcessEnd { was_running, exit } = self.shut_down(Stopping::WithPeers).await?;
         self.is_started = !was_running;
         Ok(self.hold()?.or(was_running.then_some(exit)))
     }
 
-    async fn shut_down(&mut self, stopping: Stopping) -> Result<Ended> {
+    async fn shut_down(&mut self, stopping: Stopping) -> Result<ProcessEnd> {
         let log_length = self.log_length();
         let ended = self.end_process(ProcessOrder::Terminate).await?;
         if ended.was_running {
@@ -189,8 +194,8 @@ impl Node {
 
     /// Ends the process by `order`. If that times out, the run fails, and the late exit must not be
     /// reported as a crash.
-    async fn end_process(&mut self, order: ProcessOrder) -> Result<Ended> {
-        let ended: Ended =
+    async fn end_process(&mut self, order: ProcessOrder) -> Result<ProcessEnd> {
+        let ended: ProcessEnd =
             self.runner.order(order).await.inspect_err(|_| self.is_started = false)?;
         self.record_exit(ended.exit);
         Ok(ended)
@@ -208,8 +213,8 @@ impl Node {
         if !self.is_started || self.hits()?.crashes <= self.hits_before.crashes {
             return Ok(None);
         }
-        let Ended { exit, .. } = self.end_process(order).await?;
-        let is_there = self.excuse(exit)? == Some(Excuse::ReachedPoint);
+        let ProcessEnd { exit, .. } = self.end_process(order).await?;
+        let is_there = self.excuse(exit)? == Some(ExpectedExit::ReachedPoint);
         self.is_started = !is_there;
         Ok(is_there.then_some(exit))
     }
@@ -220,24 +225,24 @@ impl Node {
     /// The decision uses what the disk has counted since the process was started, never the orders
     /// in force. Orders may be withdrawn while a node is about to end, and orders that affected
     /// nothing excuse nothing.
-    pub(super) fn excuse(&mut self, exit: ExitEvidence) -> Result<Option<Excuse>> {
+    pub(super) fn excuse(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
         if is_killed && self.hits()?.crashes > self.hits_before.crashes {
-            return Ok(Some(Excuse::ReachedPoint));
+            return Ok(Some(ExpectedExit::ReachedPoint));
         }
         // Some servers, such as etcd, refuse an old copy by a panic.
         let is_refusal =
             !self.probe.target.info.refuses_foreign_data || matches!(exit.code, Some(254 | 255));
         if (self.is_rolled_back || self.keeps_corruption) && is_refusal {
             self.exit_on_old_copy = Some(exit);
-            return Ok(Some(Excuse::BadDisk));
+            return Ok(Some(ExpectedExit::BadDisk));
         }
         let has_bad_disk = self.has_damaged_disk || self.has_disk_failed()?;
         if !has_bad_disk && !self.may_exit_by.is_empty() {
             self.allowed_exit = Some(exit);
-            return Ok(Some(Excuse::Command));
+            return Ok(Some(ExpectedExit::Command));
         }
-        Ok(has_bad_disk.then_some(Excuse::BadDisk))
+        Ok(has_bad_disk.then_some(ExpectedExit::BadDisk))
     }
 
     /// Returns whether a fault has made a file operation fail since the process was started.
@@ -248,24 +253,24 @@ impl Node {
     /// Returns what the node's disk has counted since the start of the run. All counts are zero if
     /// the plan has no orders for it.
     pub(super) fn hits(&mut self) -> Result<Hits> {
-        self.runner.ask(Request::Hits)
+        self.runner.ask(MachineRequest::Hits)
     }
 
     /// Shuts the node down for good, and writes how it ended beside its log.
     pub(super) async fn stop(&mut self, stopping: Stopping) -> Result<()> {
         if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
-            let Ended { exit, .. } = self.shut_down(stopping).await?;
+            let ProcessEnd { exit, .. } = self.shut_down(stopping).await?;
             let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             noted.context("failed to record the node's exit status")?;
         }
         while self.identification.join_next().await.is_some() {}
-        if let Some(shapes) = self.runner.ask::<Option<String>>(Request::FileShapes)? {
+        if let Some(shapes) = self.runner.ask::<Option<String>>(MachineRequest::FileShapes)? {
             write_file(&self.directory.join("file-operations"), &shapes)?;
         }
         if self.runner.is_remote() {
             for file in [marks::FILE, results::events::STORE_EVENTS_FILE] {
                 let text: Option<String> =
-                    self.runner.ask(Request::Read { file: file.to_owned() })?;
+                    self.runner.ask(MachineRequest::Read { file: file.to_owned() })?;
                 text.map_or(Ok(()), |text| write_file(&self.directory.join(file), &text))?;
             }
         }
@@ -277,7 +282,7 @@ impl Node {
         if self.runner.is_remote() {
             write_file(&self.directory.join(file), &text)?;
         }
-        self.runner.ask(Request::Write { file: file.to_owned(), text })
+        self.runner.ask(MachineRequest::Write { file: file.to_owned(), text })
     }
 
     /// Returns how the process ended, if it did so by itself.
@@ -305,7 +310,7 @@ mod tests {
     use sandbox::process::Start;
 
     use super::*;
-    use crate::instance::{Controls, Instance, Setup};
+    use crate::instance::{FaultControls, Instance, NodeSetup};
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
     const PANICKED: ExitEvidence = ExitEvidence { code: Some(super::PANICKED), signal: None };
@@ -314,17 +319,17 @@ mod tests {
     async fn node(home: &Path, script: &str) -> Node {
         let arguments = vec!["-c".to_owned(), script.to_owned()];
         let start = Start { program: "/bin/sh".into(), arguments, ..Start::default() };
-        let instance = Setup {
+        let instance = NodeSetup {
             records_disk: false,
             name: "n1".to_owned(),
             home: home.to_owned(),
             start,
             files: BTreeMap::new(),
-            controls: Controls::Options,
+            controls: FaultControls::Options,
             has_clock_faults: false,
             has_disk_faults: true,
         };
-        let runner = Runner::Local(Box::new(Instance::create(instance, None, None).unwrap()));
+        let runner = NodeRunner::Local(Box::new(Instance::create(instance, None, None).unwrap()));
         let probe = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
         let mut node = Node::new(probe, Launch::new(["sh"]), runner, home.to_owned());
         node.start().await.unwrap();
@@ -339,15 +344,15 @@ mod tests {
         assert_eq!(excuses(&mut node), [None, None]);
         let reached = Hits { crashes: 1, slow_syncs: 9, ..Hits::default() };
         reached.save(&home.path().join("disk-faults")).unwrap();
-        assert_eq!(excuses(&mut node), [Some(Excuse::ReachedPoint), None]);
+        assert_eq!(excuses(&mut node), [Some(ExpectedExit::ReachedPoint), None]);
         node.hits_before = reached;
         assert_eq!(excuses(&mut node), [None, None], "the point was reached by an earlier process");
         Hits { full: 1, ..reached }.save(&home.path().join("disk-faults")).unwrap();
-        assert_eq!(excuses(&mut node), [Some(Excuse::BadDisk); 2]);
+        assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
         node.hits_before = Hits { full: 1, ..reached };
         assert_eq!(excuses(&mut node), [None, None], "an earlier process was refused the write");
         node.has_damaged_disk = true;
-        assert_eq!(excuses(&mut node), [Some(Excuse::BadDisk); 2]);
+        assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
     }
 
     #[tokio::test]

@@ -4,17 +4,17 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use plan::Plan;
-use plan::fault::{Act, Tag};
+use plan::fault::{Act, FaultTag};
 use plan::targets::Launch;
 use sandbox::isolation::private_tmp;
 use sandbox::process::Start;
 use sandbox::process::output::PIPE_VARIABLE;
 
-use crate::instance::{Controls, Setup};
+use crate::instance::{FaultControls, NodeSetup};
 use crate::probe::Probe;
 
 /// Returns the setup of a node, with the clock and disk controls that `plan` needs.
-pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> Result<Setup> {
+pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> Result<NodeSetup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
     let (controls, container) = if probe.target.info.needs_sandbox {
@@ -26,7 +26,7 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
         let remedy =
             launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
         (
-            Controls::Outside {
+            FaultControls::Outside {
                 program,
                 port: node.address.port(),
                 remedy,
@@ -35,10 +35,10 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
             Some(node.home.clone()),
         )
     } else {
-        (Controls::Options, None)
+        (FaultControls::Options, None)
     };
     let acts = || plan.faults.iter().map(|fault| &fault.act);
-    Ok(Setup {
+    Ok(NodeSetup {
         name: node.name.clone(),
         home: node.home.clone(),
         start: Start {
@@ -49,7 +49,7 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
         },
         files: launch.files,
         controls,
-        has_clock_faults: acts().any(|act| act.has(Tag::SkewsClock)),
+        has_clock_faults: acts().any(|act| act.has(FaultTag::SkewsClock)),
         records_disk: acts().any(|act| act.records_disk),
         has_disk_faults: acts().any(Act::orders_disk),
     })

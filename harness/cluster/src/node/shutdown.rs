@@ -9,7 +9,7 @@ use sandbox::process::ExitEvidence;
 use tokio::time::Instant;
 
 use super::Node;
-use crate::life_cycle::Exit;
+use crate::life_cycle::UnplannedExit;
 use crate::members::MemberState;
 
 /// The exit code of a Rust program that has panicked.
@@ -111,7 +111,7 @@ impl Node {
         let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.ending() });
         if outcome == Outcome::Crash {
             let (time, uptime) = (Instant::now(), Duration::ZERO);
-            let crash = Exit {
+            let crash = UnplannedExit {
                 status: exit,
                 ending,
                 time,

@@ -157,24 +157,28 @@ impl<T: CustomFault> Fault for Custom<T> {
         name: T::NAME,
         about: T::DESCRIPTION,
         requires: T::REQUIRES,
-        tags: if T::CUTS_LINKS { &[Tag::HoldsNodes, Tag::CutsLinks] } else { &[Tag::HoldsNodes] },
+        tags: if T::CUTS_LINKS {
+            &[FaultTag::HoldsNodes, FaultTag::CutsLinks]
+        } else {
+            &[FaultTag::HoldsNodes]
+        },
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CustomSpec, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(spec: &CustomSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         options::parse::<T>(&spec.options, at).map(drop)
     }
 
     fn draw(
         spec: &CustomSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<CustomAct>> {
         spec.process()
             .draw_group(scene, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
-    fn validate_act(act: &CustomAct, _: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         options::parse::<T>(&act.options, at).map(drop)
     }
 
@@ -208,7 +212,7 @@ impl<T: CustomFault> CustomNemesis<T> {
 }
 
 #[async_trait]
-impl<T: CustomFault> FaultAction for CustomNemesis<T> {
+impl<T: CustomFault> Nemesis for CustomNemesis<T> {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let CustomAct { nodes, options } = &mut self.act;
         nodes.retain(|node| cx.cluster.is_running(node));

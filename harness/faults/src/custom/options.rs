@@ -3,7 +3,7 @@
 //! Unknown keys are errors even if the type lacks `deny_unknown_fields`, and an error names its key,
 //! from which the line in the suite follows.
 
-use plan::suite::{Step, ValidationError};
+use plan::suite::{PathSegment, ValidationError};
 use serde::de::value::MapDeserializer;
 use serde::de::{DeserializeOwned, Error as _, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
@@ -14,12 +14,12 @@ pub(super) type Options = Map<String, Value>;
 /// Parses the `options` whose path in the file is `at`.
 pub(super) fn parse<T: DeserializeOwned>(
     options: &Options,
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<T, ValidationError> {
     let mut parser = Parser { options, key: None };
     T::deserialize(&mut parser).map_err(|error| {
         ValidationError::at(
-            &[at, parser.key.map(Step::from).as_slice()].concat(),
+            &[at, parser.key.map(PathSegment::from).as_slice()].concat(),
             error.to_string(),
         )
     })

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cluster::members;
-use cluster::members::{Nodes, Survey};
+use cluster::members::{MembershipSurvey, NodeProbes};
 use plan::targets::membership::{Change, ChangeError};
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -16,8 +16,8 @@ pub(crate) const DECISION: Duration = Duration::from_secs(6);
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Follows a change in the background.
-pub(super) struct Follower {
-    pub(super) nodes: Nodes,
+pub(super) struct ChangeMonitor {
+    pub(super) nodes: NodeProbes,
     pub(super) change: Change,
     /// Set at the planned end of the fault: a change that has not begun by then is given up, unless a request
     /// for it may have had an effect.
@@ -28,10 +28,10 @@ pub(super) struct Follower {
     pub(super) waits_for: watch::Sender<String>,
 }
 
-impl Follower {
+impl ChangeMonitor {
     /// Asks for the change until it begins, and waits until it is complete. Returns the state of the
     /// cluster after it, or why it was given up.
-    pub(super) async fn run(self) -> Result<Survey, String> {
+    pub(super) async fn run(self) -> Result<MembershipSurvey, String> {
         // Votes never expire, so any later ballot can complete a change whose request timed out. If the
         // harness had given up by then, the member that leaves would count as crashed.
         let mut may_have_begun = matches!(self.change, Change::Join { .. });
@@ -47,7 +47,7 @@ impl Follower {
                         Err(why) => why,
                     }
                 }
-                Ok(Survey { latest, .. })
+                Ok(MembershipSurvey { latest, .. })
                     if !latest.has_member(name)
                         || latest.lacks_epoch && name == self.change.node() =>
                 {

@@ -31,7 +31,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use checker::FaultWindow;
 use cluster::members;
-use cluster::members::{MemberState, Nodes, Survey};
+use cluster::members::{MemberState, MembershipSurvey, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 use plan::grudge::Grudge;
 pub(super) use plan::targets::membership::Change;
@@ -39,7 +39,7 @@ use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use self::change::Follower;
+use self::change::ChangeMonitor;
 pub(super) use self::change::{DECISION, POLL_INTERVAL};
 pub(crate) use self::planning::MemberSpec;
 pub(super) use self::planning::{
@@ -54,12 +54,12 @@ pub(super) const UNANSWERED: &str = "the members have yet to answer";
 /// How far a change has got.
 enum Stage {
     /// The members are asked for their map before the change.
-    Surveying(JoinHandle<Result<Survey, String>>),
+    Surveying(JoinHandle<Result<MembershipSurvey, String>>),
     /// The members have yet to notice that a member is lost.
     AwaitingDown(JoinHandle<()>),
-    Changing(JoinHandle<Result<Survey, String>>),
+    Changing(JoinHandle<Result<MembershipSurvey, String>>),
     /// The change is complete, but the member that left still runs.
-    Ending(Box<Survey>),
+    Ending(Box<MembershipSurvey>),
     Over,
 }
 
@@ -74,7 +74,7 @@ pub struct MembershipChange {
     /// What the change waits for.
     waits_for: watch::Sender<String>,
     begun: Option<Instant>,
-    before: Option<Survey>,
+    before: Option<MembershipSurvey>,
     /// How often the members refused to let the node join.
     refusals: u64,
     /// The error with which the node ended the last time it was refused.
@@ -177,7 +177,7 @@ impl MembershipChange {
     }
 
     fn follow(&mut self, cx: &mut FaultContext<'_>) {
-        let follower = Follower {
+        let follower = ChangeMonitor {
             nodes: cx.cluster.members().peers_of(self.change.node()),
             change: self.change.clone(),
             is_ending: self.is_ending.clone(),
@@ -202,14 +202,18 @@ impl MembershipChange {
 
     /// Connects a member that was removed to the first of the others, so that it learns that it is no
     /// member any more.
-    fn reconnect(&self, cx: &mut FaultContext<'_>, after: &Survey) -> Result<()> {
+    fn reconnect(&self, cx: &mut FaultContext<'_>, after: &MembershipSurvey) -> Result<()> {
         let Change::Remove { node, .. } = &self.change else { return Ok(()) };
         let others = after.latest.members.keys().skip(1).cloned();
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
     }
 
     /// Records the end of a change. If a member was taken out, waits until its process has ended.
-    async fn complete(&mut self, cx: &mut FaultContext<'_>, after: Box<Survey>) -> Result<()> {
+    async fn complete(
+        &mut self,
+        cx: &mut FaultContext<'_>,
+        after: Box<MembershipSurvey>,
+    ) -> Result<()> {
         if let Change::Leave { node } | Change::Remove { node, .. } = &self.change {
             cx.cluster.members().retire(node).await?;
             let MemberState::Spare(Some(exit)) = cx.cluster.members().state(node)? else {
@@ -231,7 +235,7 @@ impl MembershipChange {
 }
 
 #[async_trait]
-impl FaultAction for MembershipChange {
+impl Nemesis for MembershipChange {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.survey(&mut cx);
         Ok(())
@@ -330,14 +334,14 @@ impl FaultAction for MembershipChange {
 }
 
 /// Records what a change has changed.
-fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
+fn compare(before: &MembershipSurvey, after: &MembershipSurvey, evidence: &mut Evidence) {
     if after.latest.lacks_epoch {
         for (key, survey) in [("members before", before), ("members after", after)] {
             evidence.note(key, itertools::join(survey.latest.members.keys(), " "));
         }
         return;
     }
-    let percent = |survey: &Survey| {
+    let percent = |survey: &MembershipSurvey| {
         let shares = survey.latest.members.iter().filter_map(|(node, it)| Some((node, it.share?)));
         shares.map(|(node, share)| (node.clone(), json!((share * 100.0).round() as u64))).collect()
     };
@@ -345,8 +349,9 @@ fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
     evidence.note_each("share after, %", &percent(after));
     evidence.note("epoch before", before.latest.epoch);
     evidence.note("epoch after", after.latest.epoch);
-    let received_by =
-        |survey: &Survey, node: &str| survey.views[node].as_ref().map_or(0, |it| it.received_bytes);
+    let received_by = |survey: &MembershipSurvey, node: &str| {
+        survey.views[node].as_ref().map_or(0, |it| it.received_bytes)
+    };
     let received = after.views.keys().map(|node| {
         let (then, now) = (received_by(before, node), received_by(after, node));
         // The count of a node that was restarted began anew.
@@ -356,7 +361,7 @@ fn compare(before: &Survey, after: &Survey, evidence: &mut Evidence) {
 }
 
 /// Returns the state of the cluster before a change, or why none can begin.
-pub(super) async fn before(nodes: Nodes) -> Result<Survey, String> {
+pub(super) async fn before(nodes: NodeProbes) -> Result<MembershipSurvey, String> {
     let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
     match &survey.latest.phase {
         Some(phase) => Err(format!("another change is in progress (phase `{phase}`)")),

@@ -26,7 +26,7 @@ fault_options! {
 pub(crate) fn validate_nodes(
     nodes: &[String],
     suite: &Suite,
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let groups = suite.groups();
     let can_change =
@@ -40,7 +40,7 @@ pub(crate) fn validate_nodes(
     ))
 }
 
-pub(crate) fn require_spare(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
     if suite.cluster.spares == 0 {
         let message = "needs a spare node";
         return Err(ValidationError::at(at, message).help("add to the cluster: spares: 1"));
@@ -62,14 +62,14 @@ pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
 
 /// Returns whether another change of members is planned for the same time. Members carry out one at a
 /// time.
-pub(crate) fn meets_change(scene: &Scene<'_>) -> bool {
+pub(crate) fn meets_change(scene: &DrawContext<'_>) -> bool {
     scene.planned.iter().any(|other| other.act.changes_members() && scene.meets(other))
 }
 
 /// Draws one change. `act` gets the `named` nodes, or all, in a random order.
 pub(crate) fn draw_change<A>(
     named: &[String],
-    scene: &Scene<'_>,
+    scene: &DrawContext<'_>,
     rng: &mut ChaCha8Rng,
     act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
 ) -> Vec<TimedAct<A>> {

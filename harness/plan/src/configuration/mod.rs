@@ -22,7 +22,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
-use crate::suite::{Step, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
 
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
@@ -106,7 +106,7 @@ pub struct InvalidConfiguration {
 
 impl InvalidConfiguration {
     /// Returns the mistake for a document in which the keyspaces are at this path.
-    pub fn below(self, keyspaces: &[Step]) -> ValidationError {
+    pub fn below(self, keyspaces: &[PathSegment]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
         ValidationError::at(&[keyspaces, &field].concat(), self.message)
     }
@@ -204,7 +204,7 @@ impl Configuration {
 pub fn validate_weights(
     suite: &Suite,
     weights: &Weights,
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     weights.iter().try_for_each(|(node, &weight)| {
         let at = [at, &[node.as_str().into()]].concat();

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{ActInfo, Affected, Fault, FaultInfo, Membership, Tag, kind, links};
+use super::{ActInfo, Affected, Fault, FaultInfo, FaultTag, MembershipSnapshot, kind, links};
 use crate::scenario::{Scenario, ScenarioAct};
-use crate::suite::{Step, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
 
 /// The effect of a planned fault on the cluster. It dereferences to its facts.
 #[derive(Clone)]
@@ -25,9 +25,11 @@ impl Act {
         let mut info = F::describe_act(&data);
         info.tags.extend(F::INFO.tags);
         if info.links.as_ref().is_some_and(links::reach_clients) {
-            info.tags.extend(Tag::OF_CLIENT_LINKS);
+            info.tags.extend(FaultTag::OF_CLIENT_LINKS);
         }
-        if info.tags.contains(&Tag::ChangesMembers) && !info.tags.contains(&Tag::HoldsNodes) {
+        if info.tags.contains(&FaultTag::ChangesMembers)
+            && !info.tags.contains(&FaultTag::HoldsNodes)
+        {
             // They are candidates, in a random order.
             info.nodes = info.nodes.into_iter().sorted().dedup().collect();
         }
@@ -54,16 +56,16 @@ impl Act {
     }
 
     /// Whether it has `tag`. A scenario also has the tags of its steps.
-    pub fn has(&self, tag: Tag) -> bool {
+    pub fn has(&self, tag: FaultTag) -> bool {
         self.tags.contains(&tag)
     }
 
     pub fn changes_members(&self) -> bool {
-        self.has(Tag::ChangesMembers)
+        self.has(FaultTag::ChangesMembers)
     }
 
     /// Checks the act whose path in its file is `at`.
-    pub fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         self.data.info().check_support(suite, at)?;
         let at = &[at, &[self.kind().into()]].concat();
         // Nodes are not listed in a fixed order, so the error points at the fault.
@@ -73,7 +75,7 @@ impl Act {
 
     /// Returns the nodes whose processes no other fault may control at the same time.
     pub fn holds(&self) -> &[String] {
-        if self.has(Tag::HoldsNodes) { &self.subjects } else { &[] }
+        if self.has(FaultTag::HoldsNodes) { &self.subjects } else { &[] }
     }
 
     pub fn scenario(&self) -> Option<&ScenarioAct> {
@@ -81,7 +83,7 @@ impl Act {
     }
 
     /// Returns this act with its first candidate that is possible `now`, or why there is none.
-    pub fn chosen(&self, now: &Membership) -> Result<Act, String> {
+    pub fn chosen(&self, now: &MembershipSnapshot) -> Result<Act, String> {
         self.data.choose(now)
     }
 
@@ -92,22 +94,24 @@ impl Act {
 
     /// Returns the groups of nodes if this is a partition with a clean split.
     pub fn sides(&self) -> Option<Vec<Vec<&str>>> {
-        self.links.as_ref().filter(|_| self.has(Tag::CutsLinks))?.sides()
+        self.links.as_ref().filter(|_| self.has(FaultTag::CutsLinks))?.sides()
     }
 
     /// Returns the node that has lost its disk when this fault is over, and must catch up.
     pub fn costs_disk(&self) -> Option<&str> {
-        self.holds().first().filter(|_| self.has(Tag::LosesDisk)).map(String::as_str)
+        self.holds().first().filter(|_| self.has(FaultTag::LosesDisk)).map(String::as_str)
     }
 
     /// Returns whether nodes must fetch keys from each other after this fault. No other such fault
     /// begins before they have, because together they could destroy every copy of a key.
     pub fn moves_keys(&self) -> bool {
-        self.has(Tag::LosesDisk) || self.has(Tag::ChangesPlacement) || self.changes_members()
+        self.has(FaultTag::LosesDisk)
+            || self.has(FaultTag::ChangesPlacement)
+            || self.changes_members()
     }
 
     pub fn orders_disk(&self) -> bool {
-        self.has(Tag::InterceptsDisk)
+        self.has(FaultTag::InterceptsDisk)
     }
 }
 
@@ -158,8 +162,8 @@ trait ErasedAct: Any + Send + Sync {
     fn data(&self) -> &dyn erased_serde::Serialize;
     fn debug(&self) -> &dyn fmt::Debug;
     fn equals(&self, other: &Act) -> bool;
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError>;
-    fn choose(&self, now: &Membership) -> Result<Act, String>;
+    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError>;
+    fn choose(&self, now: &MembershipSnapshot) -> Result<Act, String>;
     fn rename(&self, new_name: &dyn Fn(&str) -> String) -> Act;
 }
 
@@ -180,11 +184,11 @@ impl<F: Fault> ErasedAct for ActOf<F> {
         other.data::<F>() == Some(&self.0)
     }
 
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         F::validate_act(&self.0, suite, at)
     }
 
-    fn choose(&self, now: &Membership) -> Result<Act, String> {
+    fn choose(&self, now: &MembershipSnapshot) -> Result<Act, String> {
         F::choose(&self.0, now).map(Act::new::<F>)
     }
 

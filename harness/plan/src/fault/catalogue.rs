@@ -14,13 +14,13 @@ use crate::registry;
 
 /// The description of one fault.
 #[derive(Debug)]
-pub struct Entry {
+pub struct CatalogueEntry {
     /// Name in plans and histories. Suites accept it too.
     pub kind: &'static str,
     /// What the fault does, and how it is healed.
     pub what: &'static str,
     /// Parameters besides those for time and duration.
-    pub parameters: &'static [Parameter],
+    pub parameters: &'static [FaultParameter],
     /// The evidence that the fault took effect.
     pub evidence: &'static str,
     /// An example entry of a suite.
@@ -29,7 +29,7 @@ pub struct Entry {
 
 /// A parameter of a fault.
 #[derive(Debug)]
-pub struct Parameter {
+pub struct FaultParameter {
     /// Key in the suite.
     pub name: &'static str,
     /// Type of the value, with its unit.
@@ -39,15 +39,15 @@ pub struct Parameter {
 }
 
 /// Returns every built-in fault, the most common ones first.
-pub fn catalogue() -> &'static [Entry] {
-    static ENTRIES: LazyLock<Vec<Entry>> =
+pub fn catalogue() -> &'static [CatalogueEntry] {
+    static ENTRIES: LazyLock<Vec<CatalogueEntry>> =
         LazyLock::new(|| registry::built_in_faults().iter().map(FaultKind::entry).collect());
     &ENTRIES
 }
 
 impl FaultKind {
     /// Derives the entry from the schema of the options. This leaks its texts, so keep the result.
-    pub fn entry(&self) -> Entry {
+    pub fn entry(&self) -> CatalogueEntry {
         let mut generator = SchemaGenerator::default();
         let options = schema::options(self, &mut generator);
         let keys = options["properties"].as_object().into_iter().flatten();
@@ -57,13 +57,19 @@ impl FaultKind {
                 && it.get("const").is_none()
         });
         let sorted = own.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
-        let parameters = sorted.map(|(name, key)| Parameter {
+        let parameters = sorted.map(|(name, key)| FaultParameter {
             name: name.clone().leak(),
             takes: describe_type(key, &generator).leak(),
             means: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
         });
         let FaultInfo { name: kind, about: what, evidence, example, .. } = self.info;
-        Entry { kind, what, parameters: parameters.collect_vec().leak(), evidence, example }
+        CatalogueEntry {
+            kind,
+            what,
+            parameters: parameters.collect_vec().leak(),
+            evidence,
+            example,
+        }
     }
 }
 

@@ -8,9 +8,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{
-    ActInfo, Affected, CommonOptions, FaultInfo, Membership, OptionsInfo, Scene, TimedAct,
+    ActInfo, Affected, CommonOptions, DrawContext, FaultInfo, MembershipSnapshot, OptionsInfo,
+    TimedAct,
 };
-use crate::suite::{Step, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError};
 
 /// Plain data that suites and plans can hold.
 pub trait PlanData:
@@ -36,7 +37,7 @@ pub trait Fault: 'static {
     const INFO: FaultInfo;
 
     /// Checks the fault's own keys. The caller checks the schedule, the selectors and the capabilities.
-    fn validate(_: &Self::Options, _: &Suite, _at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(_: &Self::Options, _: &Suite, _at: &[PathSegment]) -> Result<(), ValidationError> {
         Ok(())
     }
 
@@ -49,12 +50,12 @@ pub trait Fault: 'static {
     /// replaced by names of nodes.
     fn draw(
         options: &Self::Options,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>>;
 
     /// Checks an act in a plan that was read from a file. The caller checks that its nodes exist.
-    fn validate_act(_: &Self::Act, _: &Suite, _at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(_: &Self::Act, _: &Suite, _at: &[PathSegment]) -> Result<(), ValidationError> {
         Ok(())
     }
 
@@ -64,7 +65,7 @@ pub trait Fault: 'static {
     }
 
     /// Narrows a membership change to its first candidate that is possible `now`, or says why none is.
-    fn choose(act: &Self::Act, _now: &Membership) -> Result<Self::Act, String> {
+    fn choose(act: &Self::Act, _now: &MembershipSnapshot) -> Result<Self::Act, String> {
         Ok(act.clone())
     }
 

@@ -7,7 +7,7 @@ use super::{Affected, ProcessSpec};
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
-use crate::suite::{Step, ValidationError};
+use crate::suite::{PathSegment, ValidationError};
 use crate::targets::Capability;
 
 /// The name, documentation and needs of a kind of fault. Its options are documented by the comments of their fields.
@@ -22,15 +22,15 @@ pub struct FaultInfo {
     /// An example entry of a suite.
     pub example: &'static str,
     /// Which selections of nodes it accepts.
-    pub selects: Selects,
+    pub selects: NodeSelection,
     /// The meaning of its key `nodes`, for the manual.
     pub nodes_help: &'static str,
     /// The capabilities that the target must have.
     pub requires: &'static [Capability],
     /// The facts that other code asks for.
-    pub tags: &'static [Tag],
+    pub tags: &'static [FaultTag],
     /// The forms that `explore` draws.
-    pub offers: &'static [Offer],
+    pub offers: &'static [ExploredForm],
 }
 
 impl FaultInfo {
@@ -40,7 +40,7 @@ impl FaultInfo {
         about: "",
         evidence: "",
         example: "",
-        selects: Selects::Several,
+        selects: NodeSelection::Several,
         nodes_help: "The nodes to choose from; default: all.",
         requires: &[],
         tags: &[],
@@ -66,14 +66,14 @@ pub struct OptionsInfo {
     /// A capability without which the parser drops the entry.
     pub condition: Option<Capability>,
     /// The tags that it has besides those of its kind.
-    pub tags: Vec<Tag>,
+    pub tags: Vec<FaultTag>,
     /// How `explore` directs it at one node.
-    pub aim: Aim,
+    pub aim: Targeting,
 }
 
 /// How `explore` edits the options of a fault so that they target the first node of a list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Aim {
+pub enum Targeting {
     /// It becomes `nodes`, unless the fault affects several nodes at once.
     #[default]
     Node,
@@ -105,7 +105,7 @@ pub struct ActInfo {
     /// Whether it needs a recording of the file operations.
     pub records_disk: bool,
     /// The tags that it has besides those of its kind.
-    pub tags: Vec<Tag>,
+    pub tags: Vec<FaultTag>,
 }
 
 impl ActInfo {
@@ -126,7 +126,7 @@ impl ActInfo {
 
 /// Which selections a fault accepts. A restriction comes with its reason.
 #[derive(Clone, Copy)]
-pub enum Selects {
+pub enum NodeSelection {
     /// Any nodes, and any number at once.
     Several,
     /// Any nodes, but no `at-once`.
@@ -139,25 +139,31 @@ pub enum Selects {
     Nothing(&'static str),
 }
 
-impl Selects {
-    pub const ONE_DISK: Selects = Selects::One(
+impl NodeSelection {
+    pub const ONE_DISK: NodeSelection = NodeSelection::One(
         "affects one node at a time, because two lost disks may hold all copies of a write",
     );
-    pub const ONE_MEMBER: Selects = Selects::One(Self::ONE_CHANGE);
+    pub const ONE_MEMBER: NodeSelection = NodeSelection::One(Self::ONE_CHANGE);
     const ONE_CHANGE: &str =
         "affects one node at a time, because members carry out one change at a time";
 
-    pub(crate) fn validate(self, spec: &ProcessSpec, at: &[Step]) -> Result<(), ValidationError> {
+    pub(crate) fn validate(
+        self,
+        spec: &ProcessSpec,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
         let (key, why) = match self {
-            Selects::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
-            Selects::Nothing(why) | Selects::One(why) | Selects::Together(why)
+            NodeSelection::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
+            NodeSelection::Nothing(why)
+            | NodeSelection::One(why)
+            | NodeSelection::Together(why)
                 if !spec.at_once.is_one() =>
             {
                 ("at-once", why)
             }
-            Selects::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE),
-            Selects::Spare if selects_member => {
+            NodeSelection::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE),
+            NodeSelection::Spare if selects_member => {
                 ("nodes", "selects a member, but only a spare node can join")
             }
             _ => return Ok(()),
@@ -167,11 +173,11 @@ impl Selects {
 }
 
 /// A form of a fault that `explore` draws: its label, its relative frequency, and its keys in YAML.
-pub type Offer = (&'static str, usize, &'static str);
+pub type ExploredForm = (&'static str, usize, &'static str);
 
 /// A fact about a kind of fault. Other code asks for these, never for a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Tag {
+pub enum FaultTag {
     /// It controls its nodes' processes, so two such faults never share a node.
     HoldsNodes,
     /// In a scenario, it may share a node with other faults that have this tag.
@@ -212,7 +218,8 @@ pub enum Tag {
     HasSteps,
 }
 
-impl Tag {
+impl FaultTag {
     /// The tags that any fault gains if its links lead to clients.
-    pub(super) const OF_CLIENT_LINKS: [Tag; 2] = [Tag::NeedsNamespaces, Tag::BlocksClients];
+    pub(super) const OF_CLIENT_LINKS: [FaultTag; 2] =
+        [FaultTag::NeedsNamespaces, FaultTag::BlocksClients];
 }

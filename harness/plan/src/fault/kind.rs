@@ -8,9 +8,9 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::de::{self, DeserializeSeed, EnumAccess, VariantAccess, Visitor};
 use serde::{Deserializer, Serializer};
 
-use super::{Act, Fault, FaultInfo, FaultSpec, Selects, Tag};
+use super::{Act, Fault, FaultInfo, FaultSpec, FaultTag, NodeSelection};
 use crate::registry;
-use crate::suite::{Step, Suite, ValidationError, lacks};
+use crate::suite::{PathSegment, Suite, ValidationError, lacks};
 
 /// Parses the keys of a fault.
 type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_serde::Error>;
@@ -42,7 +42,7 @@ impl FaultKind {
 
     /// Whether it affects only one of its `nodes`, unless it has `at-once`.
     pub fn chooses_one_node(&self) -> bool {
-        !matches!(self.info.selects, Selects::Together(_))
+        !matches!(self.info.selects, NodeSelection::Together(_))
     }
 
     pub fn has_option(&self, key: &str) -> bool {
@@ -53,9 +53,13 @@ impl FaultKind {
 
 impl FaultInfo {
     /// Refuses the fault if the target lacks a capability for it, or if it cannot run on hosts.
-    pub(super) fn check_support(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub(super) fn check_support(
+        &self,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let name = self.name;
-        if !suite.cluster.hosts.is_empty() && self.tags.contains(&Tag::NeedsOneMachine) {
+        if !suite.cluster.hosts.is_empty() && self.tags.contains(&FaultTag::NeedsOneMachine) {
             let mistake =
                 ValidationError::at(at, format!("`{name}` needs all nodes on this machine"));
             return Err(mistake.help("leave out this fault, or `cluster.hosts`"));

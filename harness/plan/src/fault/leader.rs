@@ -6,10 +6,10 @@
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
-use super::selector::{Bindings, Selector, State, leader_role, require_leader};
+use super::selector::{Bindings, NodeState, Selector, leader_role, require_leader};
 use super::{Act, FaultSpec, ProcessSpec};
 use crate::schedule::PlannedFault;
-use crate::suite::{Step, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError};
 
 /// An entry of a suite with names of nodes in place of its selectors.
 pub struct BoundSpec {
@@ -27,7 +27,7 @@ impl BoundSpec {
         entry: &FaultSpec,
         suite: &Suite,
         rng: Option<&mut ChaCha8Rng>,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<BoundSpec, ValidationError> {
         let words = entry.selector_words();
         let mut bindings = Bindings::new(suite.node_names(), &words, suite);
@@ -61,14 +61,14 @@ fn validate_selector(
     key: &str,
     bindings: &Bindings,
     suite: &Suite,
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
     let why = match Selector::parse(word) {
-        Selector::State(State::First | State::Second | State::NewLeader, _) => {
+        Selector::State(NodeState::First | NodeState::Second | NodeState::NewLeader, _) => {
             "has a meaning only in the steps of a scenario".to_owned()
         }
-        Selector::State(state, _) if spans_roles && state != State::Leader => {
+        Selector::State(state, _) if spans_roles && state != NodeState::Leader => {
             format!("is ambiguous, because each role has its own leader; write `{word}:ROLE`")
         }
         Selector::State(..) => return require_leader(suite, at),
@@ -89,7 +89,7 @@ impl FaultSpec {
     pub fn is_drawn_around_leader(&self) -> bool {
         let ProcessSpec { nodes, at_once, .. } = self.common();
         let [word] = &nodes[..] else { return false };
-        let Selector::State(State::Leader, role) = Selector::parse(word) else { return false };
+        let Selector::State(NodeState::Leader, role) = Selector::parse(word) else { return false };
         (role.is_none() || !at_once.is_one())
             && self.selector_words() == nodes
             && self.draws_around_leader()
@@ -106,7 +106,11 @@ impl Act {
 
 impl PlannedFault {
     /// Returns the nodes among which its leader is looked for.
-    pub fn electorate(&self, suite: &Suite, at: &[Step]) -> Result<Vec<String>, ValidationError> {
+    pub fn electorate(
+        &self,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<Vec<String>, ValidationError> {
         self.role
             .as_ref()
             .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, at))
@@ -115,7 +119,7 @@ impl PlannedFault {
     pub(crate) fn validate_leader(
         &self,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let Some(placeholder) = &self.leader else { return Ok(()) };
         if !self.electorate(suite, at)?.contains(placeholder) {

@@ -7,11 +7,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::direction::Direction;
-use super::{ProcessSpec, Scene};
+use super::{DrawContext, ProcessSpec};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 use crate::shuffled;
-use crate::suite::{Step, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
 
 /// Links and their impairment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub struct Impaired {
 }
 
 /// Refuses an impairment that is impossible, or has no effect.
-pub fn validate_impairment(how: &Impairment, at: &[Step]) -> Result<(), ValidationError> {
+pub fn validate_impairment(how: &Impairment, at: &[PathSegment]) -> Result<(), ValidationError> {
     if *how == Impairment::default() {
         return Err(ValidationError::at(at, "has no effect on packets"));
     }
@@ -64,7 +64,11 @@ impl Shape {
 }
 
 /// Refuses [`Shape::Datacentre`] in a cluster that has no two data centres.
-fn have_datacentres(shapes: &[Shape], suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+fn have_datacentres(
+    shapes: &[Shape],
+    suite: &Suite,
+    at: &[PathSegment],
+) -> Result<(), ValidationError> {
     let number = shapes.iter().position(|shape| *shape == Shape::Datacentre);
     let Some(number) = number.filter(|_| suite.cluster.datacentres.len() < 2) else {
         return Ok(());
@@ -75,7 +79,7 @@ fn have_datacentres(shapes: &[Shape], suite: &Suite, at: &[Step]) -> Result<(), 
 
 /// Returns a cut of this shape between random nodes, or around a random data centre that is not lost at
 /// that time.
-fn cut(shape: Shape, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grudge {
+fn cut(shape: Shape, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
     let all = scene.suite.node_names();
     if shape != Shape::Datacentre {
         return grudge(shape, &all, rng);
@@ -153,7 +157,7 @@ impl<'a> LinkSelection<'a> {
         &self,
         shapes_key: &str,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let LinkSelection { common: ProcessSpec { nodes, at_once, .. }, shapes, groups, .. } = self;
         let below = |key: &str| [at, &[key.into()]].concat();
@@ -229,7 +233,12 @@ impl<'a> LinkSelection<'a> {
     }
 
     /// Returns the links between the groups, or those of `shape`, or else all links of the chosen nodes.
-    pub fn draw(&self, shape: Option<Shape>, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Grudge {
+    pub fn draw(
+        &self,
+        shape: Option<Shape>,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Grudge {
         let all = scene.suite.node_names();
         match (shape, &self.common.nodes[..]) {
             _ if self.clients => {
@@ -309,7 +318,7 @@ pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
 fn groups_are_apart(
     suite: &Suite,
     groups: &[Vec<String>],
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if groups.len() == 1 {
         return Err(ValidationError::at(at, "a partition needs at least two groups"));

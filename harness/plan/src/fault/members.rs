@@ -15,7 +15,7 @@ use crate::schedule::PlannedFault;
 
 /// The members of a cluster at some time of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Membership {
+pub struct MembershipSnapshot {
     /// The weight of each member.
     pub weights: Weights,
     /// Nodes that are no members, and the weight with which each would join.
@@ -28,7 +28,7 @@ pub struct Membership {
     pub datacentres: BTreeMap<String, String>,
 }
 
-impl Membership {
+impl MembershipSnapshot {
     fn centre(&self, node: &str) -> &str {
         self.datacentres.get(node).map_or("", String::as_str)
     }
@@ -68,7 +68,11 @@ impl PlannedFault {
     ///
     /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
     /// restart it before this one has ended.
-    pub fn among_members(&self, now: &Membership, planned: &[PlannedFault]) -> PlannedFault {
+    pub fn among_members(
+        &self,
+        now: &MembershipSnapshot,
+        planned: &[PlannedFault],
+    ) -> PlannedFault {
         let is_reserved = |node: &String| {
             let mut holders = planned.iter().filter(|other| other.may_hold(node));
             !self.act.holds().is_empty()

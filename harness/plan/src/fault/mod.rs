@@ -27,14 +27,14 @@ use std::time::Duration;
 
 pub use act::Act;
 pub use affected::Affected;
-pub use catalogue::{Entry, Parameter, catalogue};
+pub use catalogue::{CatalogueEntry, FaultParameter, catalogue};
 pub use definition::{Fault, PlanData};
-pub use info::{ActInfo, Aim, FaultInfo, Offer, OptionsInfo, Selects, Tag};
+pub use info::{ActInfo, ExploredForm, FaultInfo, FaultTag, NodeSelection, OptionsInfo, Targeting};
 pub use kind::FaultKind;
 pub use leader::BoundSpec;
 pub use links::{Impaired, Shape, validate_impairment};
-pub use members::Membership;
-pub use pace::{CommonOptions, Pace, Window};
+pub use members::MembershipSnapshot;
+pub use pace::{CommonOptions, FaultPeriod, Pace};
 pub use sandbox::disk::{Breakpoint, CorruptionMode, Decay, FileOperation, FilePattern, Point};
 pub use spec::FaultSpec;
 pub use victims::{AtOnce, ProcessSpec};
@@ -44,12 +44,12 @@ use crate::suite::Suite;
 pub use crate::{affects, fault_options};
 
 /// The context in which a fault is drawn.
-pub struct Scene<'a> {
+pub struct DrawContext<'a> {
     pub suite: &'a Suite,
     /// Faults planned before.
     pub planned: &'a [PlannedFault],
     /// The window of time for which the fault is drawn.
-    pub window: Window,
+    pub window: FaultPeriod,
     /// Whether the nodes depend on who leads, so that they may turn out to be any.
     pub follows_leader: bool,
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use rand::rngs::ChaCha8Rng;
 
 use crate::around;
-use crate::suite::{DURATION_MAX, Phases, Step, Suite, ValidationError};
+use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
@@ -125,7 +125,7 @@ pub struct Pace {
 
 /// A period in which a fault is in force.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Window {
+pub struct FaultPeriod {
     /// Begin, since the start of the run. With `after_operations`, the latest begin.
     pub at: Duration,
     pub lasting: Duration,
@@ -135,13 +135,13 @@ pub struct Window {
 impl Pace {
     /// Returns the windows of one entry of a suite. With `every` they fill the faults phase. All
     /// end within it.
-    pub(crate) fn windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<Window> {
+    pub(crate) fn windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
         let Pace { every, at, after_operations, lasting } = self;
         let Some(every) = every else {
             let latest = end.saturating_sub(lasting);
             let at = at.map_or(latest, |at| begin + at);
-            return vec![Window { at, lasting, after_operations }];
+            return vec![FaultPeriod { at, lasting, after_operations }];
         };
         let mut windows = Vec::new();
         let mut now = begin;
@@ -151,7 +151,7 @@ impl Pace {
             if at + lasting > end {
                 return windows;
             }
-            windows.push(Window { at, lasting, after_operations: None });
+            windows.push(FaultPeriod { at, lasting, after_operations: None });
             now = at + lasting;
         }
     }
@@ -165,7 +165,7 @@ impl Pace {
 
     /// Refuses times that do not fit the faults phase, because such a fault would never be
     /// injected.
-    pub(crate) fn validate(self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub(crate) fn validate(self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         let keys = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
         if keys.into_iter().filter(|&is_set| is_set).count() != 1 {
@@ -219,7 +219,7 @@ mod tests {
         quiesce: Duration::from_secs(1),
     };
 
-    fn windows(pace: Pace) -> Vec<Window> {
+    fn windows(pace: Pace) -> Vec<FaultPeriod> {
         pace.windows(&PHASES, &mut Seed(1).stream("pace"))
     }
 
@@ -229,10 +229,10 @@ mod tests {
         let pace =
             Pace { every: None, at: Some(Duration::from_secs(4)), after_operations: None, lasting };
         let at = Duration::from_secs(6);
-        assert_eq!(windows(pace), [Window { at, lasting, after_operations: None }]);
+        assert_eq!(windows(pace), [FaultPeriod { at, lasting, after_operations: None }]);
         let pace = Pace { at: None, after_operations: Some(500), ..pace };
         let at = Duration::from_secs(19);
-        assert_eq!(windows(pace), [Window { at, lasting, after_operations: Some(500) }]);
+        assert_eq!(windows(pace), [FaultPeriod { at, lasting, after_operations: Some(500) }]);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde_json::{Value, json};
 
-use super::{FaultInfo, FaultKind, FaultSpec, Selects};
+use super::{FaultInfo, FaultKind, FaultSpec, NodeSelection};
 use crate::registry;
 
 /// A fault has exactly one of these keys.
@@ -41,10 +41,10 @@ pub fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
     schema["oneOf"] = TRIGGERS.map(|key| json!({ "required": [key] })).into();
     let keys = &mut schema["properties"];
     keys["nodes"]["description"] = fault.info.nodes_help.into();
-    if !matches!(fault.info.selects, Selects::Several) {
+    if !matches!(fault.info.selects, NodeSelection::Several) {
         keys["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
     }
-    if let Selects::Nothing(_) = fault.info.selects {
+    if let NodeSelection::Nothing(_) = fault.info.selects {
         keys["nodes"] =
             json!({ "const": [], "description": "This fault selects its nodes itself." });
     }

@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::FaultSpec;
-use crate::suite::{Step, Suite, ValidationError, lacks};
+use crate::suite::{PathSegment, Suite, ValidationError, lacks};
 use crate::targets::Capability;
 
 /// One word in a list of nodes.
@@ -16,12 +16,12 @@ pub enum Selector<'a> {
     Role(&'a str),
     All,
     /// `leader`, or with a role, `leader:shard1`.
-    State(State, Option<&'a str>),
+    State(NodeState, Option<&'a str>),
 }
 
 /// Nodes that are known only during the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum State {
+pub enum NodeState {
     Leader,
     Follower,
     Followers,
@@ -39,19 +39,19 @@ impl<'a> Selector<'a> {
         let state = match (head, role) {
             ("role", Some(role)) => return Selector::Role(role),
             ("all", None) => return Selector::All,
-            ("leader", _) => State::Leader,
-            ("follower", _) => State::Follower,
-            ("followers", _) => State::Followers,
-            ("others", _) => State::Others,
-            ("first", None) => State::First,
-            ("second", None) => State::Second,
-            ("new-leader", None) => State::NewLeader,
+            ("leader", _) => NodeState::Leader,
+            ("follower", _) => NodeState::Follower,
+            ("followers", _) => NodeState::Followers,
+            ("others", _) => NodeState::Others,
+            ("first", None) => NodeState::First,
+            ("second", None) => NodeState::Second,
+            ("new-leader", None) => NodeState::NewLeader,
             _ => return Selector::Node(word),
         };
         Selector::State(state, role)
     }
 
-    pub(crate) fn state(self) -> Option<State> {
+    pub(crate) fn state(self) -> Option<NodeState> {
         if let Selector::State(state, _) = self { Some(state) } else { None }
     }
 }
@@ -60,7 +60,7 @@ impl<'a> Selector<'a> {
 pub(crate) fn refers_to_leader(word: &str) -> bool {
     matches!(
         Selector::parse(word).state(),
-        Some(State::Leader | State::Follower | State::Followers)
+        Some(NodeState::Leader | NodeState::Follower | NodeState::Followers)
     )
 }
 
@@ -73,7 +73,7 @@ pub fn leader_role(words: &[String]) -> Option<&str> {
 }
 
 /// Checks that the servers of `suite` have a leader.
-pub fn require_leader(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+pub fn require_leader(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
     }
@@ -117,7 +117,7 @@ impl Bindings {
         &self,
         words: &[String],
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
         let mut nodes = Vec::new();
         for (index, word) in words.iter().enumerate() {
@@ -135,12 +135,12 @@ impl Bindings {
         &self,
         spec: &FaultSpec,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<FaultSpec, ValidationError> {
         let mut bound = spec.clone();
         for (index, (key, words)) in bound.selectors().into_iter().enumerate() {
             let mut at = [at, &[key.into()]].concat();
-            at.extend((key == "groups").then(|| Step::from(index - 1)));
+            at.extend((key == "groups").then(|| PathSegment::from(index - 1)));
             *words = self.select(words, suite, &at)?;
         }
         Ok(bound)
@@ -150,7 +150,7 @@ impl Bindings {
         &self,
         word: &str,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
         let (state, role) = match Selector::parse(word) {
             Selector::Node(name) if suite.node_names().iter().any(|it| it == name) => {
@@ -175,12 +175,12 @@ impl Bindings {
             return Err(ValidationError::at(at, message).help("use one entry for each role"));
         }
         let nodes = match state {
-            State::Leader | State::First => self.order.get(..1),
-            State::Follower | State::Second => self.order.get(1..2),
-            State::Followers => Some(self.followers()),
-            State::Others => self.order.get(2..),
-            State::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
-            State::NewLeader => {
+            NodeState::Leader | NodeState::First => self.order.get(..1),
+            NodeState::Follower | NodeState::Second => self.order.get(1..2),
+            NodeState::Followers => Some(self.followers()),
+            NodeState::Others => self.order.get(2..),
+            NodeState::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
+            NodeState::NewLeader => {
                 return Err(ValidationError::at(
                     at,
                     "`new-leader` needs an earlier `await: new-leader`",

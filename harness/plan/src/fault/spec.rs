@@ -8,10 +8,10 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::json;
 
 use super::{
-    Act, Aim, AtOnce, BoundSpec, CommonOptions, Fault, FaultInfo, OptionsInfo, Pace, ProcessSpec,
-    Scene, Tag, TimedAct, kind,
+    Act, AtOnce, BoundSpec, CommonOptions, DrawContext, Fault, FaultInfo, FaultTag, OptionsInfo,
+    Pace, ProcessSpec, Targeting, TimedAct, kind,
 };
-use crate::suite::{Step, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError};
 
 /// An entry of a suite's faults: its kind, options and schedule.
 pub struct FaultSpec(Box<dyn ErasedOptions>);
@@ -38,23 +38,23 @@ impl FaultSpec {
     }
 
     /// Returns its tags. A scenario also has those of its steps.
-    pub(crate) fn tags(&self) -> Vec<Tag> {
+    pub(crate) fn tags(&self) -> Vec<FaultTag> {
         let OptionsInfo { mut tags, reaches_clients, .. } = self.describe();
         tags.extend(self.0.info().tags);
-        tags.extend(Tag::OF_CLIENT_LINKS.iter().filter(|_| reaches_clients));
+        tags.extend(FaultTag::OF_CLIENT_LINKS.iter().filter(|_| reaches_clients));
         tags
     }
 
-    pub fn has(&self, tag: Tag) -> bool {
+    pub fn has(&self, tag: FaultTag) -> bool {
         self.tags().contains(&tag)
     }
 
     pub fn changes_members(&self) -> bool {
-        self.has(Tag::ChangesMembers)
+        self.has(FaultTag::ChangesMembers)
     }
 
     /// Checks the entry whose path in its file is `at`.
-    pub fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if self.is_skipped(suite) {
             return Ok(());
         }
@@ -103,7 +103,7 @@ impl FaultSpec {
     }
 
     /// Draws the acts for one window of time. *Requires* that the selectors are names of nodes.
-    pub fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    pub fn draw(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         self.0.draw(scene, rng)
     }
 
@@ -112,18 +112,20 @@ impl FaultSpec {
         let mut entry = json!(self);
         let keys = &mut entry[self.kind()];
         match self.describe().aim {
-            Aim::Node if self.common().at_once.is_one() => keys["nodes"] = json!(nodes()[..1]),
-            Aim::Majority => {
+            Targeting::Node if self.common().at_once.is_one() => {
+                keys["nodes"] = json!(nodes()[..1])
+            }
+            Targeting::Majority => {
                 let nodes = nodes();
                 keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
                 keys["at-once"] = json!(AtOnce::All);
             }
-            Aim::Halves => {
+            Targeting::Halves => {
                 let nodes = nodes();
                 keys["shapes"] = json!([]);
                 keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
             }
-            Aim::Node | Aim::Never => {}
+            Targeting::Node | Targeting::Never => {}
         }
         crate::through_yaml::parse_entry(&entry).expect("every fault has the key `nodes`")
     }
@@ -170,8 +172,8 @@ trait ErasedOptions: Any + Send + Sync {
     fn to_spec(&self) -> FaultSpec;
     fn equals(&self, other: &FaultSpec) -> bool;
     fn describe(&self) -> OptionsInfo;
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError>;
-    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
+    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError>;
+    fn draw(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 }
 
 impl<F: Fault> ErasedOptions for OptionsOf<F> {
@@ -203,11 +205,11 @@ impl<F: Fault> ErasedOptions for OptionsOf<F> {
         F::describe_options(&self.0)
     }
 
-    fn validate(&self, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         F::validate(&self.0, suite, at)
     }
 
-    fn draw(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let erase =
             |TimedAct { after, lasting, act }| TimedAct { after, lasting, act: Act::new::<F>(act) };
         F::draw(&self.0, scene, rng).into_iter().map(erase).collect()

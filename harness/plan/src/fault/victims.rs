@@ -9,10 +9,10 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::pace::Window;
-use super::{Pace, Scene, TimedAct};
+use super::pace::FaultPeriod;
+use super::{DrawContext, Pace, TimedAct};
 use crate::schedule::PlannedFault;
-use crate::suite::{Step, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError};
 use crate::{fault_options, shuffled};
 
 fault_options! {
@@ -60,7 +60,7 @@ impl ProcessSpec {
     }
 
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
-    pub fn validate_disk_loss(suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    pub fn validate_disk_loss(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
             return Err(ValidationError::at(
                 at,
@@ -73,7 +73,7 @@ impl ProcessSpec {
     /// Draws an act on several nodes at once.
     pub fn draw_group<A>(
         &self,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
         act: impl FnOnce(Vec<String>) -> A,
     ) -> Vec<TimedAct<A>> {
@@ -82,13 +82,17 @@ impl ProcessSpec {
     }
 
     /// Draws an act for each chosen node.
-    pub fn draw_each(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct<String>> {
+    pub fn draw_each(
+        &self,
+        scene: &DrawContext<'_>,
+        rng: &mut ChaCha8Rng,
+    ) -> Vec<TimedAct<String>> {
         self.victims(scene, rng).into_iter().map(|node| scene.whole(node)).collect()
     }
 
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
     /// the window, or none if fewer are free.
-    pub fn victims(&self, scene: &Scene<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
+    pub fn victims(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = scene.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
@@ -107,10 +111,10 @@ impl ProcessSpec {
     }
 }
 
-impl Scene<'_> {
+impl DrawContext<'_> {
     /// Returns this scene for a fault that may affect nodes which other faults hold.
-    pub fn unreserved(&self) -> Scene<'_> {
-        Scene { planned: &[], ..*self }
+    pub fn unreserved(&self) -> DrawContext<'_> {
+        DrawContext { planned: &[], ..*self }
     }
 
     /// Returns `act` with a duration that fills the window.
@@ -121,7 +125,7 @@ impl Scene<'_> {
     /// Returns whether `other` may be in force during this window. Always true if either waits for
     /// operations, because its time is not known in advance.
     pub fn meets(&self, other: &PlannedFault) -> bool {
-        let Window { at, lasting, after_operations } = self.window;
+        let FaultPeriod { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)
     }
 }

@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::load::{Load, Observation, Obstacle};
+use super::load::{ClusterLoad, Observation, ScalingObstacle};
 use super::policy::{Gauge, Policy};
 
 /// A change of the number of members.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Action {
+pub enum ScalingAction {
     /// Nothing.
     Hold,
     /// One member is added.
@@ -29,12 +29,12 @@ pub enum Action {
     Shrink,
 }
 
-impl fmt::Display for Action {
+impl fmt::Display for ScalingAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(match self {
-            Action::Hold => "hold",
-            Action::Grow => "grow",
-            Action::Shrink => "shrink",
+            ScalingAction::Hold => "hold",
+            ScalingAction::Grow => "grow",
+            ScalingAction::Shrink => "shrink",
         })
     }
 }
@@ -42,13 +42,13 @@ impl fmt::Display for Action {
 /// An action with the reason for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
-    pub action: Action,
+    pub action: ScalingAction,
     pub reason: String,
 }
 
 impl Decision {
     fn hold(reason: impl Into<String>) -> Decision {
-        Decision { action: Action::Hold, reason: reason.into() }
+        Decision { action: ScalingAction::Hold, reason: reason.into() }
     }
 }
 
@@ -75,20 +75,20 @@ impl Scaler {
             Ok(load) => self.weigh(now.at, load),
             Err(obstacle) => {
                 (self.high_since, self.low_since) = (None, None);
-                if let Obstacle::Changing(_) = obstacle {
+                if let ScalingObstacle::Changing(_) = obstacle {
                     self.changed = Some(now.at);
                 }
                 Decision::hold(obstacle.to_string())
             }
         };
-        if decision.action != Action::Hold {
+        if decision.action != ScalingAction::Hold {
             (self.high_since, self.low_since) = (None, None);
             self.changed = Some(now.at);
         }
         decision
     }
 
-    fn weigh(&mut self, at: Duration, load: &Load) -> Decision {
+    fn weigh(&mut self, at: Duration, load: &ClusterLoad) -> Decision {
         let gauges = self.policy.gauges(load);
         let is_high = gauges.iter().any(|it| it.value > it.thresholds.grow);
         let is_low = gauges.iter().all(|it| it.value < it.thresholds.shrink);
@@ -103,7 +103,7 @@ impl Scaler {
     }
 
     /// Decides what follows from the load, now that members may change.
-    fn choose(&self, at: Duration, load: &Load, gauges: &[Gauge]) -> Decision {
+    fn choose(&self, at: Duration, load: &ClusterLoad, gauges: &[Gauge]) -> Decision {
         let Policy { min, max, .. } = self.policy;
         let members = load.members;
         if members < min {
@@ -149,7 +149,7 @@ impl Scaler {
 }
 
 /// Decides to remove a member, unless the others could not do without it.
-fn shrink(load: &Load, gauges: &[Gauge], why: String) -> Decision {
+fn shrink(load: &ClusterLoad, gauges: &[Gauge], why: String) -> Decision {
     let left = load.members - 1;
     if left < load.largest_n {
         let n = load.largest_n;
@@ -165,15 +165,15 @@ fn shrink(load: &Load, gauges: &[Gauge], why: String) -> Decision {
     if load.removable == 0 {
         return Decision::hold(format!("{why}, but none of the members may be removed"));
     }
-    Decision { action: Action::Shrink, reason: why }
+    Decision { action: ScalingAction::Shrink, reason: why }
 }
 
 /// Decides to add a member, if there is a node for it.
-fn grow(load: &Load, why: String) -> Decision {
+fn grow(load: &ClusterLoad, why: String) -> Decision {
     if load.joinable == 0 {
         return Decision::hold(format!("{why}, but no node is left that could join"));
     }
-    Decision { action: Action::Grow, reason: why }
+    Decision { action: ScalingAction::Grow, reason: why }
 }
 
 fn described(gauges: &[Gauge]) -> String {

@@ -6,19 +6,19 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::report::{Histogram, Report};
+use super::report::{Histogram, LoadReport};
 
 /// What the members reported at one time, by name. `Err` says why a report is missing.
 #[derive(Clone, Debug, Default)]
-pub struct Survey {
-    pub members: BTreeMap<String, Result<Report, String>>,
+pub struct LoadSurvey {
+    pub members: BTreeMap<String, Result<LoadReport, String>>,
     /// The change of members that is under way.
     pub change: Option<String>,
 }
 
 /// The load of a cluster in which all members work.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Load {
+pub struct ClusterLoad {
     pub(crate) members: usize,
     /// Requests of all members together.
     pub(crate) operations_per_second: f64,
@@ -44,16 +44,16 @@ fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok,
 
 /// Why the load says nothing now about the number of members that is needed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum ScalingObstacle {
     /// A change of members is not complete.
     Changing(String),
     /// Members are down or silent, or have not been watched long enough.
     Unknown(String),
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for ScalingObstacle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Obstacle::Changing(why) | Obstacle::Unknown(why)) = self;
+        let (ScalingObstacle::Changing(why) | ScalingObstacle::Unknown(why)) = self;
         f.write_str(why)
     }
 }
@@ -63,7 +63,7 @@ impl fmt::Display for Obstacle {
 pub struct Observation {
     /// Time since any fixed moment.
     pub(crate) at: Duration,
-    pub load: Result<Load, Obstacle>,
+    pub load: Result<ClusterLoad, ScalingObstacle>,
 }
 
 /// Turns counters into rates: remembers those of the last look.
@@ -81,7 +81,7 @@ impl Meter {
     }
 
     /// Returns the load since the last call.
-    pub fn add(&mut self, at: Duration, survey: &Survey) -> Observation {
+    pub fn add(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
         let answered = survey.members.iter();
         let answered = answered
             .filter_map(|(node, told)| Some((node.clone(), told.as_ref().ok()?.latencies.clone())));
@@ -93,10 +93,10 @@ impl Meter {
     fn load(
         &self,
         at: Duration,
-        survey: &Survey,
+        survey: &LoadSurvey,
         before: Option<(Duration, BTreeMap<String, Histogram>)>,
-    ) -> Result<Load, Obstacle> {
-        let unknown = |why: String| Err(Obstacle::Unknown(why));
+    ) -> Result<ClusterLoad, ScalingObstacle> {
+        let unknown = |why: String| Err(ScalingObstacle::Unknown(why));
         let Some((then, before)) = before.filter(|(then, _)| *then < at) else {
             return unknown("the first poll of the cluster gives no rates yet".to_owned());
         };
@@ -113,7 +113,7 @@ impl Meter {
         }
         let is_member = |node: &&String| survey.members.contains_key(*node);
         let removable = self.nodes.iter().filter(is_member).count();
-        Ok(Load {
+        Ok(ClusterLoad {
             members: survey.members.len(),
             operations_per_second: latencies.count() as f64 / at.saturating_sub(then).as_secs_f64(),
             p99: latencies.quantile(0.99),
@@ -126,12 +126,12 @@ impl Meter {
 }
 
 /// Returns why nothing can be decided now.
-fn obstacle(survey: &Survey) -> Option<Obstacle> {
+fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
     if let Some(change) = &survey.change {
-        return Some(Obstacle::Changing(change.clone()));
+        return Some(ScalingObstacle::Changing(change.clone()));
     }
     if survey.members.is_empty() {
-        return Some(Obstacle::Unknown("no member answers".to_owned()));
+        return Some(ScalingObstacle::Unknown("no member answers".to_owned()));
     }
     let (mut unsettled, mut unknown) = (None, None);
     for (node, report) in &survey.members {
@@ -139,16 +139,16 @@ fn obstacle(survey: &Survey) -> Option<Obstacle> {
             Err(why) => {
                 unknown = unknown.or_else(|| Some(format!("{node} does not report: {why}")));
             }
-            Ok(Report { down, .. }) if !down.is_empty() => {
+            Ok(LoadReport { down, .. }) if !down.is_empty() => {
                 unknown = unknown.or_else(|| Some(format!("{} is down", down.join(", "))));
             }
-            Ok(Report { unsettled: true, .. }) => {
+            Ok(LoadReport { unsettled: true, .. }) => {
                 unsettled = unsettled.or_else(|| Some(format!("{node} has yet to move its keys")));
             }
             Ok(_) => {}
         }
     }
-    unknown.map(Obstacle::Unknown).or(unsettled.map(Obstacle::Changing))
+    unknown.map(ScalingObstacle::Unknown).or(unsettled.map(ScalingObstacle::Changing))
 }
 
 #[cfg(test)]
@@ -156,17 +156,17 @@ mod tests {
     use super::*;
 
     /// Returns the report of a member that has answered `requests` so far, all within 1 ms.
-    fn report(requests: u64) -> Report {
+    fn report(requests: u64) -> LoadReport {
         let info = format!(
             "latency_histogram_usec:500=0,1000={requests},inf={requests}\r\nengine_table_bytes:7\r\n\
              engine_memtable_bytes:3\r\ncatching_up:0\r\nmisplaced_records:0\r\nnodes_down_list:\r\nlargest_n:3"
         );
-        Report::parse(&info).expect("a report")
+        LoadReport::parse(&info).expect("a report")
     }
 
-    fn survey(members: &[(&str, Result<Report, String>)]) -> Survey {
+    fn survey(members: &[(&str, Result<LoadReport, String>)]) -> LoadSurvey {
         let members = members.iter().map(|(node, told)| ((*node).to_owned(), told.clone()));
-        Survey { members: members.collect(), change: None }
+        LoadSurvey { members: members.collect(), change: None }
     }
 
     fn told(observation: Observation) -> String {
@@ -193,19 +193,19 @@ mod tests {
         let mut meter = Meter::new([]);
         let whole = || ("n1", Ok(report(1)));
         meter.add(Duration::ZERO, &survey(&[whole()]));
-        let mut next = |survey: &Survey, at| meter.add(Duration::from_secs(at), survey).load;
+        let mut next = |survey: &LoadSurvey, at| meter.add(Duration::from_secs(at), survey).load;
         let silent = survey(&[whole(), ("n2", Err("timed out".to_owned()))]);
         let why = "n2 does not report: timed out".to_owned();
-        assert_eq!(next(&silent, 1), Err(Obstacle::Unknown(why)));
-        let down = Report { down: vec!["n2".to_owned()], ..report(1) };
+        assert_eq!(next(&silent, 1), Err(ScalingObstacle::Unknown(why)));
+        let down = LoadReport { down: vec!["n2".to_owned()], ..report(1) };
         let why = "n2 is down".to_owned();
-        assert_eq!(next(&survey(&[("n1", Ok(down))]), 2), Err(Obstacle::Unknown(why)));
-        let moving = Report { unsettled: true, ..report(1) };
+        assert_eq!(next(&survey(&[("n1", Ok(down))]), 2), Err(ScalingObstacle::Unknown(why)));
+        let moving = LoadReport { unsettled: true, ..report(1) };
         let why = "n1 has yet to move its keys".to_owned();
-        assert_eq!(next(&survey(&[("n1", Ok(moving))]), 3), Err(Obstacle::Changing(why)));
+        assert_eq!(next(&survey(&[("n1", Ok(moving))]), 3), Err(ScalingObstacle::Changing(why)));
         let change = Some("n4 joins".to_owned());
-        let changing = Survey { change, ..survey(&[whole()]) };
-        assert_eq!(next(&changing, 4), Err(Obstacle::Changing("n4 joins".to_owned())));
+        let changing = LoadSurvey { change, ..survey(&[whole()]) };
+        assert_eq!(next(&changing, 4), Err(ScalingObstacle::Changing("n4 joins".to_owned())));
         assert!(next(&survey(&[]), 5).is_err());
         assert!(next(&survey(&[whole()]), 6).is_err(), "n1 was not watched before");
         assert!(next(&survey(&[whole()]), 7).is_ok());

@@ -12,7 +12,7 @@ mod load;
 mod policy;
 mod report;
 
-pub use decision::{Action, Decision, Scaler};
-pub use load::{Meter, Observation, Survey};
+pub use decision::{Decision, Scaler, ScalingAction};
+pub use load::{LoadSurvey, Meter, Observation};
 pub use policy::{LatencyThresholds, Policy, Thresholds};
-pub use report::Report;
+pub use report::LoadReport;

@@ -9,7 +9,7 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::load::Load;
+use super::load::ClusterLoad;
 use crate::schema::values::DurationText;
 use crate::suite::{DURATION_MAX, ValidationError, steps};
 
@@ -87,7 +87,7 @@ fn five_minutes() -> Duration {
 /// A figure of the cluster beside its thresholds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Gauge {
-    pub(super) figure: Figure,
+    pub(super) figure: ScalingMetric,
     pub(super) value: f64,
     /// The value that is expected with one member less.
     pub(super) with_one_less: f64,
@@ -96,37 +96,37 @@ pub(super) struct Gauge {
 
 /// What a policy can watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Figure {
+pub(super) enum ScalingMetric {
     Operations,
     P99,
     DiskBytes,
 }
 
-impl Figure {
+impl ScalingMetric {
     /// Describes a value of this figure, such as `120 operations/s for each member`.
     pub(super) fn describe(self, value: f64) -> String {
         match self {
-            Figure::Operations => format!("{value:.0} operations/s for each member"),
-            Figure::P99 if value == 0.0 => "no requests".to_owned(),
-            Figure::P99 => format!("a p99 latency of {:.1} ms", value * 1e3),
-            Figure::DiskBytes => format!("{:.1} MB on the fullest disk", value / 1e6),
+            ScalingMetric::Operations => format!("{value:.0} operations/s for each member"),
+            ScalingMetric::P99 if value == 0.0 => "no requests".to_owned(),
+            ScalingMetric::P99 => format!("a p99 latency of {:.1} ms", value * 1e3),
+            ScalingMetric::DiskBytes => format!("{:.1} MB on the fullest disk", value / 1e6),
         }
     }
 
     /// Describes a threshold of this figure, without saying again what it is about.
     pub(super) fn threshold(self, value: f64) -> String {
         match self {
-            Figure::Operations => format!("{value}"),
-            Figure::P99 if value == 0.0 => "no requests".to_owned(),
-            Figure::P99 => format!("{} ms", value * 1e3),
-            Figure::DiskBytes => format!("{} MB", value / 1e6),
+            ScalingMetric::Operations => format!("{value}"),
+            ScalingMetric::P99 if value == 0.0 => "no requests".to_owned(),
+            ScalingMetric::P99 => format!("{} ms", value * 1e3),
+            ScalingMetric::DiskBytes => format!("{} MB", value / 1e6),
         }
     }
 }
 
 impl Policy {
     /// Returns each figure that this policy watches.
-    pub(super) fn gauges(&self, load: &Load) -> Vec<Gauge> {
+    pub(super) fn gauges(&self, load: &ClusterLoad) -> Vec<Gauge> {
         let members = load.members as f64;
         // What all members share is shared by fewer.
         let rise = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
@@ -138,13 +138,13 @@ impl Policy {
             let value = load.p99.unwrap_or_default().as_secs_f64();
             let thresholds = Thresholds { grow: grow.as_secs_f64(), shrink: shrink.as_secs_f64() };
             // How latency depends on the number of members is unknown.
-            Gauge { figure: Figure::P99, value, with_one_less: value, thresholds }
+            Gauge { figure: ScalingMetric::P99, value, with_one_less: value, thresholds }
         });
         let operations = load.operations_per_second / members;
         let all = [
-            shared(Figure::Operations, operations, self.operations),
+            shared(ScalingMetric::Operations, operations, self.operations),
             p99,
-            shared(Figure::DiskBytes, load.fullest_bytes as f64, self.disk_bytes),
+            shared(ScalingMetric::DiskBytes, load.fullest_bytes as f64, self.disk_bytes),
         ];
         all.into_iter().flatten().collect()
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// The report of one member.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Report {
+pub struct LoadReport {
     /// The latencies of its requests since its start.
     pub(super) latencies: Histogram,
     /// Bytes of its tables, and of the writes that are only in its log.
@@ -18,9 +18,9 @@ pub struct Report {
     pub(super) largest_n: usize,
 }
 
-impl Report {
+impl LoadReport {
     /// Parses the reply to `INFO`. An error names the field that is missing or unreadable.
-    pub fn parse(info: &str) -> Result<Report, String> {
+    pub fn parse(info: &str) -> Result<LoadReport, String> {
         let fields: BTreeMap<&str, &str> =
             info.lines().filter_map(|line| line.split_once(':')).collect();
         let text = |name: &str| {
@@ -32,7 +32,7 @@ impl Report {
             text.parse().map_err(|_| format!("{name} is not a number: {text}"))
         };
         let names = text("nodes_down_list")?.split(',').filter(|name| !name.is_empty());
-        Ok(Report {
+        Ok(LoadReport {
             latencies: Histogram::parse(text("latency_histogram_usec")?)?,
             disk_bytes: number("engine_table_bytes")? + number("engine_memtable_bytes")?,
             unsettled: number("catching_up")? > 0 || number("misplaced_records")? > 0,
@@ -129,14 +129,14 @@ mod tests {
     fn what_a_member_does_not_say_is_named() {
         let info = "latency_histogram_usec:50=0,inf=0\r\nengine_table_bytes:1\r\nengine_memtable_bytes:1\r\n\
                     catching_up:0\r\nmisplaced_records:2\r\nnodes_down_list:n2,n4\r\nlargest_n:3\r\n";
-        let report = Report::parse(info).expect("a report");
+        let report = LoadReport::parse(info).expect("a report");
         assert!(report.unsettled && report.down == ["n2", "n4"] && report.disk_bytes == 2);
         for line in info.lines() {
             let name = line.split(':').next().expect("a name");
-            let why = Report::parse(&info.replace(line, "")).expect_err("a field is missing");
+            let why = LoadReport::parse(&info.replace(line, "")).expect_err("a field is missing");
             assert!(why.contains(&format!("no field {name}")), "{why}");
         }
-        let why = Report::parse(&info.replace("50=0", "50")).expect_err("no histogram");
+        let why = LoadReport::parse(&info.replace("50=0", "50")).expect_err("no histogram");
         assert!(why.contains("is not a histogram"), "{why}");
     }
 }

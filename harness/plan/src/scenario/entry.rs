@@ -9,11 +9,11 @@ use rand::rngs::ChaCha8Rng;
 
 use super::{LIBRARY, ScenarioAct, ScenarioStep};
 use crate::fault::{
-    ActInfo, AtOnce, CommonOptions, Fault, FaultInfo, OptionsInfo, ProcessSpec, Scene, Selects,
-    Tag, TimedAct, fault_options,
+    ActInfo, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultTag, NodeSelection,
+    OptionsInfo, ProcessSpec, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
-use crate::suite::{Step, Suite, ValidationError, different_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, different_nodes};
 use crate::targets::Capability;
 
 fault_options! {
@@ -82,13 +82,17 @@ impl Fault for Scenario {
             or pauses a node meanwhile.",
         evidence: "rounds that reached their last step, and the evidence of each fault that it started",
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
-        selects: Selects::One("belongs in a step, because each step selects its own nodes"),
+        selects: NodeSelection::One("belongs in a step, because each step selects its own nodes"),
         nodes_help: "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.",
-        tags: &[Tag::HoldsNodes, Tag::HasSteps],
+        tags: &[FaultTag::HoldsNodes, FaultTag::HasSteps],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ScenarioSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &ScenarioSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         if spec.steps().is_empty() {
             return Err(ValidationError::at(
                 at,
@@ -100,7 +104,11 @@ impl Fault for Scenario {
         result.map_err(|mistake| if spec.steps.is_empty() { mistake.up_to(at) } else { mistake })
     }
 
-    fn validate_act(act: &ScenarioAct, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate_act(
+        act: &ScenarioAct,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         different_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
             return Err(ValidationError::at(at, "cannot be combined with `cluster.scale`"));
@@ -114,7 +122,7 @@ impl Fault for Scenario {
 
     fn draw(
         spec: &ScenarioSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(scene.suite, rng.random::<u32>().into());

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::configuration::Reconfiguration;
-use crate::fault::selector::{Bindings, Selector, State, refers_to_leader};
-use crate::fault::{FaultSpec, Scene, Tag, TimedAct, Window};
+use crate::fault::selector::{Bindings, NodeState, Selector, refers_to_leader};
+use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
 use crate::suite::{Suite, ValidationError};
 
@@ -18,11 +18,11 @@ use crate::suite::{Suite, ValidationError};
 const NOMINAL_DURATION: &str = "2m";
 
 /// A step as it is written: the name of a fault, and its keys.
-pub(super) type Written = BTreeMap<String, BTreeMap<String, Value>>;
+pub(super) type RawStep = BTreeMap<String, BTreeMap<String, Value>>;
 
 /// A step that starts a fault.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
-#[serde(try_from = "Written")]
+#[serde(try_from = "RawStep")]
 pub struct FaultStep {
     pub spec: Box<FaultSpec>,
     /// The name by which a later step stops the fault.
@@ -31,13 +31,13 @@ pub struct FaultStep {
     pub is_optional: bool,
     pub has_duration: bool,
     /// Plans repeat the step as the user wrote it.
-    written: Written,
+    written: RawStep,
 }
 
-impl TryFrom<Written> for FaultStep {
+impl TryFrom<RawStep> for FaultStep {
     type Error = String;
 
-    fn try_from(written: Written) -> Result<FaultStep, String> {
+    fn try_from(written: RawStep) -> Result<FaultStep, String> {
         let only = written.clone().pop_first().filter(|_| written.len() == 1);
         let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
         if let Some(key) =
@@ -91,13 +91,14 @@ impl FaultStep {
         suite: &Suite,
     ) -> Result<(), ValidationError> {
         // Names, `new-leader` and the positions in the order of the members vary independently of each other.
-        let family = |word: &String| Selector::parse(word).state().map(|it| it == State::NewLeader);
+        let family =
+            |word: &String| Selector::parse(word).state().map(|it| it == NodeState::NewLeader);
         let mut bound = self.bind(bindings, suite)?;
         let mut sides = bound.selectors();
         sides.retain(|(_, nodes)| !nodes.is_empty());
         let may_overlap =
             sides.len() > 1 && !self.spec.selector_words().iter().map(family).all_equal();
-        if !may_overlap && !self.spec.has(Tag::KeepsCorruption) {
+        if !may_overlap && !self.spec.has(FaultTag::KeepsCorruption) {
             return Ok(());
         }
         let keys = self.written.values_mut().next().expect("a step has one fault");
@@ -120,7 +121,7 @@ impl FaultStep {
 
     /// Returns the step's change of configuration, which depends on neither the round nor the seed.
     pub(crate) fn reconfiguration(&self, suite: &Suite) -> Option<Reconfiguration> {
-        if !self.spec.has(Tag::ChangesPlacement) {
+        if !self.spec.has(FaultTag::ChangesPlacement) {
             return None;
         }
         let acts = self.draw_bound(&self.spec, suite, &mut Seed(0).stream("reconfiguration"));
@@ -138,13 +139,13 @@ impl FaultStep {
     }
 
     fn draw_bound(&self, spec: &FaultSpec, suite: &Suite, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        let window = Window {
+        let window = FaultPeriod {
             at: suite.phases.warm_up,
             lasting: spec.pace().lasting,
             after_operations: None,
         };
         let follows_leader = self.spec.selector_words().iter().any(|it| refers_to_leader(it));
-        spec.draw(&Scene { suite, planned: &[], window, follows_leader }, rng)
+        spec.draw(&DrawContext { suite, planned: &[], window, follows_leader }, rng)
     }
 
     /// Returns the validated fault with the nodes of one round.
@@ -154,7 +155,7 @@ impl FaultStep {
         suite: &Suite,
     ) -> Result<FaultSpec, ValidationError> {
         let kind = self.spec.kind();
-        if self.spec.has(Tag::HasSteps) {
+        if self.spec.has(FaultTag::HasSteps) {
             return Err(ValidationError::at(
                 &[],
                 format!("`{kind}` cannot be a step of another scenario"),

@@ -6,20 +6,20 @@ use serde_json::json;
 
 use super::{ScenarioAct, ScenarioStep};
 use crate::Plan;
-use crate::fault::Tag;
+use crate::fault::FaultTag;
 use crate::fault::selector::Bindings;
 use crate::suite::{DURATION_MAX, Suite, ValidationError};
 use crate::through_yaml::parse_entry;
 
 /// The steps that a session has taken.
 #[derive(Default)]
-pub struct Recording {
+pub struct LiveRecording {
     pub steps: Vec<ScenarioStep>,
     /// The time that the `await` steps took.
     pub awaited: Duration,
 }
 
-impl Recording {
+impl LiveRecording {
     /// Returns `suite` with these steps as its only faults.
     pub fn to_suite(&self, suite: &Suite) -> Suite {
         let mut suite = with_scenario(suite, &self.steps, self.time_limit());
@@ -48,9 +48,9 @@ pub fn validate_together(
     suite: &Suite,
 ) -> Result<(), ValidationError> {
     let faults = steps.iter().filter_map(ScenarioStep::fault);
-    for fault in
-        faults.filter(|it| it.spec.has(Tag::KeepsCorruption) || it.spec.has(Tag::ChangesPlacement))
-    {
+    for fault in faults.filter(|it| {
+        it.spec.has(FaultTag::KeepsCorruption) || it.spec.has(FaultTag::ChangesPlacement)
+    }) {
         fault.bind(bindings, &with_scenario(suite, steps, DURATION_MAX))?;
     }
     Ok(())
@@ -67,8 +67,8 @@ fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Su
 
 impl Plan {
     /// Returns a plan whose nodes are prepared for faults with these `tags`. Its timeline stands still at its only
-    /// fault, an empty scenario, which gets the same seed as that of [`Recording::to_suite`].
-    pub fn live(suite: &Suite, seed: u64, tags: Vec<Tag>) -> Plan {
+    /// fault, an empty scenario, which gets the same seed as that of [`LiveRecording::to_suite`].
+    pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
         plan.faults[0].act.edit::<super::Scenario>(|it| it.live_tags = Some(tags));
         plan

@@ -23,7 +23,7 @@ pub use self::entry::Scenario;
 pub use self::fault_step::FaultStep;
 pub use self::validate::{validate, validate_step};
 use crate::fault::selector::{Bindings, Selector};
-use crate::fault::{FilePattern, Tag, selector};
+use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
 use crate::suite::{Suite, ValidationError};
 
@@ -59,7 +59,7 @@ pub struct ScenarioAct {
     pub steps: Vec<ScenarioStep>,
     /// If the steps arrive during the run: the tags of the faults for which the cluster is prepared.
     #[serde(skip)]
-    pub live_tags: Option<Vec<Tag>>,
+    pub live_tags: Option<Vec<FaultTag>>,
 }
 
 /// One step of a scenario.
@@ -67,7 +67,7 @@ pub struct ScenarioAct {
 #[serde(rename_all = "kebab-case")]
 pub enum ScenarioStep {
     /// Injects a fault. `as` gives it a label, and `optional: true` lets it take effect in only one round.
-    Start(#[schemars(with = "fault_step::Written")] FaultStep),
+    Start(#[schemars(with = "fault_step::RawStep")] FaultStep),
     /// Heals the oldest active fault of this kind, or the one with this label.
     Stop(String),
     /// Waits for this time.
@@ -192,10 +192,10 @@ impl ScenarioStep {
     }
 
     /// Returns the tags that it adds to its scenario.
-    pub fn tags(&self) -> Vec<Tag> {
+    pub fn tags(&self) -> Vec<FaultTag> {
         match self {
             ScenarioStep::Start(fault) => fault.spec.tags(),
-            ScenarioStep::Await(Trigger::File { .. }) => vec![Tag::InterceptsDisk],
+            ScenarioStep::Await(Trigger::File { .. }) => vec![FaultTag::InterceptsDisk],
             _ => Vec::new(),
         }
     }

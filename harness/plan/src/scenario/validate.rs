@@ -3,7 +3,7 @@
 use regex_lite::Regex;
 
 use super::{ScenarioStep, Trigger};
-use crate::fault::Tag;
+use crate::fault::FaultTag;
 use crate::fault::selector::{Bindings, require_leader};
 use crate::suite::{DURATION_MAX, Suite, ValidationError, steps};
 use crate::targets::Capability;
@@ -25,7 +25,7 @@ pub fn validate(
         }
         // A kill has its effect at once, but a pause or a partition needs time.
         if let Some(fault) =
-            step.fault().filter(|it| it.spec.has(Tag::CausesTimeouts) && !it.has_duration)
+            step.fault().filter(|it| it.spec.has(FaultTag::CausesTimeouts) && !it.has_duration)
         {
             let stop = ScenarioStep::Stop(fault.label.clone());
             if !steps[index..].iter().take_while(|it| **it != stop).any(ScenarioStep::is_wait) {

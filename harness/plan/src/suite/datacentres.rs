@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClusterSpec, Placement, Step, Suite, ValidationError, known_nodes, steps};
+use super::{ClusterSpec, PathSegment, Placement, Suite, ValidationError, known_nodes, steps};
 use crate::configuration::Site;
 use crate::fault::{Impaired, validate_impairment};
 use crate::grudge::Grudge;
@@ -119,7 +119,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses names that no node accepts, and nodes that do not exist or are in two places.
-fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), ValidationError> {
+fn places(suite: &Suite, places: &Places, at: &[PathSegment]) -> Result<(), ValidationError> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
@@ -143,7 +143,11 @@ fn places(suite: &Suite, places: &Places, at: &[Step]) -> Result<(), ValidationE
 }
 
 /// Requires that the cluster has this data centre.
-pub fn known_datacentre(suite: &Suite, name: &str, at: &[Step]) -> Result<(), ValidationError> {
+pub fn known_datacentre(
+    suite: &Suite,
+    name: &str,
+    at: &[PathSegment],
+) -> Result<(), ValidationError> {
     let centres = &suite.cluster.datacentres;
     if centres.contains_key(name) {
         return Ok(());

@@ -5,7 +5,7 @@ use std::fmt;
 use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use results::UPGRADE_HELP;
 
-use super::locate::{Step, locate};
+use super::locate::{PathSegment, locate};
 use super::{ValidationError, store_options};
 
 /// A longer line is named, but not quoted.
@@ -107,7 +107,7 @@ fn in_plain_words(message: &str) -> String {
 }
 
 /// Returns the position of the longest prefix of `path` that exists in the text.
-fn nearest(text: &str, path: &[Step]) -> (usize, usize) {
+fn nearest(text: &str, path: &[PathSegment]) -> (usize, usize) {
     (0..=path.len()).rev().find_map(|length| locate(text, &path[..length])).unwrap_or((1, 1))
 }
 

@@ -2,7 +2,7 @@
 
 /// A suite embedded in the binary.
 #[derive(Debug)]
-pub struct Embedded {
+pub struct EmbeddedSuite {
     /// Name for the command line.
     pub name: &'static str,
     /// Text of the YAML file.
@@ -12,7 +12,7 @@ pub struct Embedded {
 /// Includes suites by name, from the given directory below `ci/suites/`.
 macro_rules! embedded {
     ($directory:literal: $($name:literal)*) => {
-        &[$(Embedded {
+        &[$(EmbeddedSuite {
             name: $name,
             text: include_str!(concat!("../../../../ci/suites/", $directory, $name, ".yaml")),
         }),*]
@@ -20,7 +20,7 @@ macro_rules! embedded {
 }
 
 /// The suites for users. The first is the default.
-pub const EMBEDDED: &[Embedded] = embedded!("":
+pub const EMBEDDED: &[EmbeddedSuite] = embedded!("":
     "smoke"
     "sloppy-handoff"
     "minority-majority"
@@ -47,7 +47,7 @@ pub const EMBEDDED: &[Embedded] = embedded!("":
 );
 
 /// Suites for servers other than the bundled store.
-pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
+pub const OF_TARGETS: &[EmbeddedSuite] = embedded!("targets/":
     "etcd"
     "etcd-serializable"
     "etcd-crashes"
@@ -119,10 +119,10 @@ pub const OF_TARGETS: &[Embedded] = embedded!("targets/":
 );
 
 /// Benchmarks, which only `schism bench` takes.
-const BENCHMARKS: &[Embedded] = embedded!("": "bench");
+const BENCHMARKS: &[EmbeddedSuite] = embedded!("": "bench");
 
 /// For each planted bug, the suite of the same name that finds it.
-pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
+pub const OF_BUGS: &[EmbeddedSuite] = embedded!("bugs/":
     "read-before-write-back"
     "timeout-is-definite"
     "ack-one-short"
@@ -207,9 +207,9 @@ pub const OF_BUGS: &[Embedded] = embedded!("bugs/":
     "unbounded-peer-queue"
 );
 
-impl Embedded {
+impl EmbeddedSuite {
     /// Returns the embedded suite called `name`.
-    pub fn named(name: &str) -> Option<&'static Embedded> {
+    pub fn named(name: &str) -> Option<&'static EmbeddedSuite> {
         EMBEDDED
             .iter()
             .chain(OF_TARGETS)

@@ -18,7 +18,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Step, Suite, ValidationError, known_nodes, steps};
+use super::{PathSegment, Suite, ValidationError, known_nodes, steps};
 use crate::schema::values::{HostName, HostOrCommand};
 
 /// The forms of a host's name, for messages.
@@ -196,7 +196,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn validate_host(host: &Host, at: &[Step]) -> Result<(), ValidationError> {
+fn validate_host(host: &Host, at: &[PathSegment]) -> Result<(), ValidationError> {
     let below = |key: &str| [at, &[key.into()]].concat();
     if let Via::Command(words) = &host.via {
         if words.is_empty() {

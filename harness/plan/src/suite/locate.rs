@@ -11,42 +11,42 @@ use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAcces
 
 /// One step of a path into a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
+pub enum PathSegment {
     /// A key of a map.
     Key(String),
     /// An index of a list, counted from 0.
     Index(usize),
 }
 
-impl From<&str> for Step {
-    fn from(key: &str) -> Step {
-        Step::Key(key.to_owned())
+impl From<&str> for PathSegment {
+    fn from(key: &str) -> PathSegment {
+        PathSegment::Key(key.to_owned())
     }
 }
 
-impl From<usize> for Step {
-    fn from(index: usize) -> Step {
-        Step::Index(index)
+impl From<usize> for PathSegment {
+    fn from(index: usize) -> PathSegment {
+        PathSegment::Index(index)
     }
 }
 
 /// Returns line and column of the value at `path`, both counted from 1.
-pub fn locate(text: &str, path: &[Step]) -> Option<(usize, usize)> {
+pub fn locate(text: &str, path: &[PathSegment]) -> Option<(usize, usize)> {
     let refusal = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
     refusal.location().map(|at| (at.line(), at.column()))
 }
 
 /// Formats a path: `faults[1].kill.nodes[0]`.
-pub(crate) fn display(path: &[Step]) -> String {
+pub(crate) fn display(path: &[PathSegment]) -> String {
     path.iter().fold(String::new(), |text, step| match step {
-        Step::Key(key) if text.is_empty() => key.clone(),
-        Step::Key(key) => format!("{text}.{key}"),
-        Step::Index(index) => format!("{text}[{index}]"),
+        PathSegment::Key(key) if text.is_empty() => key.clone(),
+        PathSegment::Key(key) => format!("{text}.{key}"),
+        PathSegment::Index(index) => format!("{text}[{index}]"),
     })
 }
 
 struct Walk<'p> {
-    path: &'p [Step],
+    path: &'p [PathSegment],
 }
 
 impl<'de> DeserializeSeed<'de> for Walk<'_> {
@@ -69,7 +69,7 @@ impl<'de> serde::de::Visitor<'de> for Walk<'_> {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
         while let Some(key) = map.next_key::<String>()? {
             match self.path.split_first() {
-                Some((Step::Key(wanted), rest)) if *wanted == key => {
+                Some((PathSegment::Key(wanted), rest)) if *wanted == key => {
                     map.next_value_seed(Walk { path: rest })?;
                 }
                 _ => {
@@ -81,7 +81,9 @@ impl<'de> serde::de::Visitor<'de> for Walk<'_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
-        let Some((Step::Index(wanted), rest)) = self.path.split_first() else { return Ok(()) };
+        let Some((PathSegment::Index(wanted), rest)) = self.path.split_first() else {
+            return Ok(());
+        };
         for _ in 0..*wanted {
             list.next_element::<IgnoredAny>()?;
         }

@@ -49,11 +49,11 @@ use std::time::Duration;
 
 pub use datacentres::{Places, known_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
-pub use embedded::{EMBEDDED, Embedded, OF_BUGS, OF_TARGETS, smoke_with};
+pub use embedded::{EMBEDDED, EmbeddedSuite, OF_BUGS, OF_TARGETS, smoke_with};
 pub use hosts::{Host, Via};
 pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
-pub use locate::Step;
+pub use locate::PathSegment;
 #[cfg(test)]
 pub(crate) use locate::display;
 pub use placement::Placement;
@@ -76,7 +76,7 @@ pub use validation_error::ValidationError;
 use workloads::WorkloadSpec;
 
 use crate::configuration::Weights;
-use crate::fault::{FaultSpec, Tag};
+use crate::fault::{FaultSpec, FaultTag};
 use crate::impairment::Impairment;
 use crate::scale::Policy;
 use crate::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
@@ -408,7 +408,7 @@ impl Suite {
 
     /// Returns whether links are cut with any seed.
     pub fn may_cut_links(&self) -> bool {
-        let cuts = |fault: &FaultSpec| fault.has(Tag::CutsLinks);
+        let cuts = |fault: &FaultSpec| fault.has(FaultTag::CutsLinks);
         self.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
 

@@ -1,7 +1,7 @@
 //! Turns the text of a suite into a valid [`Suite`], with its secrets and variables filled in.
 
 use super::validate::validate_with_optional_workloads;
-use super::variables::{self, Values};
+use super::variables::{self, VariableValues};
 use super::{Suite, SuiteError, ValidationError, known_failures, local_reads, validate};
 use crate::references;
 
@@ -9,23 +9,31 @@ impl Suite {
     /// Parses and validates `text`. `name` is the file name shown in errors. Variables are replaced by their
     /// defaults, so the result has none.
     pub fn parse(name: &str, text: &str) -> Result<Suite, SuiteError> {
-        Suite::parse_with(name, text, &Values::new())
+        Suite::parse_with(name, text, &VariableValues::new())
     }
 
     /// Parses and validates `text`, with `values` in place of the defaults of its variables.
-    pub fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
+    pub fn parse_with(
+        name: &str,
+        text: &str,
+        values: &VariableValues,
+    ) -> Result<Suite, SuiteError> {
         Suite::parse_checked(name, text, values, validate)
     }
 
     /// Parses a suite that may lack workloads, with `values` in place of the defaults of its variables.
-    pub fn parse_cluster(name: &str, text: &str, values: &Values) -> Result<Suite, SuiteError> {
+    pub fn parse_cluster(
+        name: &str,
+        text: &str,
+        values: &VariableValues,
+    ) -> Result<Suite, SuiteError> {
         Suite::parse_checked(name, text, values, validate_with_optional_workloads)
     }
 
     fn parse_checked(
         name: &str,
         text: &str,
-        values: &Values,
+        values: &VariableValues,
         validate: fn(&Suite) -> Result<(), ValidationError>,
     ) -> Result<Suite, SuiteError> {
         references::register(Some(name), text);

@@ -2,7 +2,7 @@
 
 use itertools::Itertools as _;
 
-use super::{NODES_MAX, Placement, Step, Suite, ValidationError, different_nodes, steps};
+use super::{NODES_MAX, PathSegment, Placement, Suite, ValidationError, different_nodes, steps};
 use crate::targets::NodeGroup;
 
 impl Suite {
@@ -39,7 +39,7 @@ impl Suite {
     pub(crate) fn nodes_of_role(
         &self,
         name: &str,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
         let roles = self.roles();
         roles.iter().find(|it| it.name == name).map(|it| it.nodes.clone()).ok_or_else(|| {
@@ -103,7 +103,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 fn validate_support_nodes(
     suite: &Suite,
     nodes: &[String],
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if !suite.cluster.hosts.is_empty() || !suite.cluster.target().info.needs_sandbox {
         return Err(ValidationError::at(
@@ -136,7 +136,7 @@ fn validate_support_nodes(
 pub(super) fn validate_placement(
     suite: &Suite,
     placement: &Placement,
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if let Placement::Role(name) = placement {
         suite.nodes_of_role(name, at)?;
@@ -148,7 +148,7 @@ pub(super) fn validate_placement(
 pub(crate) fn require_client_nodes(
     serving: &[String],
     nodes: &[String],
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     match nodes.iter().find(|it| !serving.contains(it)) {
         Some(node) => {

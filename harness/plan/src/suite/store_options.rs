@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Sync};
 
 use super::locate::locate;
-use super::{ClusterSpec, Places, Step, half_a_second, maybe_duration, steps};
+use super::{ClusterSpec, PathSegment, Places, half_a_second, maybe_duration, steps};
 use crate::configuration::Weights;
 use crate::scale::Policy;
 use crate::schema::values::{DurationText, NodeGroups, NodeWeights};
@@ -147,7 +147,7 @@ pub fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<Strin
 }
 
 /// Returns the `path` of a store option with `target.schism` in it, if `text` spells it so.
-pub(super) fn as_written(text: &str, path: &[Step]) -> Option<Vec<Step>> {
+pub(super) fn as_written(text: &str, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
     let key = path.iter().position(|step| *step == "cluster".into())? + 1;
     FIELDS.iter().find(|field| path.get(key) == Some(&field.replace('_', "-").as_str().into()))?;
     let moved = [&path[..key], steps!["target", TARGET], &path[key..]].concat();

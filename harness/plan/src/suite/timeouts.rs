@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DURATION_MAX, Suite, ValidationError, maybe_duration, one_second, steps};
-use crate::fault::Tag;
+use crate::fault::FaultTag;
 use crate::schema::values::DurationText;
 use crate::targets::Capability;
 
@@ -82,7 +82,7 @@ impl Suite {
         } else if self.cluster.nodes < 2 {
             Some("with one node")
         } else {
-            let blocks_checks = self.faults.iter().any(|it| it.has(Tag::BlocksClients));
+            let blocks_checks = self.faults.iter().any(|it| it.has(FaultTag::BlocksClients));
             blocks_checks.then_some("beside a fault that blocks clients, and so the `leader` check")
         }
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use checker::Budget;
 use workloads::WorkloadSpec;
 
-use super::locate::Step;
+use super::locate::PathSegment;
 use super::rate::HIGHEST_OPEN;
 use super::{
     ArrivalProcess, Placement, Rate, Suite, ValidationError, datacentres, hosts, quorums, roles,
@@ -115,7 +115,7 @@ fn target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.try_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
     let name = &target.info.name;
-    let keys: [(&[Step], _, _); 3] = [
+    let keys: [(&[PathSegment], _, _); 3] = [
         (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
         (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Placement),
         (steps!["bug"], suite.bug.is_some(), PLANTED_BUGS),
@@ -323,7 +323,11 @@ fn found_by(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses the first of `nodes` that the cluster does not have.
-pub fn known_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), ValidationError> {
+pub fn known_nodes(
+    suite: &Suite,
+    nodes: &[String],
+    at: &[PathSegment],
+) -> Result<(), ValidationError> {
     let known = suite.node_names();
     for (index, node) in nodes.iter().enumerate() {
         if !known.contains(node) {
@@ -342,7 +346,7 @@ pub fn known_nodes(suite: &Suite, nodes: &[String], at: &[Step]) -> Result<(), V
 pub fn different_nodes(
     suite: &Suite,
     nodes: &[String],
-    at: &[Step],
+    at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     known_nodes(suite, nodes, at)?;
     let mut named = BTreeSet::new();
@@ -354,7 +358,11 @@ pub fn different_nodes(
 }
 
 /// Refuses a keyspace that the cluster does not have.
-pub fn known_keyspace(suite: &Suite, name: &str, at: &[Step]) -> Result<(), ValidationError> {
+pub fn known_keyspace(
+    suite: &Suite,
+    name: &str,
+    at: &[PathSegment],
+) -> Result<(), ValidationError> {
     let keyspaces = &suite.cluster.keyspaces;
     if keyspaces.contains_key(name) {
         return Ok(());

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use super::locate::{Step, display};
+use super::locate::{PathSegment, display};
 
 /// A value that a suite may not have, with its path.
 #[derive(Debug)]
 pub struct ValidationError {
-    pub path: Vec<Step>,
+    pub path: Vec<PathSegment>,
     pub message: String,
     pub help: Option<String>,
 }
@@ -23,10 +23,10 @@ impl std::error::Error for ValidationError {}
 impl ValidationError {
     /// Returns an error at the suite's key `path`, such as `cluster.nodes`.
     pub fn new(path: &str, message: impl Into<String>) -> ValidationError {
-        ValidationError::at(&path.split('.').map(Step::from).collect::<Vec<_>>(), message)
+        ValidationError::at(&path.split('.').map(PathSegment::from).collect::<Vec<_>>(), message)
     }
 
-    pub fn at(path: &[Step], message: impl Into<String>) -> ValidationError {
+    pub fn at(path: &[PathSegment], message: impl Into<String>) -> ValidationError {
         ValidationError { path: path.to_vec(), message: message.into(), help: None }
     }
 
@@ -37,7 +37,7 @@ impl ValidationError {
     }
 
     /// Returns the error with a path no longer than `path`.
-    pub fn up_to(mut self, path: &[Step]) -> ValidationError {
+    pub fn up_to(mut self, path: &[PathSegment]) -> ValidationError {
         self.path.truncate(path.len());
         self
     }
@@ -50,5 +50,5 @@ impl ValidationError {
 
 #[macro_export]
 macro_rules! steps {
-    ($($step:expr),*) => { &[$($crate::suite::Step::from($step)),*] };
+    ($($step:expr),*) => { &[$($crate::suite::PathSegment::from($step)),*] };
 }

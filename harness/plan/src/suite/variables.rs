@@ -17,7 +17,7 @@ use super::template_engine::{environment, is_beyond_limits, render};
 use super::{SuiteError, ValidationError, steps};
 
 /// Values by the names of their variables.
-pub type Values = BTreeMap<String, String>;
+pub type VariableValues = BTreeMap<String, String>;
 
 /// The names that the templates of every target define.
 pub(crate) const TEMPLATE_NAMES: &[&str] = &[
@@ -34,17 +34,21 @@ const VALUE_BYTES_MAX: usize = 1024;
 #[derive(Deserialize)]
 struct Defaults {
     #[serde(default)]
-    variables: Values,
+    variables: VariableValues,
 }
 
 /// Returns the variables of the suite `text`, with their default values.
-pub fn defaults(file: &str, text: &str) -> Result<Values, SuiteError> {
+pub fn defaults(file: &str, text: &str) -> Result<VariableValues, SuiteError> {
     let defaults = yaml::parse::<Defaults>(text);
     defaults.map(|it| it.variables).map_err(|error| SuiteError::syntax(file, text, &error))
 }
 
 /// Returns the suite `text` with its references replaced. `overrides` take precedence over its defaults.
-pub(super) fn expand(file: &str, text: &str, overrides: &Values) -> Result<String, SuiteError> {
+pub(super) fn expand(
+    file: &str,
+    text: &str,
+    overrides: &VariableValues,
+) -> Result<String, SuiteError> {
     if overrides.is_empty() && !text.contains("variables") {
         return Ok(text.to_owned());
     }
@@ -115,7 +119,11 @@ struct Template<'a> {
 }
 
 impl<'a> Template<'a> {
-    fn parse(engine: &'a Environment<'a>, text: &'a str, values: &'a Values) -> Option<Self> {
+    fn parse(
+        engine: &'a Environment<'a>,
+        text: &'a str,
+        values: &'a VariableValues,
+    ) -> Option<Self> {
         let compiled = engine.template_from_str(text).ok()?;
         let names = compiled.undeclared_variables(false);
         let used = names.iter().filter_map(|name| values.get_key_value(name));
@@ -125,7 +133,7 @@ impl<'a> Template<'a> {
     }
 
     /// Returns a text that no longer depends on the variables. The target reports any other mistake than a limit.
-    fn bind(&self, values: &Values) -> Result<String, String> {
+    fn bind(&self, values: &VariableValues) -> Result<String, String> {
         if let Some(name) = self.variables.keys().find(|it| is_ambiguous(&values[**it])) {
             return Err(format!(
                 "an expression would take {} as text. Spell it as in 0.5, 7 or true, or write \

@@ -7,7 +7,7 @@ use crate::targets::Description;
 
 /// A description that is part of schism.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct BuiltIn {
+pub struct ReadyMadeTarget {
     pub name: &'static str,
     /// How to install its program.
     pub install: &'static str,
@@ -16,13 +16,17 @@ pub struct BuiltIn {
     pub text: &'static str,
 }
 
-impl BuiltIn {
-    pub const fn new(name: &'static str, install: &'static str, text: &'static str) -> BuiltIn {
-        BuiltIn { name, install, driver: None, text }
+impl ReadyMadeTarget {
+    pub const fn new(
+        name: &'static str,
+        install: &'static str,
+        text: &'static str,
+    ) -> ReadyMadeTarget {
+        ReadyMadeTarget { name, install, driver: None, text }
     }
 
-    pub const fn with_driver(self, package: &'static str) -> BuiltIn {
-        BuiltIn { driver: Some(package), ..self }
+    pub const fn with_driver(self, package: &'static str) -> ReadyMadeTarget {
+        ReadyMadeTarget { driver: Some(package), ..self }
     }
 
     pub fn description(&self) -> Description {

@@ -28,12 +28,12 @@ pub struct NodeGroup {
     /// The value of `{{program}}` in templates.
     pub program: Option<String>,
     /// Set if the group is a target of its own, which shares no data with the other groups.
-    pub ready_made: Option<ReadyMade>,
+    pub ready_made: Option<ReadyMadeRole>,
 }
 
 /// What the harness must know of a ready-made target in a role.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ReadyMade {
+pub struct ReadyMadeRole {
     /// Whether its built-in client reports the leader and the progress of each replica.
     pub has_standing: bool,
     /// Whether the harness manages its failover.

@@ -10,7 +10,7 @@ use super::NodeContext;
 use super::membership::View;
 use crate::Plan;
 use crate::configuration::Configuration;
-use crate::scale::Survey;
+use crate::scale::LoadSurvey;
 use crate::suite::Suite;
 
 /// The configuration file of such a node, in its directory.
@@ -31,7 +31,7 @@ pub trait Keyspaces: Sync {
     fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String>;
 
     /// Asks the nodes at these addresses for their load. The result is empty if none answers.
-    fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, Survey>;
+    fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey>;
 }
 
 /// A change of a node's configuration file.

@@ -32,9 +32,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-pub use built_in::BuiltIn;
+pub use built_in::ReadyMadeTarget;
 pub use capability::Capability;
-pub use group::{NodeGroup, NodeKind, ReadyMade};
+pub use group::{NodeGroup, NodeKind, ReadyMadeRole};
 pub use info::{ClientEnvironment, TargetInfo};
 pub use interface::{Leader, SetupScope, Target};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;

@@ -19,7 +19,7 @@ pub const CLIENTS_DIRECTORY: &str = "clients";
 
 /// The values that templates can use.
 #[derive(Clone, Debug, Serialize)]
-pub struct Variables {
+pub struct TemplateVariables {
     /// Name of the node.
     pub node: String,
     /// Number of the node, from 1.
@@ -33,12 +33,12 @@ pub struct Variables {
     /// The node's data directory, below `home`.
     pub data: PathBuf,
     /// All nodes of its target, except `spares`.
-    pub members: Vec<Member>,
+    pub members: Vec<TemplateNode>,
     /// The nodes that start outside the cluster.
-    pub spares: Vec<Member>,
+    pub spares: Vec<TemplateNode>,
     /// The nodes that get no faults. Templates reach them through `roles`.
     #[serde(skip)]
-    pub support_nodes: Vec<Member>,
+    pub support_nodes: Vec<TemplateNode>,
     /// The nodes of each data centre.
     #[serde(skip)]
     pub datacentres: Places,
@@ -46,7 +46,7 @@ pub struct Variables {
 
 /// One of all nodes.
 #[derive(Clone, Debug, Serialize)]
-pub struct Member {
+pub struct TemplateNode {
     pub node: String,
     pub ip: IpAddr,
     /// Where clients and other nodes reach it, if it is a member of a cluster that works already.
@@ -61,15 +61,18 @@ pub struct Addresses {
     pub peer: String,
 }
 
-impl From<&NodeContext> for Variables {
-    fn from(node: &NodeContext) -> Variables {
-        let member =
-            |it: &Peer| Member { node: it.name.clone(), ip: it.address.ip(), addresses: None };
+impl From<&NodeContext> for TemplateVariables {
+    fn from(node: &NodeContext) -> TemplateVariables {
+        let member = |it: &Peer| TemplateNode {
+            node: it.name.clone(),
+            ip: it.address.ip(),
+            addresses: None,
+        };
         let peers = |is_spare: bool| {
             node.nodes.iter().filter(move |it| it.is_spare == is_spare).map(member)
         };
         let mut all = node.nodes.iter().chain(&node.support_nodes);
-        Variables {
+        TemplateVariables {
             node: node.name.clone(),
             number: all.position(|it| it.name == node.name).unwrap_or_default() + 1,
             ip: node.address.ip(),
@@ -90,19 +93,23 @@ pub struct Templates {
     variables: Value,
 }
 
-impl Variables {
+impl TemplateVariables {
     /// Adds made-up members for the nodes of `groups`, which may have names of their own.
-    pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> Variables {
+    pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         for group in groups {
             for node in &group.nodes {
-                self.members.push(Member { node: node.clone(), ip: self.ip, addresses: None });
+                self.members.push(TemplateNode {
+                    node: node.clone(),
+                    ip: self.ip,
+                    addresses: None,
+                });
             }
         }
         self
     }
 
     /// Leaves only the nodes of this node's own target, and numbers it among them.
-    pub fn within_target(mut self, groups: &[NodeGroup]) -> Variables {
+    pub fn within_target(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
         let has_several = groups.iter().any(|it| it.ready_made.is_some());
         let Some(own) = group_of(&self.node).filter(|_| has_several) else { return self };
@@ -118,15 +125,15 @@ impl Variables {
     }
 
     /// Returns made-up values for `node`, to find mistakes before anything is started.
-    pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> Variables {
+    pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> TemplateVariables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
         // A template may name a node that only larger clusters have.
         let members: Vec<_> = (1..=NODES_MAX)
-            .map(|it| Member { node: format!("n{it}"), ip, addresses: addresses.cloned() })
+            .map(|it| TemplateNode { node: format!("n{it}"), ip, addresses: addresses.cloned() })
             .collect();
         let number = members.iter().position(|it| it.node == node).unwrap_or_default() + 1;
-        Variables {
+        TemplateVariables {
             node,
             number,
             ip,
@@ -142,7 +149,7 @@ impl Variables {
 }
 
 impl Templates {
-    pub fn new(groups: &[NodeGroup], variables: Variables) -> Templates {
+    pub fn new(groups: &[NodeGroup], variables: TemplateVariables) -> Templates {
         let members_of = |group: &NodeGroup| {
             let members = group.nodes.iter().filter_map(|node| {
                 variables.members.iter().chain(&variables.support_nodes).find(|it| it.node == *node)
@@ -174,7 +181,10 @@ impl Templates {
     /// Returns templates with made-up values, for validation.
     pub fn example(suite: &Suite, node: &str) -> Templates {
         let groups = suite.groups();
-        Templates::new(&groups, Variables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups))
+        Templates::new(
+            &groups,
+            TemplateVariables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups),
+        )
     }
 
     /// Adds the variables in the map `more`, which take precedence.

@@ -2,7 +2,7 @@
 
 use plan::Plan;
 use plan::fault::catalogue::catalogue;
-use plan::suite::{EMBEDDED, Embedded, Suite};
+use plan::suite::{EMBEDDED, EmbeddedSuite, Suite};
 
 /// Returns the smoke suite with this fault instead of its own.
 fn suite_with(example: &str) -> Suite {
@@ -17,7 +17,7 @@ fn suite_with(example: &str) -> Suite {
         above = above.replace("n: 3, r: 2, w: 2", "n: 1, r: QUORUM, w: QUORUM");
     }
     if example.starts_with("crash-point") {
-        let etcd = Embedded::named("etcd").expect("it is embedded").text;
+        let etcd = EmbeddedSuite::named("etcd").expect("it is embedded").text;
         etcd.split_once("faults:\n").expect("it has faults").0.clone_into(&mut above);
     }
     let text = format!("{above}faults:\n  - {example}\n");

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use plan::Plan;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::suite::smoke_with;
 
 fn plans(fault: &str) -> impl Iterator<Item = Plan> {
@@ -43,7 +43,7 @@ fn faults_of_client_links_name_only_their_nodes() {
             acts.iter().map(ToString::to_string).collect::<BTreeSet<_>>(),
             [expected.to_owned()].into()
         );
-        assert!(acts[0].has(Tag::BlocksClients) && acts[0].has(Tag::NeedsNamespaces));
+        assert!(acts[0].has(FaultTag::BlocksClients) && acts[0].has(FaultTag::NeedsNamespaces));
         assert!(acts[0].nodes.iter().all(|node| node.starts_with('n')));
     }
 }

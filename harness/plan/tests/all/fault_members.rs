@@ -19,9 +19,9 @@ fn names(names: &[&str]) -> Vec<String> {
 }
 
 /// Returns a cluster of n1, n2, n3 and n4 with the weights 1, 1, 2 and 0, and the spare node n5.
-fn now() -> Membership {
+fn now() -> MembershipSnapshot {
     let weights = BTreeMap::from([("n1", 1), ("n2", 1), ("n3", 2), ("n4", 0)]);
-    Membership {
+    MembershipSnapshot {
         weights: weights.into_iter().map(|(node, weight)| (node.to_owned(), weight)).collect(),
         spares: Weights::from([("n5".to_owned(), 1)]),
         busy: BTreeSet::new(),
@@ -30,7 +30,7 @@ fn now() -> Membership {
     }
 }
 
-fn chosen(act: &Act, now: &Membership) -> String {
+fn chosen(act: &Act, now: &MembershipSnapshot) -> String {
     act.chosen(now).map_or_else(|why| why, |act| act.to_string())
 }
 
@@ -60,7 +60,7 @@ fn the_first_node_is_chosen_for_which_the_change_is_possible() {
 #[test]
 fn a_change_that_is_impossible_now_says_why() {
     let all = || names(&["n1", "n2"]);
-    let busy = Membership { busy: all().into_iter().collect(), ..now() };
+    let busy = MembershipSnapshot { busy: all().into_iter().collect(), ..now() };
     assert_eq!(chosen(&Act::new::<faults::join::Join>(all()), &now()), "there is no spare node");
     assert_eq!(chosen(&Act::new::<faults::leave::Leave>(all()), &busy), "no member can leave now");
     assert_eq!(
@@ -84,7 +84,7 @@ fn members_are_lost_only_if_a_majority_is_left() {
     assert!(
         chosen(&lose(names(&["n3", "n4"])), &now()).starts_with("2 of 4 members would be left")
     );
-    let two = Membership { weights: now().weights.into_iter().take(2).collect(), ..now() };
+    let two = MembershipSnapshot { weights: now().weights.into_iter().take(2).collect(), ..now() };
     let replace = Act::new::<faults::replace::Replace>(Replacement {
         lost: names(&["n1"]),
         by: names(&["n5"]),
@@ -96,7 +96,7 @@ fn members_are_lost_only_if_a_majority_is_left() {
 fn a_replacement_keeps_the_replicas_of_each_data_centre() {
     let west = "west".to_owned();
     let datacentres = BTreeMap::from(["n3", "n5"].map(|node| (node.to_owned(), west.clone())));
-    let now = |replicas| Membership { datacentres: datacentres.clone(), replicas, ..now() };
+    let now = |replicas| MembershipSnapshot { datacentres: datacentres.clone(), replicas, ..now() };
     let replace =
         |lost| Act::new::<faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) });
     assert_eq!(chosen(&replace(names(&["n1", "n3"])), &now(1)), "n1 by n5");
@@ -106,7 +106,7 @@ fn a_replacement_keeps_the_replicas_of_each_data_centre() {
 
 #[test]
 fn a_spare_node_without_weight_replaces_only_a_member_that_could_leave() {
-    let now = Membership { spares: Weights::from([("n5".to_owned(), 0)]), ..now() };
+    let now = MembershipSnapshot { spares: Weights::from([("n5".to_owned(), 0)]), ..now() };
     let replace =
         |lost| Act::new::<faults::replace::Replace>(Replacement { lost, by: names(&["n5"]) });
     assert_eq!(chosen(&replace(names(&["n1", "n4"])), &now), "n4 by n5");

@@ -2,12 +2,12 @@
 
 use plan::fault::FaultSpec;
 use plan::schedule::PlannedFault;
-use plan::suite::{EMBEDDED, Embedded, Placement, Suite};
+use plan::suite::{EMBEDDED, EmbeddedSuite, Placement, Suite};
 use plan::*;
 
 #[test]
 fn clients_that_read_from_replicas_are_spread_over_all_nodes() {
-    let embedded = Embedded::named("postgres-long-fork").expect("it is embedded");
+    let embedded = EmbeddedSuite::named("postgres-long-fork").expect("it is embedded");
     let suite = Suite::parse(embedded.name, embedded.text).expect("the embedded suite is valid");
     let plan = Plan::resolve(suite, 1);
     let nodes: Vec<String> = plan.clients.iter().map(|it| it.nodes.join(" ")).collect();

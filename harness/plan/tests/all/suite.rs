@@ -27,7 +27,7 @@ fn every_embedded_suite_is_valid() {
 #[test]
 fn every_bug_has_a_suite_that_plants_it() {
     for bug in plan::registry::bugs() {
-        let embedded = Embedded::named(bug.name).unwrap_or_else(|| panic!("{bug} has none"));
+        let embedded = EmbeddedSuite::named(bug.name).unwrap_or_else(|| panic!("{bug} has none"));
         let suite = Suite::parse(embedded.name, embedded.text).expect("it is valid");
         assert_eq!(suite.bug, Some(bug));
         assert_eq!(suite.clone().healthy().bug, None);
@@ -242,7 +242,7 @@ fn an_empty_file_is_refused() {
 #[test]
 fn a_path_is_found_in_flow_and_in_block_style() {
     let text = "a:\n  - b: 1\n  - { b: 2, c: [x, y] }\n";
-    let at = |path: &[locate::Step]| locate::locate(text, path);
+    let at = |path: &[locate::PathSegment]| locate::locate(text, path);
     assert_eq!(at(&["a".into(), 0.into(), "b".into()]), Some((2, 8)));
     assert_eq!(at(&["a".into(), 1.into(), "c".into(), 1.into()]), Some((3, 20)));
     assert_eq!(at(&["a".into(), 2.into()]), None);

@@ -1,11 +1,11 @@
 //! Tests of `plan::suite::hosts`.
 
 use plan::suite::hosts::*;
-use plan::suite::{Embedded, Suite};
+use plan::suite::{EmbeddedSuite, Suite};
 
 /// Parses the suite `stale-reads`, which has three nodes, with these hosts and one more fault.
 fn parse(hosts: &str, fault: &str) -> Result<Suite, String> {
-    let text = Embedded::named("stale-reads").unwrap().text;
+    let text = EmbeddedSuite::named("stale-reads").unwrap().text;
     let text = text.replace("  nodes: 3\n", &format!("  nodes: 3\n  hosts: {{ {hosts} }}\n"));
     Suite::parse("suite.yaml", &(text + fault)).map_err(|error| error.to_string())
 }

@@ -12,7 +12,7 @@ fn plan(seed: u64) -> Plan {
     Plan::resolve(suite, seed)
 }
 
-fn steps(mut timeline: Timeline) -> Vec<Step> {
+fn steps(mut timeline: Timeline) -> Vec<TimelineStep> {
     std::iter::from_fn(|| timeline.take(timeline.next()?)).collect()
 }
 
@@ -21,13 +21,14 @@ fn every_fault_begins_and_ends_within_its_phase() {
     for seed in 0..200 {
         let steps = steps(Timeline::of(&plan(seed)));
         let at = |wanted| steps.iter().position(|step| *step == wanted);
-        let (begin, end) = (at(Step::Phase(Phase::Faults)), at(Step::Phase(Phase::Recovery)));
+        let (begin, end) =
+            (at(TimelineStep::Phase(Phase::Faults)), at(TimelineStep::Phase(Phase::Recovery)));
         let mut open = BTreeSet::new();
         for (place, step) in steps.iter().enumerate() {
             match step {
-                Step::Begin(fault) => assert!(Some(place) > begin && open.insert(*fault)),
-                Step::End(fault) => assert!(Some(place) < end && open.remove(fault)),
-                Step::Phase(_) => {}
+                TimelineStep::Begin(fault) => assert!(Some(place) > begin && open.insert(*fault)),
+                TimelineStep::End(fault) => assert!(Some(place) < end && open.remove(fault)),
+                TimelineStep::Phase(_) => {}
             }
         }
         assert!(open.is_empty(), "seed {seed}: faults {open:?} never end");
@@ -44,8 +45,8 @@ fn a_fault_that_waits_for_operations_begins_when_they_have_come_and_no_sooner_th
     let mut timeline = Timeline::of(&plan);
     timeline.reached(900, ms(1500));
     assert!(timeline.waits(), "no fault may begin during the warm-up");
-    assert_eq!(timeline.take(ms(0)), Some(Step::Phase(Phase::WarmUp)));
-    assert_eq!(timeline.take(ms(2000)), Some(Step::Phase(Phase::Faults)));
+    assert_eq!(timeline.take(ms(0)), Some(TimelineStep::Phase(Phase::WarmUp)));
+    assert_eq!(timeline.take(ms(2000)), Some(TimelineStep::Phase(Phase::Faults)));
     timeline.reached(499, ms(3000));
     assert_eq!(
         timeline.next(),
@@ -54,9 +55,15 @@ fn a_fault_that_waits_for_operations_begins_when_they_have_come_and_no_sooner_th
     );
     timeline.reached(500, ms(3100));
     assert!(!timeline.waits());
-    assert_eq!((timeline.next(), timeline.take(ms(3100))), (Some(ms(3100)), Some(Step::Begin(1))));
-    assert_eq!((timeline.next(), timeline.take(ms(4100))), (Some(ms(4100)), Some(Step::End(1))));
-    assert_eq!(timeline.take(ms(22_000)), Some(Step::Phase(Phase::Recovery)));
+    assert_eq!(
+        (timeline.next(), timeline.take(ms(3100))),
+        (Some(ms(3100)), Some(TimelineStep::Begin(1)))
+    );
+    assert_eq!(
+        (timeline.next(), timeline.take(ms(4100))),
+        (Some(ms(4100)), Some(TimelineStep::End(1)))
+    );
+    assert_eq!(timeline.take(ms(22_000)), Some(TimelineStep::Phase(Phase::Recovery)));
 }
 
 #[test]
@@ -67,7 +74,7 @@ fn a_fault_that_begins_late_has_half_of_its_time_and_ends_within_the_phase() {
         plan.faults.truncate(1);
         (plan.faults[0].at, plan.faults[0].lasting) = (ms(5000), ms(1000));
         let mut timeline = Timeline::of(&plan);
-        while timeline.take(ms(now)) != Some(Step::Begin(1)) {}
+        while timeline.take(ms(now)) != Some(TimelineStep::Begin(1)) {}
         timeline.next()
     };
     assert_eq!(late(5001), Some(ms(6000)));
@@ -82,5 +89,5 @@ fn a_fault_that_waits_in_vain_begins_at_the_latest() {
     plan.faults[0].after_operations = Some(u64::MAX);
     let mut timeline = Timeline::of(&plan);
     timeline.reached(7, Duration::from_secs(3));
-    assert_eq!(steps(timeline)[2..4], [Step::Begin(1), Step::End(1)]);
+    assert_eq!(steps(timeline)[2..4], [TimelineStep::Begin(1), TimelineStep::End(1)]);
 }

@@ -17,7 +17,7 @@ fn complaint(edit: impl FnOnce(&mut Plan)) -> String {
 
 #[test]
 fn a_line_of_a_script_needs_a_client_and_a_key_of_its_workload() {
-    let line = |client, key: &str| plan::script::Line {
+    let line = |client, key: &str| plan::script::ScriptLine {
         at: Duration::ZERO,
         after: 0,
         client,

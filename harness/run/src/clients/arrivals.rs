@@ -25,7 +25,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::clients::precise_timer::PreciseTimer;
-use crate::history::clock::Clock;
+use crate::history::clock::RunClock;
 
 /// By how much the harness may be late with an operation for which a client is free.
 pub const LATE: Duration = Duration::from_millis(5);
@@ -45,7 +45,7 @@ struct Schedule {
     start: Instant,
     /// When the run began.
     origin: Instant,
-    times: Times,
+    times: ArrivalTimes,
     /// When the next operation is due, since `start`.
     next: Duration,
     timer: PreciseTimer,
@@ -53,7 +53,7 @@ struct Schedule {
 }
 
 /// Computes when operations are due.
-pub struct Times {
+pub struct ArrivalTimes {
     /// Operations a second of all clients of a workload.
     pub rate: Rate,
     /// The part of the rate that is due here.
@@ -62,7 +62,7 @@ pub struct Times {
     pub random: Option<ChaCha8Rng>,
 }
 
-impl Times {
+impl ArrivalTimes {
     /// Returns when the next operation is due after one that was due at `last`.
     pub fn after(&mut self, last: Duration) -> Duration {
         // The intervals of a Poisson process are distributed exponentially, with a mean of one operation.
@@ -76,10 +76,10 @@ impl Arrivals {
     /// Creates a schedule for clients that begin to work at `start` in a run of this `clock`. The first operation is due
     /// after `offset`. Operations are shed after `patience`.
     pub fn new(
-        times: Times,
+        times: ArrivalTimes,
         offset: Duration,
         start: Instant,
-        clock: Clock,
+        clock: RunClock,
         patience: Duration,
     ) -> io::Result<Arrivals> {
         let schedule = Schedule {
@@ -157,8 +157,8 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_millis(200);
 
-    fn times(rate: f64, random: Option<ChaCha8Rng>) -> Times {
-        Times { rate: Rate::Constant(rate), part: 0.5, random }
+    fn times(rate: f64, random: Option<ChaCha8Rng>) -> ArrivalTimes {
+        ArrivalTimes { rate: Rate::Constant(rate), part: 0.5, random }
     }
 
     #[test]
@@ -178,7 +178,7 @@ mod tests {
 
     #[tokio::test]
     async fn what_was_due_while_no_client_was_free_is_sent_late_or_shed_and_counted() {
-        let (now, clock) = (Instant::now(), Clock::start());
+        let (now, clock) = (Instant::now(), RunClock::start());
         let start = now - Duration::from_secs(2);
         // Due every 10 ms for two seconds, and nobody was free.
         let arrivals =
@@ -198,7 +198,7 @@ mod tests {
 
     #[tokio::test]
     async fn clients_share_the_operations_and_a_cancelled_one_leaves_its_own() {
-        let (start, clock) = (Instant::now(), Clock::start());
+        let (start, clock) = (Instant::now(), RunClock::start());
         let arrivals =
             Arrivals::new(times(400.0, None), Duration::from_millis(40), start, clock, PATIENCE)
                 .unwrap();

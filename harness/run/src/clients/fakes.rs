@@ -13,7 +13,7 @@ use workloads::client::BoxFuture;
 use workloads::{Client, Completion, Connector, Generator, Invocation};
 
 use crate::clients::slot::Node;
-use crate::history::clock::Clock;
+use crate::history::clock::RunClock;
 use crate::history::recorder::Recorder;
 
 /// How long a test waits for something that must happen.
@@ -158,7 +158,7 @@ impl Tape {
     pub(crate) fn new() -> Tape {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("history.jsonl");
-        let recorder = Recorder::create(&path, Clock::start()).unwrap();
+        let recorder = Recorder::create(&path, RunClock::start()).unwrap();
         Tape { _dir: dir, path, recorder }
     }
 

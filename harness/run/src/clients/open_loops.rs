@@ -14,8 +14,8 @@ use plan::suite::ArrivalProcess;
 use plan::{Plan, PlannedClient};
 use tokio::time::Instant;
 
-use crate::clients::arrivals::{Arrivals, Times};
-use crate::history::clock::Clock;
+use crate::clients::arrivals::{ArrivalTimes, Arrivals};
+use crate::history::clock::RunClock;
 
 /// The schedules of a run, by index of the workload and nodes of the clients.
 #[derive(Default)]
@@ -23,7 +23,7 @@ pub(crate) struct OpenLoops(BTreeMap<(usize, Vec<String>), Arc<Arrivals>>);
 
 impl OpenLoops {
     /// Creates the schedules of `plan` for clients that begin to work at `start`.
-    pub(crate) fn new(plan: &Plan, start: Instant, clock: Clock) -> Result<OpenLoops> {
+    pub(crate) fn new(plan: &Plan, start: Instant, clock: RunClock) -> Result<OpenLoops> {
         let mut clients = BTreeMap::<_, u32>::new();
         // A script has times of its own.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
@@ -44,7 +44,7 @@ impl OpenLoops {
             let part = f64::from(clients) / f64::from(load.clients);
             // Otherwise all groups with the same rate would send at the same moments.
             let offset = rate.after(Duration::ZERO, index as f64 / groups / part);
-            let times = Times { rate, part, random };
+            let times = ArrivalTimes { rate, part, random };
             let arrivals = Arrivals::new(times, offset, start, clock, load.timeout);
             let arrivals = arrivals.context("create a timer for the clients")?;
             loops.insert((workload, nodes), Arc::new(arrivals));

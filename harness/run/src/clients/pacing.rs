@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use plan::script::Line;
+use plan::script::ScriptLine;
 use plan::suite::Rate;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -25,13 +25,13 @@ pub enum Pacing {
     /// When the next one is due that no other client takes (an open loop).
     Open(Arc<Arrivals>),
     /// At a given rate, or later if the previous one has not ended.
-    Paced(Ticks),
+    Paced(RateSchedule),
     /// At the times of a script.
-    Scripted(Lines),
+    Scripted(ScriptSchedule),
 }
 
 /// The begin of each operation of one client at a given rate.
-pub struct Ticks {
+pub struct RateSchedule {
     /// When clients began to work.
     start: Instant,
     rate: Rate,
@@ -41,7 +41,7 @@ pub struct Ticks {
 }
 
 /// The begin of each scripted operation of one client.
-pub struct Lines {
+pub struct ScriptSchedule {
     /// For each operation its time, and how many operations must have ended before it.
     due: VecDeque<(Instant, u64)>,
     ended: Arc<AtomicU64>,
@@ -60,15 +60,20 @@ impl Pacing {
         let Some(rate) = rate.cloned() else { return Pacing::AtOnce };
         let offset = f64::from(number) / f64::from(workers.max(1));
         let next = start + rate.after(Duration::ZERO, part.recip()).mul_f64(offset);
-        Pacing::Paced(Ticks { start, rate, part, next })
+        Pacing::Paced(RateSchedule { start, rate, part, next })
     }
 
     /// Returns the pacing for the script lines of `client`, in a run that began at `start`. `ended`
     /// counts the ended operations of all clients.
-    pub fn scripted(lines: &[Line], client: u32, start: Instant, ended: Arc<AtomicU64>) -> Pacing {
+    pub fn scripted(
+        lines: &[ScriptLine],
+        client: u32,
+        start: Instant,
+        ended: Arc<AtomicU64>,
+    ) -> Pacing {
         let own = lines.iter().filter(|line| line.client == client);
         let due = own.map(|line| (start + line.at, line.after)).collect();
-        Pacing::Scripted(Lines { due, ended })
+        Pacing::Scripted(ScriptSchedule { due, ended })
     }
 
     /// Waits until the next operation may begin. In an open loop, returns when it was due.
@@ -80,7 +85,7 @@ impl Pacing {
                 sleep_until(ticks.next).await;
                 ticks.begin(Instant::now());
             }
-            Pacing::Scripted(Lines { due, ended }) => {
+            Pacing::Scripted(ScriptSchedule { due, ended }) => {
                 // After the last line there is nothing to wait for, because the generator has no
                 // more operations either.
                 let Some(&(at, after)) = due.front() else { return Ok(None) };
@@ -95,7 +100,7 @@ impl Pacing {
     }
 }
 
-impl Ticks {
+impl RateSchedule {
     /// Notes that an operation begins `now`, and determines when the next one may.
     fn begin(&mut self, now: Instant) {
         // After a slow operation the usual rate continues. A burst to catch up would be a load that the
@@ -133,7 +138,15 @@ mod tests {
     async fn a_line_waits_for_those_before_it_to_end() {
         let line = |at, after| {
             let (f, key, value) = (Function::Read, "r:1".to_owned(), Value::Nil);
-            Line { at: Duration::from_millis(at), after, client: 3, f, key, value, abandon: false }
+            ScriptLine {
+                at: Duration::from_millis(at),
+                after,
+                client: 3,
+                f,
+                key,
+                value,
+                abandon: false,
+            }
         };
         let ended = Arc::new(AtomicU64::new(0));
         let mut pacing =

@@ -151,7 +151,7 @@ mod tests {
 
     use super::*;
     use crate::clients::fakes::{Counting, Fake, PATIENCE, Tape, ToFake, lines, node, until};
-    use crate::history::clock::Clock;
+    use crate::history::clock::RunClock;
 
     struct Stage {
         tape: Tape,
@@ -341,7 +341,7 @@ mod tests {
     async fn a_history_that_cannot_be_written_stops_the_worker() {
         let path = Path::new("/dev/full");
         let file = std::fs::File::options().write(true).open(path).unwrap();
-        let recorder = Recorder::over(file, path, Clock::start());
+        let recorder = Recorder::over(file, path, RunClock::start());
         let stage = Stage::new(i64::MAX, Fake::new(|_, asked| ok(asked)));
         let worker = Worker { recorder, ..stage.worker(0, &[1]) };
         let error = worker.run().await.unwrap_err();

@@ -16,21 +16,30 @@ use crate::evidence::workload_history::stands_for;
 const DRAWS_MAX: usize = 5_000;
 
 /// A generator, with the workers on whose behalf operations are drawn.
-pub(crate) struct Draws {
+pub(crate) struct OperationSampler {
     workload: Arc<dyn Workload>,
     generator: SharedGenerator,
     workers: Vec<u32>,
     tried_keys: BTreeSet<String>,
 }
 
-impl Draws {
+impl OperationSampler {
     /// Continues with `generator`, or begins a new one, for the workload with this index.
-    pub(crate) fn new(plan: &Plan, index: usize, generator: Option<SharedGenerator>) -> Draws {
+    pub(crate) fn new(
+        plan: &Plan,
+        index: usize,
+        generator: Option<SharedGenerator>,
+    ) -> OperationSampler {
         let workload = plan.suite.workloads[index].workload.build();
         let generator = generator
             .unwrap_or_else(|| Arc::new(Mutex::new(new_generator(plan, index, &*workload))));
         let workers = plan.clients.iter().filter(|it| it.workload == index).map(|it| it.client);
-        Draws { workload, generator, workers: workers.collect(), tried_keys: BTreeSet::new() }
+        OperationSampler {
+            workload,
+            generator,
+            workers: workers.collect(),
+            tried_keys: BTreeSet::new(),
+        }
     }
 
     /// Returns the kinds that the generator produces, up to the first of kind `last`.
@@ -43,7 +52,7 @@ impl Draws {
         kinds
     }
 
-    /// Returns the next operation of one kind or function. Its outcome belongs in [`Draws::report`].
+    /// Returns the next operation of one kind or function. Its outcome belongs in [`OperationSampler::report`].
     pub(crate) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A custom operation may be refused by design, such as the second write of an immutable key.

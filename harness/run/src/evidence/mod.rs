@@ -22,7 +22,7 @@ use checker::notes::{CommandExit, CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided};
 use itertools::Itertools as _;
 use plan::Plan;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use sandbox::network::fabric::CLIENTS;
 use workloads::{OperationKind, Protocol, RunHooks, WorkloadSpec};
 
@@ -233,7 +233,7 @@ fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
     let of_clients = plan
         .faults
         .iter()
-        .filter(|it| it.act.has(Tag::BlocksClients) && it.act.scenario().is_none());
+        .filter(|it| it.act.has(FaultTag::BlocksClients) && it.act.scenario().is_none());
     of_clients.map(|it| it.spec as u64).unique().find_map(|entry| {
         let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.took_effect);
         let nodes = || faults().flat_map(|it| &it.nodes).filter(|it| *it != CLIENTS).unique();

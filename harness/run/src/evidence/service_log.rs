@@ -21,20 +21,20 @@ const RELAPSE_ERRORS: u64 = 3;
 const RELAPSES_MAX: u64 = 3;
 
 /// The service that each workload of a run has got.
-pub struct ServiceLog(Arc<Mutex<Vec<Service>>>);
+pub struct ServiceLog(Arc<Mutex<Vec<WorkloadService>>>);
 
 /// The service that one workload has got. Times are nanoseconds since the run began.
 #[derive(Clone)]
-pub(crate) struct Service {
+pub(crate) struct WorkloadService {
     workload: Arc<dyn Workload>,
     keyspace: String,
     has_faults: bool,
     /// When the last fault ended.
     pub(crate) healed: u64,
     /// All operations that have a kind.
-    pub(crate) all: Series,
+    pub(crate) all: OperationSeries,
     /// Reads, updates, and each function as [`OperationKind::Named`].
-    pub(crate) by_kind: BTreeMap<OperationKind, Series>,
+    pub(crate) by_kind: BTreeMap<OperationKind, OperationSeries>,
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
     /// The processes whose operations in flight began before the last fault ended.
@@ -43,8 +43,8 @@ pub(crate) struct Service {
 
 /// The operations of one kind.
 #[derive(Clone, Default)]
-pub(crate) struct Series {
-    pub(crate) cluster: Resumption,
+pub(crate) struct OperationSeries {
+    pub(crate) cluster: OperationsAfterFaults,
     nodes: BTreeMap<String, NodeService>,
     last_server: String,
 }
@@ -58,12 +58,12 @@ struct NodeService {
     /// Errors after its first success.
     refusals: u64,
     has_refused_last: bool,
-    resumption: Resumption,
+    resumption: OperationsAfterFaults,
 }
 
 /// The operations that began after the last fault.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Resumption {
+pub(crate) struct OperationsAfterFaults {
     pub(crate) first_attempt: Option<u64>,
     /// The first one since the last outage.
     pub(crate) first_success: Option<u64>,
@@ -76,23 +76,25 @@ pub(crate) struct Resumption {
 
 impl ServiceLog {
     pub fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
-        ServiceLog(Arc::new(Mutex::new(workloads.iter().cloned().map(Service::new).collect())))
+        ServiceLog(Arc::new(Mutex::new(
+            workloads.iter().cloned().map(WorkloadService::new).collect(),
+        )))
     }
 
     /// Observes all further events.
     pub(crate) fn follow(&self, recorder: &Recorder) {
-        recorder.observe(Arc::<Mutex<Vec<Service>>>::downgrade(&self.0));
+        recorder.observe(Arc::<Mutex<Vec<WorkloadService>>>::downgrade(&self.0));
     }
 
     /// Returns a snapshot. *Panics* if `workload` is not one of the run.
-    pub(crate) fn of(&self, workload: &dyn Workload) -> Service {
+    pub(crate) fn of(&self, workload: &dyn Workload) -> WorkloadService {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let service = all.iter().find(|it| it.keyspace == workload.describe().keyspace);
         service.expect("every workload is observed").clone()
     }
 }
 
-impl Observer for Vec<Service> {
+impl Observer for Vec<WorkloadService> {
     fn observe(&mut self, event: &Event) {
         for service in self {
             service.observe(event);
@@ -100,14 +102,14 @@ impl Observer for Vec<Service> {
     }
 }
 
-impl Service {
-    pub(crate) fn new(workload: Arc<dyn Workload>) -> Service {
-        Service {
+impl WorkloadService {
+    pub(crate) fn new(workload: Arc<dyn Workload>) -> WorkloadService {
+        WorkloadService {
             keyspace: workload.describe().keyspace.to_owned(),
             workload,
             has_faults: false,
             healed: 0,
-            all: Series::default(),
+            all: OperationSeries::default(),
             by_kind: BTreeMap::new(),
             in_flight: BTreeMap::new(),
             stranded: BTreeSet::new(),
@@ -129,8 +131,11 @@ impl Service {
         self.healed = healed;
         self.stranded.extend(std::mem::take(&mut self.in_flight).into_keys());
         for series in self.by_kind.values_mut().chain([&mut self.all]) {
-            series.cluster = Resumption::default();
-            series.nodes.values_mut().for_each(|it| it.resumption = Resumption::default());
+            series.cluster = OperationsAfterFaults::default();
+            series
+                .nodes
+                .values_mut()
+                .for_each(|it| it.resumption = OperationsAfterFaults::default());
         }
     }
 
@@ -161,7 +166,7 @@ impl Service {
     }
 
     /// Returns the kinds and functions that worked before the faults, and so must work after them.
-    pub(crate) fn required(&self) -> impl Iterator<Item = (&OperationKind, &Series)> {
+    pub(crate) fn required(&self) -> impl Iterator<Item = (&OperationKind, &OperationSeries)> {
         self.by_kind.iter().filter(|(kind, series)| {
             series.nodes.values().any(|it| it.successes > 0) && !self.is_refused_by_design(kind)
         })
@@ -170,7 +175,7 @@ impl Service {
     /// Whether `kind` is a custom operation that the healthy server both served and refused.
     pub(crate) fn is_refused_by_design(&self, kind: &OperationKind) -> bool {
         self.workload.describe().datatype == Datatype::Custom
-            && self.by_kind.get(kind).is_some_and(Series::has_refusals)
+            && self.by_kind.get(kind).is_some_and(OperationSeries::has_refusals)
     }
 
     /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
@@ -183,7 +188,7 @@ impl Service {
     }
 }
 
-impl Series {
+impl OperationSeries {
     fn observe(&mut self, event: &Event, has_faults: bool) {
         let Some(name) = &event.node else { return };
         let node = self.nodes.entry(name.clone()).or_default();
@@ -210,7 +215,7 @@ impl Series {
     }
 
     /// Returns the nodes that took turns in this series, and seldom refused an operation of `refusals`.
-    pub(crate) fn peers(&self, refusals: Option<&Series>) -> BTreeSet<&str> {
+    pub(crate) fn peers(&self, refusals: Option<&OperationSeries>) -> BTreeSet<&str> {
         let is_reliable = |name: &str| {
             refusals.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
                 !node.has_refused_last
@@ -235,12 +240,12 @@ impl Series {
         self.nodes.is_empty()
     }
 
-    pub(crate) fn through(&self, node: &str) -> Resumption {
+    pub(crate) fn through(&self, node: &str) -> OperationsAfterFaults {
         self.nodes.get(node).map_or_default(|it| it.resumption)
     }
 }
 
-impl Resumption {
+impl OperationsAfterFaults {
     fn has_relapsed(&self) -> bool {
         self.first_success.is_some()
             && self.errors_in_a_row >= RELAPSE_ERRORS

@@ -14,7 +14,7 @@ use super::workload_history::is_in;
 
 /// How a request has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Failure {
+pub(crate) enum RequestFailure {
     /// The node replied with an error.
     Refused,
     /// Nothing came within the timeout.
@@ -80,17 +80,17 @@ impl Responses {
     }
 
     /// Returns `None` if the `failure` of `request` is an answer, or no worse than what its node did before.
-    pub(crate) fn silence(&self, request: Unserved, failure: Failure) -> Option<Silence> {
+    pub(crate) fn silence(&self, request: Unserved, failure: RequestFailure) -> Option<Silence> {
         let has_answered = self.answering.contains(&request.node);
         let is_silent = match failure {
-            Failure::Refused => false,
-            Failure::TimedOut => true,
-            Failure::Lost => {
+            RequestFailure::Refused => false,
+            RequestFailure::TimedOut => true,
+            RequestFailure::Lost => {
                 (has_answered || self.peers.contains(&request.node))
                     && !self.usual_errors.contains(&without_numbers(&request.error))
             }
         };
-        let is_outage = failure == Failure::TimedOut && has_answered && !self.has_standby;
+        let is_outage = failure == RequestFailure::TimedOut && has_answered && !self.has_standby;
         is_silent.then_some(Silence { request, has_answered, is_outage })
     }
 }
@@ -118,7 +118,12 @@ mod tests {
     use super::*;
 
     /// Returns the name of the note on `node`, if n2 ended a read of the warm-up with `error` after `latency_ms`.
-    fn note(before: (&str, u64), node: &str, error: &str, failure: Failure) -> Option<String> {
+    fn note(
+        before: (&str, u64),
+        node: &str,
+        error: &str,
+        failure: RequestFailure,
+    ) -> Option<String> {
         let (earlier_error, end) = (before.0, before.1 * 1_000_000);
         let lines = format!(
             r#"{{"time":0,"process":0,"type":"invoke","f":"read","key":"k:1","node":"n1"}}
@@ -140,16 +145,16 @@ mod tests {
         let (outage, gap) = (Some(Unserved::NAME), Some(Limits::NAME));
         let (follower, standby) = (("leader is n1", 5), ("timeout", 1_001));
         for (before, node, error, failure, expected) in [
-            (follower, "n1", "read-only", Failure::Refused, None),
-            (follower, "n1", "leader is n2", Failure::Lost, None),
-            (follower, "n2", "end of file", Failure::Lost, gap),
-            (follower, "n2", "timeout", Failure::TimedOut, outage),
-            (follower, "n3", "timeout", Failure::TimedOut, gap),
-            (follower, "n3", "connection refused", Failure::Lost, None),
-            (follower, "n4", "connection refused", Failure::Lost, gap),
-            (follower, "n4", "leader is n2", Failure::Lost, None),
-            (standby, "n4", "connection refused", Failure::Lost, None),
-            (standby, "n1", "timeout", Failure::TimedOut, gap),
+            (follower, "n1", "read-only", RequestFailure::Refused, None),
+            (follower, "n1", "leader is n2", RequestFailure::Lost, None),
+            (follower, "n2", "end of file", RequestFailure::Lost, gap),
+            (follower, "n2", "timeout", RequestFailure::TimedOut, outage),
+            (follower, "n3", "timeout", RequestFailure::TimedOut, gap),
+            (follower, "n3", "connection refused", RequestFailure::Lost, None),
+            (follower, "n4", "connection refused", RequestFailure::Lost, gap),
+            (follower, "n4", "leader is n2", RequestFailure::Lost, None),
+            (standby, "n4", "connection refused", RequestFailure::Lost, None),
+            (standby, "n1", "timeout", RequestFailure::TimedOut, gap),
         ] {
             assert_eq!(note(before, node, error, failure).as_deref(), expected, "{node}: {error}");
         }

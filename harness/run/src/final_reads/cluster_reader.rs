@@ -11,8 +11,8 @@ use cluster::tasks::try_join_all;
 use tokio::time::{Instant, sleep_until};
 
 use super::lanes::{FinalReads, NodeOptions, Unanswered};
-use super::rule::{Now, Request, Subject, Wait};
-use super::shell::Reader;
+use super::rule::{CheckedWorkload, CurrentTime, RoundRequest, WaitReason};
+use super::shell::FinalReader;
 use super::{comparison, drain};
 use crate::GLANCE;
 use crate::quiesce::repair::repair_members;
@@ -26,7 +26,7 @@ const SILENT_WAIT_MAX: Duration = Duration::from_secs(1);
 /// A node has exited on a corrupted file and was restarted, so the cluster must converge again.
 #[derive(Debug, thiserror::Error)]
 #[error("a node was restarted during the final reads")]
-pub(super) struct Restarted;
+pub(super) struct NodeRestarted;
 
 /// The reason is recorded, and no further read could be a violation.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +35,7 @@ pub(super) struct RepairFailed;
 
 pub(super) struct ClusterReader<'a, 'r> {
     supervisor: &'a mut Supervisor<'r>,
-    subjects: &'a [Subject],
+    subjects: &'a [CheckedWorkload],
     facts: &'a FinalReadsBegin,
     /// The history before the final reads.
     before: &'a History,
@@ -52,7 +52,7 @@ pub(super) struct ClusterReader<'a, 'r> {
 impl<'a, 'r> ClusterReader<'a, 'r> {
     pub(super) fn new(
         supervisor: &'a mut Supervisor<'r>,
-        subjects: &'a [Subject],
+        subjects: &'a [CheckedWorkload],
         facts: &'a FinalReadsBegin,
         before: &'a History,
         slowest_answer: Duration,
@@ -71,7 +71,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         }
     }
 
-    fn final_reads(&self, request: &Request) -> FinalReads {
+    fn final_reads(&self, request: &RoundRequest) -> FinalReads {
         let run = self.supervisor.run;
         let suite = &run.plan.suite;
         let timeout = suite.workloads[request.load].timeout;
@@ -96,7 +96,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     }
 
     /// Returns the nodes whose refusals are not worth retrying within a round.
-    fn followers(&mut self, request: &Request) -> Result<Vec<String>> {
+    fn followers(&mut self, request: &RoundRequest) -> Result<Vec<String>> {
         let subject = &self.subjects[request.load];
         let is_direct = self.supervisor.run.clients.driver.is_direct();
         Ok(match request.round.reads {
@@ -113,7 +113,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 
     /// Returns how many connections to each node a round asks for. Ordinary reads wait for other nodes, so
     /// many of them get as many as the workload had clients, unless each connection is a process.
-    fn lanes(&self, request: &Request) -> u32 {
+    fn lanes(&self, request: &RoundRequest) -> u32 {
         let run = self.supervisor.run;
         if request.round.reads != RoundKind::Ordinary || !run.clients.driver.is_direct() {
             return 0;
@@ -122,7 +122,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         clients.min(request.invocations.len() as u32 / READS_PER_LANE_MIN)
     }
 
-    fn options(&mut self, request: &Request) -> Result<BTreeMap<String, NodeOptions>> {
+    fn options(&mut self, request: &RoundRequest) -> Result<BTreeMap<String, NodeOptions>> {
         let followers = self.followers(request)?;
         let lanes = self.lanes(request);
         let options = |node: &String| {
@@ -145,7 +145,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     /// Returns the work of one round, which yields the reads that were given up.
     fn round<'q>(
         &mut self,
-        request: &'q Request,
+        request: &'q RoundRequest,
     ) -> Result<impl Future<Output = Result<Vec<Unanswered>>> + use<'q, 'a, 'r>> {
         let options = self.options(request)?;
         let mut reads = self.final_reads(request);
@@ -177,26 +177,26 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 
     async fn supervise(&mut self) -> Result<()> {
         // The final reads may be the first to touch a corrupted file.
-        ensure!(!self.supervisor.replace_corrupted_disks().await?, Restarted);
+        ensure!(!self.supervisor.replace_corrupted_disks().await?, NodeRestarted);
         self.supervisor.supervise().await
     }
 }
 
-impl Reader for ClusterReader<'_, '_> {
+impl FinalReader for ClusterReader<'_, '_> {
     fn history(&mut self) -> Result<History> {
         self.supervisor.run.recorder.history()
     }
 
-    fn now(&mut self) -> Now {
+    fn now(&mut self) -> CurrentTime {
         let lost = self.lost.total(&self.supervisor.cluster);
-        Now { time: self.supervisor.run.recorder.clock().now(), lost }
+        CurrentTime { time: self.supervisor.run.recorder.clock().now(), lost }
     }
 
     fn record(&mut self, mut note: Event) -> Result<()> {
         Ok(self.supervisor.run.recorder.record(&mut note)?)
     }
 
-    async fn wait(&mut self, Wait { until, cause }: Wait) -> Result<()> {
+    async fn wait(&mut self, WaitReason { until, cause }: WaitReason) -> Result<()> {
         let run = self.supervisor.run;
         let instant = |time| run.recorder.clock().beginning() + Duration::from_nanos(time);
         let until = instant(until);
@@ -236,10 +236,10 @@ impl Reader for ClusterReader<'_, '_> {
         self.supervisor.run.clients.driver.is_direct()
     }
 
-    async fn read(&mut self, requests: &[Request]) -> Result<()> {
+    async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         let rounds = requests.iter().map(|it| self.round(it)).collect::<Result<_>>()?;
         let unanswered = self.supervisor.cluster.supervising(try_join_all(rounds)).await??;
-        for (Request { load, round, .. }, reads) in requests.iter().zip(unanswered) {
+        for (RoundRequest { load, round, .. }, reads) in requests.iter().zip(unanswered) {
             // The rule and the checkers of a drain know which of these other reads were needed.
             if matches!(round.reads, RoundKind::Local | RoundKind::Transactions) {
                 self.unanswered.insert((*load, round.reads), reads);

@@ -48,7 +48,7 @@ pub struct FinalReads {
 
 /// A read that was never answered.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Unread {
+pub struct UnansweredRead {
     /// Name of the node.
     pub node: String,
     /// The key.
@@ -58,7 +58,7 @@ pub struct Unread {
 /// A read that was never answered, with the node's last error.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Unanswered {
-    pub(crate) read: Unread,
+    pub(crate) read: UnansweredRead,
     pub(crate) cause: String,
 }
 
@@ -84,7 +84,7 @@ type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Syn
 impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `patience`, in ascending order.
-    pub async fn run(self) -> Result<Vec<Unread>> {
+    pub async fn run(self) -> Result<Vec<UnansweredRead>> {
         Ok(self
             .run_with(&|_, _| None, &BTreeMap::new())
             .await?
@@ -151,7 +151,7 @@ impl FinalReads {
                 };
                 complete(&mut event, Completion::Fail(error));
                 self.recorder.record(&mut event)?;
-                let read = Unread { node: name.clone(), key: invocation.key };
+                let read = UnansweredRead { node: name.clone(), key: invocation.key };
                 unread.push(Unanswered { read, cause });
                 continue;
             };
@@ -291,8 +291,8 @@ mod tests {
         let mut reads = reads(fake, &tape, 2, &[1, 2]);
         reads.patience = Duration::from_millis(300);
         let unread = reads.run().await.unwrap();
-        let expected =
-            ["register:0", "register:1"].map(|key| Unread { node: "n2".into(), key: key.into() });
+        let expected = ["register:0", "register:1"]
+            .map(|key| UnansweredRead { node: "n2".into(), key: key.into() });
         assert_eq!(unread, expected);
         let events = tape.events();
         let expected =
@@ -348,7 +348,7 @@ mod tests {
         let mut reads = reads(Fake::new(lost), &tape, 1, &[1]);
         reads.patience = Duration::from_millis(300);
         let unread = reads.run().await.unwrap();
-        assert_eq!(unread, [Unread { node: "n1".into(), key: "register:0".into() }]);
+        assert_eq!(unread, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
         let attempts = tape.events().len() / 2;
         assert!((1..30).contains(&attempts), "{attempts} attempts");
     }

@@ -20,14 +20,14 @@ use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Phase, ReadIsolation, RoundKind, TargetState};
 use checker::{Function, History, Operation, Rounds};
 use itertools::Itertools as _;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use workloads::OperationKind;
 
-use self::cluster_reader::{ClusterReader, RepairFailed, Restarted};
+use self::cluster_reader::{ClusterReader, NodeRestarted, RepairFailed};
 use self::lanes::Unanswered;
-pub use self::lanes::{FinalReads, Unread};
-use self::rule::Rule;
-use self::shell::Reader as _;
+pub use self::lanes::{FinalReads, UnansweredRead};
+use self::rule::FinalReadRule;
+use self::shell::FinalReader as _;
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::clients::needs_all_replicas;
 use crate::supervisor::Supervisor;
@@ -48,7 +48,7 @@ pub(crate) async fn read_final_state(
     let run = supervisor.run;
     run.phase(Phase::FINAL_READS)?;
     let before = run.recorder.history()?;
-    let rule = Rule::new(run.plan, &before);
+    let rule = FinalReadRule::new(run.plan, &before);
     let facts = gather_facts(supervisor, timer, target);
     let mut reader =
         ClusterReader::new(supervisor, &rule.subjects, &facts, &before, timer.slowest_answer());
@@ -58,7 +58,7 @@ pub(crate) async fn read_final_state(
         timer.restart();
     }
     let ending = match result {
-        Err(error) if error.is::<Restarted>() => return Ok(None),
+        Err(error) if error.is::<NodeRestarted>() => return Ok(None),
         Err(error) if error.is::<RepairFailed>() => return Ok(Some(false)),
         result => result?,
     };
@@ -96,15 +96,15 @@ fn gather_facts(
 /// After a partition from its clients, a server holds their messages until TCP retransmits, which can take
 /// as long again.
 fn tcp_backoff(run: RunContext<'_>) -> Duration {
-    let partitions = run.plan.faults.iter().filter(|it| it.act.has(Tag::BlocksClients));
-    let is_unplanned = run.session.is_some_and(|it| it.has_started(Tag::BlocksClients));
+    let partitions = run.plan.faults.iter().filter(|it| it.act.has(FaultTag::BlocksClients));
+    let is_unplanned = run.session.is_some_and(|it| it.has_started(FaultTag::BlocksClients));
     let blocked = if is_unplanned { Duration::MAX } else { partitions.map(|it| it.lasting).sum() };
     TCP_BACKOFF_MAX.min(blocked)
 }
 
 fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
     for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
-        let Unanswered { read: Unread { node, key }, cause } = first;
+        let Unanswered { read: UnansweredRead { node, key }, cause } = first;
         run.recorder.gap(checker::Gap::scope(format!(
             "{count} final reads of {node}, such as {key}: {cause}"
         )))?;

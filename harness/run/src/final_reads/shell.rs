@@ -1,17 +1,20 @@
-//! Carries out the actions of the [`Rule`], for a run, a crash state or a simulation.
+//! Carries out the actions of the [`FinalReadRule`], for a run, a crash state or a simulation.
 
 use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Repaired, RunNote as _};
 use checker::{Event, History};
 
-use super::rule::{Action, Ending, Now, Request, Rule, Wait};
+use super::rule::{
+    CurrentTime, FinalReadAction, FinalReadRule, FinalReadSummary, RoundRequest, WaitReason,
+};
 
 /// The nodes to read, and the history that records them.
-pub trait Reader {
+#[expect(async_fn_in_trait, reason = "no caller needs a bound on the futures")]
+pub trait FinalReader {
     fn history(&mut self) -> Result<History>;
-    fn now(&mut self) -> Now;
+    fn now(&mut self) -> CurrentTime;
     fn record(&mut self, note: Event) -> Result<()>;
-    async fn wait(&mut self, wait: Wait) -> Result<()>;
+    async fn wait(&mut self, wait: WaitReason) -> Result<()>;
     /// Whether the rounds of several workloads may be sent at once.
     fn reads_side_by_side(&self) -> bool {
         false
@@ -25,25 +28,25 @@ pub trait Reader {
         unreachable!("a single server is never repaired")
     }
     /// Sends and records the reads of these rounds.
-    async fn read(&mut self, requests: &[Request]) -> Result<()>;
+    async fn read(&mut self, requests: &[RoundRequest]) -> Result<()>;
 }
 
 /// Reads until every obligation is met, violated or out of reach. *Requires* that no client works.
 pub async fn execute(
-    rule: &Rule<'_>,
+    rule: &FinalReadRule<'_>,
     facts: &FinalReadsBegin,
-    reader: &mut impl Reader,
-) -> Result<Ending> {
+    reader: &mut impl FinalReader,
+) -> Result<FinalReadSummary> {
     reader.record(facts.to_event(0))?;
     let mut history = reader.history()?;
     loop {
         let decided = reader.now();
         match rule.next(&history, decided) {
-            Action::Wait(wait) => {
+            FinalReadAction::Wait(wait) => {
                 reader.wait(wait).await?;
                 continue;
             }
-            Action::Read(requests) => {
+            FinalReadAction::Read(requests) => {
                 let at_once = if reader.reads_side_by_side() { requests.len() } else { 1 };
                 for rounds in requests.chunks(at_once) {
                     for request in rounds {
@@ -53,16 +56,18 @@ pub async fn execute(
                     reader.read(rounds).await?;
                 }
             }
-            Action::Isolate(note) => {
+            FinalReadAction::Isolate(note) => {
                 reader.isolate(note.is_active)?;
                 reader.record(note.to_event(0))?;
             }
-            Action::Repair => {
+            FinalReadAction::Repair => {
                 reader.repair().await?;
                 reader.record(Repaired::default().to_event(0))?;
             }
-            Action::Record(notes) => notes.into_iter().try_for_each(|it| reader.record(it))?,
-            Action::Finish(notes, ending) => {
+            FinalReadAction::Record(notes) => {
+                notes.into_iter().try_for_each(|it| reader.record(it))?
+            }
+            FinalReadAction::Finish(notes, ending) => {
                 notes.into_iter().try_for_each(|it| reader.record(it))?;
                 return Ok(ending);
             }

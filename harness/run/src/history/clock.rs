@@ -9,16 +9,16 @@ use std::time::{Duration, Instant};
 
 /// A clock that counts nanoseconds since the beginning of a run. Copies show the same time.
 #[derive(Clone, Copy, Debug)]
-pub struct Clock {
+pub struct RunClock {
     start: Instant,
     /// The wall-clock time at zero.
     pub origin: jiff::Timestamp,
 }
 
-impl Clock {
+impl RunClock {
     /// Starts a clock at zero.
-    pub fn start() -> Clock {
-        Clock { start: Instant::now(), origin: jiff::Timestamp::now() }
+    pub fn start() -> RunClock {
+        RunClock { start: Instant::now(), origin: jiff::Timestamp::now() }
     }
 
     /// Returns the nanoseconds since the start, never less than an earlier call.

@@ -23,7 +23,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use checker::notes::{FaultBegin, RunNote as _};
 use checker::{Event, Kind, Process};
 
-use crate::history::clock::Clock;
+use crate::history::clock::RunClock;
 
 /// Size at which the buffer is written to the file.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -40,7 +40,7 @@ pub trait Observer: Send {
 }
 
 struct Shared {
-    clock: Clock,
+    clock: RunClock,
     path: PathBuf,
     /// A blocking mutex, because it is held for less than a microsecond, and never across an await.
     tape: Mutex<Tape>,
@@ -82,7 +82,7 @@ struct Counters {
 
 /// How many events of each kind were recorded so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct EventCounts {
     /// Invocations of clients.
     pub invoked: u64,
     /// Completions of operations that happened.
@@ -118,7 +118,7 @@ pub enum RecorderError {
 
 impl Recorder {
     /// Creates the file at `path`, which must not exist yet.
-    pub fn create(path: &Path, clock: Clock) -> Result<Recorder, RecorderError> {
+    pub fn create(path: &Path, clock: RunClock) -> Result<Recorder, RecorderError> {
         let file = File::create_new(path).map_err(|source| RecorderError::File {
             what: "create",
             path: path.to_owned(),
@@ -128,7 +128,7 @@ impl Recorder {
     }
 
     /// Records to the open `file`. `path` is only used in errors.
-    pub(crate) fn over(file: File, path: &Path, clock: Clock) -> Recorder {
+    pub(crate) fn over(file: File, path: &Path, clock: RunClock) -> Recorder {
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
         let tape = Mutex::new(Tape {
             file,
@@ -168,7 +168,7 @@ impl Recorder {
     }
 
     /// Writes and syncs everything recorded. No event may follow.
-    pub fn finish(&self) -> Result<Tally, RecorderError> {
+    pub fn finish(&self) -> Result<EventCounts, RecorderError> {
         let mut tape = self.lock();
         tape.flush().map_err(|closed| self.error("write", closed))?;
         tape.file.sync_all().map_err(|source| RecorderError::File {
@@ -181,10 +181,10 @@ impl Recorder {
     }
 
     /// Returns the counts so far. Each is exact, but an event may be counted between two of them.
-    pub fn tally(&self) -> Tally {
+    pub fn tally(&self) -> EventCounts {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let Counters { invoked, ok, fail, info, faults } = &self.shared.counters;
-        Tally {
+        EventCounts {
             invoked: read(invoked),
             ok: read(ok),
             fail: read(fail),
@@ -199,7 +199,7 @@ impl Recorder {
     }
 
     /// Returns the time base of the run.
-    pub fn clock(&self) -> Clock {
+    pub fn clock(&self) -> RunClock {
         self.shared.clock
     }
 
@@ -310,7 +310,7 @@ mod tests {
     fn fresh() -> (tempfile::TempDir, PathBuf, Recorder) {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("history.jsonl");
-        let recorder = Recorder::create(&path, Clock::start()).unwrap();
+        let recorder = Recorder::create(&path, RunClock::start()).unwrap();
         (dir, path, recorder)
     }
 
@@ -335,7 +335,7 @@ mod tests {
             }
         });
         let tally = recorder.finish().unwrap();
-        assert_eq!(tally, Tally { invoked: 4000, ok: 4000, ..Tally::default() });
+        assert_eq!(tally, EventCounts { invoked: 4000, ok: 4000, ..EventCounts::default() });
         let events = read(&path);
         assert_eq!(events.len(), 8000);
         assert!(events.is_sorted_by_key(|event| event.time));
@@ -362,7 +362,7 @@ mod tests {
             recorder.record(&mut act(kind, f)).unwrap();
         }
         assert_eq!(read(&path).len(), 4);
-        assert_eq!(recorder.tally(), Tally { faults: 1, ..Tally::default() });
+        assert_eq!(recorder.tally(), EventCounts { faults: 1, ..EventCounts::default() });
     }
 
     #[test]
@@ -377,7 +377,7 @@ mod tests {
     #[test]
     fn a_history_is_never_overwritten_and_takes_no_event_after_its_end() {
         let (_dir, path, recorder) = fresh();
-        let again = Recorder::create(&path, Clock::start()).err().unwrap();
+        let again = Recorder::create(&path, RunClock::start()).err().unwrap();
         assert!(again.to_string().starts_with("create the history"), "{again}");
         recorder.finish().unwrap();
         let late = recorder.record(&mut event(0, Kind::Invoke));
@@ -388,11 +388,11 @@ mod tests {
     fn a_full_disk_stops_the_run_and_stays_an_error() {
         let path = Path::new("/dev/full");
         let file = File::options().write(true).open(path).unwrap();
-        let recorder = Recorder::over(file, path, Clock::start());
+        let recorder = Recorder::over(file, path, RunClock::start());
         let first = recorder.record(&mut act(Kind::Info, "begin")).unwrap_err();
         assert!(first.to_string().starts_with("write the history /dev/full"), "{first}");
         assert!(recorder.record(&mut event(0, Kind::Invoke)).is_err());
         assert!(recorder.finish().is_err());
-        assert_eq!(recorder.tally(), Tally::default());
+        assert_eq!(recorder.tally(), EventCounts::default());
     }
 }

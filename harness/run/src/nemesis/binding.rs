@@ -7,13 +7,13 @@ use checker::Kind;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
 use plan::fault::selector::Bindings;
-use plan::fault::{Act, Scene, Tag, Window};
+use plan::fault::{Act, DrawContext, FaultPeriod, FaultTag};
 use plan::schedule::PlannedFault;
 use plan::seed::Seed;
 use plan::targets::NodeGroup;
 use plan::{Plan, shuffled};
 
-use super::Nemesis;
+use super::FaultScheduler;
 use super::recording::describe;
 
 /// A first answer within this time does not delay the fault until the next poll.
@@ -28,7 +28,7 @@ pub(super) struct LeaderBinding {
     acts: Option<Vec<Act>>,
 }
 
-impl Nemesis {
+impl FaultScheduler {
     /// Returns the acts of `fault` with their final nodes: one, or several if nodes have joined. An error says why it
     /// must wait.
     pub(super) async fn bind(
@@ -45,7 +45,7 @@ impl Nemesis {
             };
         }
         let bound = acts.first().context("the cluster has fewer members than planned")?;
-        if !bound.changes_members() || bound.has(Tag::HasSteps) {
+        if !bound.changes_members() || bound.has(FaultTag::HasSteps) {
             return Ok(acts);
         }
         // If the change has to wait, the leader may be another one by then.
@@ -89,8 +89,9 @@ impl Nemesis {
             let spec = bindings
                 .bind(entry, suite, &[])
                 .and_then(|it| it.validate(suite, &[]).map(|()| it));
-            let window = Window { at: fault.at, lasting: fault.lasting, after_operations: None };
-            let scene = Scene { suite, planned: &[], window, follows_leader: true };
+            let window =
+                FaultPeriod { at: fault.at, lasting: fault.lasting, after_operations: None };
+            let scene = DrawContext { suite, planned: &[], window, follows_leader: true };
             let drawn = spec.map_err(|it| anyhow!(it.message))?.draw(&scene, &mut rng);
             binding.acts =
                 Some(drawn.into_iter().filter(|it| it.after.is_zero()).map(|it| it.act).collect());

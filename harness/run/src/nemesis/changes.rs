@@ -6,9 +6,9 @@
 use anyhow::Result;
 use cluster::Cluster;
 
-use super::{ActiveFault, Nemesis};
+use super::{ActiveFault, FaultScheduler};
 
-impl Nemesis {
+impl FaultScheduler {
     /// Polls the changes that the cluster goes on with, and ends those that are complete.
     pub(crate) async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         self.replace_corrupted_disks(cluster).await?;

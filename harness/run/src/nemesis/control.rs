@@ -1,7 +1,7 @@
 //! The control socket of a cluster that stays up, and its messages.
 //!
 //! A connection carries one call. The client sends the line `VERSION REQUEST`, with the request in JSON, and gets one
-//! line with a [`Reply`]. Closing the connection cancels the call. The server closes it when the session ends.
+//! line with a [`ControlReply`]. Closing the connection cancels the call. The server closes it when the session ends.
 
 use std::net::SocketAddr;
 use std::os::unix::net::UnixListener;
@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::scenario::ScenarioAct;
-use plan::scenario::live::Recording;
+use plan::scenario::live::LiveRecording;
 use sandbox::isolation::attach::NetworkAccess;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -20,7 +20,7 @@ use tokio::sync::oneshot;
 pub const PROTOCOL_VERSION: &str = "1";
 
 /// What a run needs to take its steps from a socket.
-pub struct Session {
+pub struct LiveSession {
     pub listener: UnixListener,
     /// The scenario of the plan, which has no steps yet.
     pub scenario: ScenarioAct,
@@ -28,29 +28,29 @@ pub struct Session {
     pub outer_process: u32,
     /// The user's command line, with its secrets masked. Empty for an interactive shell.
     pub command: String,
-    pub outcome: Mutex<Outcome>,
+    pub outcome: Mutex<SessionOutcome>,
 }
 
 #[derive(Default)]
-pub struct Outcome {
-    pub recording: Recording,
+pub struct SessionOutcome {
+    pub recording: LiveRecording,
     /// That of the user's command, if it has ended the session.
     pub exit_code: Option<u8>,
 }
 
-impl Session {
+impl LiveSession {
     /// Whether the session, which has ended, had a fault with `tag`.
-    pub(crate) fn has_started(&self, tag: Tag) -> bool {
+    pub(crate) fn has_started(&self, tag: FaultTag) -> bool {
         self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
     }
 
-    pub fn outcome(&self) -> MutexGuard<'_, Outcome> {
+    pub fn outcome(&self) -> MutexGuard<'_, SessionOutcome> {
         self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 #[derive(Serialize, Deserialize)]
-pub enum Request {
+pub enum ControlRequest {
     /// Asks for an [`Attachment`].
     Attach,
     Status,
@@ -74,11 +74,11 @@ pub struct StepRequest {
 
 pub const ALL_FAULTS: &str = "all";
 
-pub type Reply = Result<Answer, CallError>;
+pub type ControlReply = Result<ControlAnswer, CallError>;
 
 /// The result of a call, for people and for programs.
 #[derive(Default, Serialize, Deserialize)]
-pub struct Answer {
+pub struct ControlAnswer {
     pub text: String,
     pub json: Value,
 }
@@ -111,15 +111,15 @@ pub struct Attachment {
     pub exported: std::collections::BTreeMap<String, String>,
 }
 
-pub(crate) struct Call {
-    pub(crate) request: Request,
+pub(crate) struct ControlCall {
+    pub(crate) request: ControlRequest,
     pub(crate) responder: Responder,
 }
 
-pub(crate) struct Responder(pub(crate) oneshot::Sender<Reply>);
+pub(crate) struct Responder(pub(crate) oneshot::Sender<ControlReply>);
 
 impl Responder {
-    pub(crate) fn send(self, reply: Reply) {
+    pub(crate) fn send(self, reply: ControlReply) {
         // The client may have disconnected.
         let _ = self.0.send(reply);
     }

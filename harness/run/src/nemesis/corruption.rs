@@ -2,12 +2,12 @@
 
 use anyhow::Result;
 use cluster::Cluster;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 
-use super::Nemesis;
+use super::FaultScheduler;
 use crate::nemesis::fault::Evidence;
 
-impl Nemesis {
+impl FaultScheduler {
     /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.
     /// A single node gets its intact files instead, if that loses nothing. Returns whether there was one.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
@@ -29,11 +29,9 @@ impl Nemesis {
                 cluster.node(&node)?.keeps_corruption = false;
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
-            match self
-                .recovering
-                .values_mut()
-                .find(|it| it.fault.act.has(Tag::KeepsCorruption) && it.started.contains(&node))
-            {
+            match self.recovering.values_mut().find(|it| {
+                it.fault.act.has(FaultTag::KeepsCorruption) && it.started.contains(&node)
+            }) {
                 Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
                 None => self.recorder.gap(checker::Gap::scope(format!(
                     "whether an earlier file corruption is why {node} {outcome}"

@@ -2,19 +2,19 @@
 
 use std::time::Duration;
 
-use cluster::catch_up::{Standings, behind};
+use cluster::catch_up::{CatchUpBacklog, behind};
 use cluster::tasks::spawn;
 use cluster::{Cluster, catch_up};
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::schedule::PlannedFault;
 use tokio::time::timeout;
 
-use super::{ActiveFault, Nemesis};
+use super::{ActiveFault, FaultScheduler};
 
 /// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
 
-impl Nemesis {
+impl FaultScheduler {
     /// Returns why `fault` must not begin now.
     pub(super) async fn reason_to_wait(
         &mut self,
@@ -22,7 +22,7 @@ impl Nemesis {
         fault: &PlannedFault,
     ) -> Option<String> {
         // The steps of a scenario wait by themselves.
-        if !fault.act.moves_keys() || fault.act.has(Tag::HasSteps) {
+        if !fault.act.moves_keys() || fault.act.has(FaultTag::HasSteps) {
             return None;
         }
         if self.is_failing_over {
@@ -30,7 +30,7 @@ impl Nemesis {
         }
         let mut open = self.active.values().chain(self.recovering.values());
         let unfinished =
-            reason_to_wait(open.clone().filter_map(ActiveFault::wiped), &Standings::new());
+            reason_to_wait(open.clone().filter_map(ActiveFault::wiped), &CatchUpBacklog::new());
         if unfinished.is_some() {
             return unfinished;
         }
@@ -59,7 +59,7 @@ impl Nemesis {
 /// lost their disk and have not caught up since.
 fn reason_to_wait<'n>(
     unfinished: impl IntoIterator<Item = &'n str>,
-    standings: &Standings,
+    standings: &CatchUpBacklog,
 ) -> Option<String> {
     let lost = unfinished.into_iter().next();
     let lost = lost.map(|node| format!("{node} has not caught up since its own disk was lost"));
@@ -75,8 +75,8 @@ fn reason_to_wait<'n>(
 mod tests {
     use super::*;
 
-    fn standings(n2: Result<u64, String>) -> Standings {
-        Standings::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)])
+    fn standings(n2: Result<u64, String>) -> CatchUpBacklog {
+        CatchUpBacklog::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)])
     }
 
     #[test]

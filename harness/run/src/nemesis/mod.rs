@@ -28,23 +28,23 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes::{Crash, Fault};
 use checker::{FaultWindow, Kind, Note};
-use cluster::catch_up::{Back, Recovery, Standings, Watch};
+use cluster::catch_up::{CatchUpBacklog, RecoveredNodes, RecoveryCondition, RestartWatch};
 use cluster::tasks::JoinHandle;
 use cluster::{Cluster, catch_up};
-use plan::fault::{Act, Tag};
+use plan::fault::{Act, FaultTag};
 use plan::schedule::PlannedFault;
 use tokio::time::{Instant, sleep};
 
 use self::recording::{describe, describe_request, given_up};
 pub(crate) use self::scenario::live::LiveScenario;
 use crate::history::recorder::Recorder;
-use crate::nemesis::fault::{Evidence, FaultAction, FaultContext, Healed, millis};
+use crate::nemesis::fault::{Evidence, FaultContext, Healed, Nemesis, millis};
 
 /// Interval between two checks whether the nodes that are waited for still run.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Injects and heals faults, and records them.
-pub struct Nemesis {
+pub struct FaultScheduler {
     recorder: Recorder,
     /// The active faults, by number.
     active: BTreeMap<u64, ActiveFault>,
@@ -52,10 +52,10 @@ pub struct Nemesis {
     waiting: BTreeMap<u64, (PlannedFault, String)>,
     /// Faults whose nodes were restarted but are not back yet, by number.
     recovering: BTreeMap<u64, ActiveFault>,
-    watch: Watch,
+    watch: RestartWatch,
     /// A running question to all nodes whether they have caught up. A paused node delays the
     /// answer.
-    asked: Option<JoinHandle<Standings>>,
+    asked: Option<JoinHandle<CatchUpBacklog>>,
     /// By the index of an entry in the suite, and the planned time.
     leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
@@ -79,7 +79,7 @@ pub struct Nemesis {
 /// An active fault, with its evidence so far.
 struct ActiveFault {
     fault: PlannedFault,
-    action: Box<dyn FaultAction>,
+    action: Box<dyn Nemesis>,
     evidence: Evidence,
     /// The nodes that the fault ended, after they were started again.
     started: Vec<String>,
@@ -98,28 +98,25 @@ impl ActiveFault {
 
     /// Whether this fault ends when its action is over, and not when restarted nodes are back.
     fn ends_by_itself(&self) -> bool {
-        self.is_change() || self.fault.act.has(Tag::RunsInBackground)
+        self.is_change() || self.fault.act.has(FaultTag::RunsInBackground)
     }
 
     /// Returns the action, and the context it works on.
-    fn on<'a>(
-        &'a mut self,
-        cluster: &'a mut Cluster,
-    ) -> (&'a mut dyn FaultAction, FaultContext<'a>) {
+    fn on<'a>(&'a mut self, cluster: &'a mut Cluster) -> (&'a mut dyn Nemesis, FaultContext<'a>) {
         let ActiveFault { fault, action, evidence, .. } = self;
         (&mut **action, FaultContext { fault: fault.fault, cluster, evidence })
     }
 }
 
-impl Nemesis {
+impl FaultScheduler {
     /// Creates a nemesis that records to `recorder`.
-    pub fn new(recorder: Recorder) -> Nemesis {
-        Nemesis {
+    pub fn new(recorder: Recorder) -> FaultScheduler {
+        FaultScheduler {
             recorder,
             active: BTreeMap::new(),
             waiting: BTreeMap::new(),
             recovering: BTreeMap::new(),
-            watch: Watch::default(),
+            watch: RestartWatch::default(),
             asked: None,
             leaders: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
@@ -251,7 +248,7 @@ impl Nemesis {
         }
         let Some(mut state) = self.active.remove(&fault) else { return Ok(()) };
         self.record_end_request(&state.fault)?;
-        if state.fault.act.has(Tag::KeepsCorruption) {
+        if state.fault.act.has(FaultTag::KeepsCorruption) {
             self.served_before_corruption = self.recorder.tally().ok;
         }
         let (action, context) = state.on(cluster);
@@ -259,9 +256,9 @@ impl Nemesis {
             Healed::Over => self.ended(&state),
             Healed::Started(nodes) => {
                 let recovery = match &state.fault.act {
-                    act if act.has(Tag::RestoresOldData) => Recovery::Reconnected,
-                    act if act.moves_keys() => Recovery::CaughtUp,
-                    _ => Recovery::Answers,
+                    act if act.has(FaultTag::RestoresOldData) => RecoveryCondition::Reconnected,
+                    act if act.moves_keys() => RecoveryCondition::CaughtUp,
+                    _ => RecoveryCondition::Answers,
                 };
                 self.watch.follow(fault, nodes.clone(), cluster.probes(), recovery);
                 self.recovering.insert(fault, ActiveFault { started: nodes, ..state });
@@ -341,7 +338,7 @@ impl Nemesis {
         self.record_begin(Kind::Info, note)
     }
 
-    async fn back(&mut self, cluster: &mut Cluster, back: &Back) -> Result<()> {
+    async fn back(&mut self, cluster: &mut Cluster, back: &RecoveredNodes) -> Result<()> {
         let Some(mut state) = self.recovering.remove(&back.fault) else { return Ok(()) };
         let (action, context) = state.on(cluster);
         action.measure(context).await?;

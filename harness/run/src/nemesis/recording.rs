@@ -5,11 +5,11 @@ use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, FaultWindow, Kind};
 use plan::schedule::PlannedFault;
 
-use super::Nemesis;
+use super::FaultScheduler;
 use crate::nemesis::fault::Evidence;
 use crate::owned;
 
-impl Nemesis {
+impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
     pub(super) fn record_begin(&self, kind: Kind, mut fault: Fault) -> Result<()> {
         let notes = self.step_notes.get(&fault.number);

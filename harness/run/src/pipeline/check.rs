@@ -13,11 +13,15 @@ use vm::Ending;
 use super::{Pipeline, SealOnDrop, TimeBudget, until_signal};
 use crate::judge;
 use crate::progress::signals::Interrupted;
-use crate::progress::{Progress, status_line};
+use crate::progress::{ProgressDisplay, status_line};
 
 impl Pipeline<'_> {
     /// Checks the history and writes the reports. A run that did not complete is an error, unless it has a violation.
-    pub fn check(&self, ending: &Ending, progress: Option<Arc<Progress>>) -> Result<Verdict> {
+    pub fn check(
+        &self,
+        ending: &Ending,
+        progress: Option<Arc<ProgressDisplay>>,
+    ) -> Result<Verdict> {
         let _seal = SealOnDrop(self.directory.path(), self.observer);
         let info = self.run_info(ending)?;
         let (plan, directory) = (self.plan.clone(), self.directory.clone());

@@ -30,8 +30,8 @@ pub use self::error_chain::without_repeated_causes;
 pub use self::runtime::until_signal;
 pub use self::seal::SealOnDrop;
 pub use self::time_budget::TimeBudget;
-use crate::nemesis::control::Session;
-use crate::progress::Progress;
+use crate::nemesis::control::LiveSession;
+use crate::progress::ProgressDisplay;
 use crate::progress::signals::Interrupted;
 
 /// Receives the messages of a run.
@@ -61,7 +61,7 @@ impl Pipeline<'_> {
     /// *Requires* a single-threaded process.
     pub fn execute(&self, network_mode: NetworkMode) -> Result<Verdict> {
         let network_mode = setup::enter(self.plan, network_mode, self.observer)?;
-        let progress = Progress::new(self.plan.faults.len());
+        let progress = ProgressDisplay::new(self.plan.faults.len());
         let ending = run_cluster(self.plan, self.directory, network_mode, &progress, None);
         self.check(&ending, Some(progress))
     }
@@ -72,8 +72,8 @@ pub fn run_cluster(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: String,
-    progress: &Arc<Progress>,
-    session: Option<&Session>,
+    progress: &Arc<ProgressDisplay>,
+    session: Option<&LiveSession>,
 ) -> Ending {
     let error = until_signal(async {
         let display = spawn(Arc::clone(progress).show());

@@ -11,7 +11,7 @@ use workloads::{Completion, Datatype, Invocation, OperationKind};
 use super::{Outcome, Probes, Refusal, Request};
 use crate::clients::slot::Node;
 use crate::evidence::draws::is_call_of;
-use crate::evidence::service_log::Series;
+use crate::evidence::service_log::OperationSeries;
 use crate::supervisor::probe_client::ProbeClient;
 
 /// How many other updates are sent at most to make a function come up, as a `release` needs an `acquire`.
@@ -82,7 +82,7 @@ impl Probes<'_, '_> {
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.past.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
-        if self.service.by_kind.get(&function).is_some_and(Series::has_refusals) {
+        if self.service.by_kind.get(&function).is_some_and(OperationSeries::has_refusals) {
             let gap = format!("whether all of the cluster recovered: {outage}, as some did before");
             return self.run.recorder.gap(Gap::scope(gap));
         }

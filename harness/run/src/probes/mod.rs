@@ -22,8 +22,8 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::{final_transactions, reads_of, start_drain};
-use crate::evidence::draws::Draws;
-use crate::evidence::service_log::{Service, shows_function};
+use crate::evidence::draws::OperationSampler;
+use crate::evidence::service_log::{WorkloadService, shows_function};
 use crate::evidence::workload_history::{
     WorkloadHistory, is_in, is_test_command, probed_after_faults, repeatable,
 };
@@ -46,9 +46,9 @@ struct Probes<'a, 'r> {
     workload: Arc<dyn Workload>,
     history: &'a History,
     past: WorkloadHistory<'a>,
-    service: Service,
+    service: WorkloadService,
     client: ProbeClient,
-    draws: Draws,
+    draws: OperationSampler,
     /// The nodes of which one must serve.
     nodes: Vec<Node>,
     /// The members outside the workload's placement.
@@ -124,7 +124,7 @@ pub(crate) async fn probe_service(
         let mut kinds = past.kinds();
         for kind in [OperationKind::Read, OperationKind::Update] {
             if generator.is_some() && !kinds.contains(&kind) {
-                kinds.extend(Draws::new(plan, index, None).kinds_until(&kind));
+                kinds.extend(OperationSampler::new(plan, index, None).kinds_until(&kind));
             }
         }
         // Without faults there is nothing to recover from, so the clients' last successes are evidence.
@@ -135,7 +135,7 @@ pub(crate) async fn probe_service(
         };
         let has_evidence =
             !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served);
-        let draws = Draws::new(plan, index, generator);
+        let draws = OperationSampler::new(plan, index, generator);
         let client = ProbeClient::new(run, timer, run.clients.connector(&*workload));
         let prepared = BTreeSet::new();
         let mut probes = Probes {

@@ -6,14 +6,14 @@ pub mod status_line;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::history::recorder::{Recorder, RecorderError, Tally};
+use crate::history::recorder::{EventCounts, Recorder, RecorderError};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval between two lines in a log, which also gets one at each phase.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shows the progress of a run to the user.
-pub struct Progress {
+pub struct ProgressDisplay {
     start: Instant,
     planned_faults: Option<usize>,
     state: Mutex<State>,
@@ -28,19 +28,19 @@ struct State {
     last: Option<(Instant, u64)>,
 }
 
-impl Progress {
+impl ProgressDisplay {
     /// Creates the display for a run with `planned_faults` faults.
-    pub fn new(planned_faults: usize) -> Arc<Progress> {
-        Progress::counting(Some(planned_faults))
+    pub fn new(planned_faults: usize) -> Arc<ProgressDisplay> {
+        ProgressDisplay::counting(Some(planned_faults))
     }
 
     /// Creates the display for a run whose faults may not be known in advance.
-    pub fn counting(planned_faults: Option<usize>) -> Arc<Progress> {
-        Arc::new(Progress { start: Instant::now(), planned_faults, state: Mutex::default() })
+    pub fn counting(planned_faults: Option<usize>) -> Arc<ProgressDisplay> {
+        Arc::new(ProgressDisplay { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
 
     /// Updates the line regularly, until the task is aborted.
-    pub async fn show(self: Arc<Progress>) {
+    pub async fn show(self: Arc<ProgressDisplay>) {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             self.update(LOG_INTERVAL);
@@ -114,7 +114,7 @@ impl Progress {
 }
 
 /// Returns the number of operations that have ended, whatever the result.
-fn completed(tally: &Tally) -> u64 {
+fn completed(tally: &EventCounts) -> u64 {
     tally.ok + tally.fail + tally.info
 }
 

@@ -14,7 +14,7 @@ use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::{final_transactions, needs_all_replicas, start_drain};
-use crate::evidence::draws::Draws;
+use crate::evidence::draws::OperationSampler;
 use crate::evidence::workload_history::{WorkloadHistory, repeatable};
 use crate::supervisor::Supervisor;
 use crate::supervisor::context::RunContext;
@@ -66,7 +66,8 @@ impl SlowStart<'_, '_> {
 
     /// Sends further operations of the workload with this index, until one succeeds.
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
-        let mut draws = Draws::new(self.run.plan, index, Some(self.generators[index].clone()));
+        let mut draws =
+            OperationSampler::new(self.run.plan, index, Some(self.generators[index].clone()));
         let mut client = ProbeClient::new(
             self.run,
             self.timer,

@@ -6,7 +6,7 @@ use cluster::network::Network;
 use results::RunDirectory;
 use sandbox::network::fabric::Capture;
 
-use crate::progress::Progress;
+use crate::progress::ProgressDisplay;
 
 pub(crate) struct Captures(Vec<(String, Capture)>);
 
@@ -32,7 +32,7 @@ impl Captures {
     }
 
     /// Completes the files. An incomplete one does not affect the verdict.
-    pub(crate) fn finish(self, progress: &Progress) {
+    pub(crate) fn finish(self, progress: &ProgressDisplay) {
         for (node, capture) in self.0 {
             match capture.finish() {
                 Ok(0) => {}

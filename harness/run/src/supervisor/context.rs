@@ -8,8 +8,8 @@ use results::RunDirectory;
 use crate::clients::Clients;
 use crate::evidence::service_log::ServiceLog;
 use crate::history::recorder::Recorder;
-use crate::nemesis::control::Session;
-use crate::progress::Progress;
+use crate::nemesis::control::LiveSession;
+use crate::progress::ProgressDisplay;
 
 /// The inputs and outputs of a run.
 #[derive(Clone, Copy)]
@@ -17,11 +17,11 @@ pub struct RunContext<'r> {
     pub plan: &'r Plan,
     pub clients: &'r Clients,
     pub directory: &'r RunDirectory,
-    pub progress: &'r Progress,
+    pub progress: &'r ProgressDisplay,
     pub recorder: &'r Recorder,
     pub service: &'r ServiceLog,
     /// The source of the faults, if they are not planned.
-    pub session: Option<&'r Session>,
+    pub session: Option<&'r LiveSession>,
 }
 
 impl RunContext<'_> {

@@ -18,12 +18,12 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes;
 use cluster::Cluster;
-use cluster::leadership::{Standings, ask};
+use cluster::leadership::{ReportedRoles, ask};
 use cluster::tasks::{JoinHandle, spawn};
 use tokio::time::Instant;
 
 use crate::history::recorder::Recorder;
-use crate::nemesis::Nemesis;
+use crate::nemesis::FaultScheduler;
 
 /// How long the primary may be missing.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -43,7 +43,7 @@ pub(crate) struct Failover {
     /// Nodes that were started again and do not answer yet, because they copy its data.
     copying: BTreeSet<String>,
     /// A running question to all nodes.
-    asked: Option<JoinHandle<Standings>>,
+    asked: Option<JoinHandle<ReportedRoles>>,
     /// The running promotion of a node.
     promoted: Option<(String, JoinHandle<Result<()>>)>,
 }
@@ -81,7 +81,11 @@ impl Failover {
     }
 
     /// Does what is due, without waiting for any node.
-    pub(crate) async fn look(&mut self, cluster: &mut Cluster, nemesis: &Nemesis) -> Result<()> {
+    pub(crate) async fn look(
+        &mut self,
+        cluster: &mut Cluster,
+        nemesis: &FaultScheduler,
+    ) -> Result<()> {
         if let Some((name, promoted)) = self.promoted.take_if(|(_, task)| task.is_finished()) {
             match promoted.await? {
                 Ok(()) => {
@@ -142,7 +146,7 @@ impl Failover {
     fn is_primary_faulted(
         &self,
         cluster: &mut Cluster,
-        nemesis: &Nemesis,
+        nemesis: &FaultScheduler,
         nodes: &[String],
     ) -> bool {
         let held: BTreeSet<_> = nemesis.held().into_iter().chain(nemesis.restarting()).collect();
@@ -156,7 +160,11 @@ impl Failover {
 
     /// Starts nodes again that reach the primary, unless a fault holds them. A node that is down
     /// follows the primary when it is started.
-    async fn start_followers(&mut self, cluster: &mut Cluster, nemesis: &Nemesis) -> Result<()> {
+    async fn start_followers(
+        &mut self,
+        cluster: &mut Cluster,
+        nemesis: &FaultScheduler,
+    ) -> Result<()> {
         let held = nemesis.held();
         self.followers.retain(|node| cluster.is_running(node));
         let mut is_due = |node: &String| {

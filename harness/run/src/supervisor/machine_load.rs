@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes::Period;
 use cluster::Cluster;
-use cluster::delays::Delays;
+use cluster::delays::MachineDelays;
 use cluster::stall_watch::StallWatch;
 use cluster::starvation::{LostTime, Starvation};
 
@@ -46,7 +46,7 @@ impl MachineLoad {
         self.period
     }
 
-    pub(crate) fn record(&mut self, delays: Delays, recorder: &Recorder) -> Result<()> {
+    pub(crate) fn record(&mut self, delays: MachineDelays, recorder: &Recorder) -> Result<()> {
         self.is_recorded = true;
         self.starvation.delays = delays;
         self.starvation.stall = Some(self.stalls.longest());
@@ -57,6 +57,6 @@ impl MachineLoad {
     /// Records the measurements of a run that has ended while its clients worked. A stall after their
     /// work needs no note, because it has extended the deadlines.
     pub(crate) fn record_late_stall(&mut self, recorder: &Recorder) -> Result<()> {
-        if self.is_recorded { Ok(()) } else { self.record(Delays::default(), recorder) }
+        if self.is_recorded { Ok(()) } else { self.record(MachineDelays::default(), recorder) }
     }
 }

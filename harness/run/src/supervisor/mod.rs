@@ -26,7 +26,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::GLANCE;
 use crate::clients::slot::Node;
-use crate::nemesis::Nemesis;
+use crate::nemesis::FaultScheduler;
 use crate::supervisor::context::RunContext;
 use crate::supervisor::elections::ElectionWatch;
 use crate::supervisor::failover::Failover;
@@ -35,7 +35,7 @@ use crate::supervisor::failover::Failover;
 pub(crate) struct Supervisor<'r> {
     pub(crate) run: RunContext<'r>,
     pub(crate) cluster: Cluster,
-    pub(crate) nemesis: Nemesis,
+    pub(crate) nemesis: FaultScheduler,
     pub(crate) elections: ElectionWatch,
     /// One for each target whose servers do not elect their primary.
     failovers: Vec<Failover>,
@@ -50,7 +50,7 @@ impl<'r> Supervisor<'r> {
         Supervisor {
             run,
             cluster,
-            nemesis: Nemesis::new(run.recorder.clone()),
+            nemesis: FaultScheduler::new(run.recorder.clone()),
             elections,
             failovers,
         }

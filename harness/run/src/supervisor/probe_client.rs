@@ -12,7 +12,7 @@ use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
 use crate::clients::slot::Node;
 use crate::clients::worker::{complete, invoked};
-use crate::evidence::silence::Failure;
+use crate::evidence::silence::RequestFailure;
 use crate::history::recorder::Recorder;
 use crate::supervisor::context::RunContext;
 use crate::supervisor::recovery_timer::RecoveryTimer;
@@ -27,7 +27,7 @@ pub(crate) struct ProbeClient {
     /// The latency of the last successful operation.
     pub(crate) latency: Duration,
     /// How the last operation has failed, if it has.
-    pub(crate) failure: Failure,
+    pub(crate) failure: RequestFailure,
     recorder: Recorder,
     /// Whether operations enter the history. A corrupt value is reported in any case.
     pub(crate) is_recording: bool,
@@ -51,7 +51,7 @@ impl ProbeClient {
             timeout: timeouts.fold(run.clients.timeout, Duration::max),
             timeout_max: suite.recovery_timeout() / 4,
             latency: Duration::ZERO,
-            failure: Failure::Refused,
+            failure: RequestFailure::Refused,
             recorder: run.recorder.clone(),
             is_recording: false,
         }
@@ -90,7 +90,7 @@ impl ProbeClient {
             },
         };
         if client.is_read_only() && !invocation.is_read_only() {
-            self.failure = Failure::Refused;
+            self.failure = RequestFailure::Refused;
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
         let recorder = self.is_recording.then_some(&self.recorder);
@@ -121,11 +121,11 @@ impl ProbeClient {
     }
 
     /// A client may report its own timeout as a definite error, so the time decides first.
-    fn classify(&self, start: Instant, has_reply: bool) -> Failure {
+    fn classify(&self, start: Instant, has_reply: bool) -> RequestFailure {
         match has_reply {
-            _ if start.elapsed() >= self.timeout => Failure::TimedOut,
-            true => Failure::Refused,
-            false => Failure::Lost,
+            _ if start.elapsed() >= self.timeout => RequestFailure::TimedOut,
+            true => RequestFailure::Refused,
+            false => RequestFailure::Lost,
         }
     }
 }

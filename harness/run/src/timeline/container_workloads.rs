@@ -21,7 +21,7 @@ use workloads::test_template::containers::{
 
 use crate::GLANCE;
 use crate::supervisor::Supervisor;
-use crate::timeline::template_choice::{Candidate, TemplateChoice};
+use crate::timeline::template_choice::{TemplateCandidate, TemplateChoice};
 
 /// What a run knows of its containers once they have started.
 #[derive(Default)]
@@ -67,7 +67,8 @@ impl ContainerWorkloads {
                 return Ok(ContainerWorkloads { plan: Some(plan), ..found });
             }
         }
-        for Candidate { name, .. } in candidates.iter().filter(|it| it.commands().next().is_some())
+        for TemplateCandidate { name, .. } in
+            candidates.iter().filter(|it| it.commands().next().is_some())
         {
             // A target that only takes its program from an image has no mounts with which to hide them.
             if cluster.node(name)?.launch.container.is_none() {
@@ -83,7 +84,7 @@ impl ContainerWorkloads {
 
     fn choose_commands(
         &mut self,
-        candidates: &[Candidate],
+        candidates: &[TemplateCandidate],
         seed: u64,
         manifest: &mut Manifest,
     ) -> Result<()> {
@@ -180,7 +181,7 @@ impl ContainerWorkloads {
 }
 
 /// Returns the nodes that run in images, and a manifest without commands.
-fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<Candidate>, Manifest)> {
+fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, Manifest)> {
     let mut candidates = Vec::new();
     let mut manifest = Manifest::default();
     for name in all_nodes(cluster) {
@@ -201,7 +202,12 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<Candidate>, Manifest
         manifest.containers.insert(name.clone(), container);
         // The commands of a workload that has exited give an error.
         let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
-        candidates.push(Candidate { name, programs: programs_of(&home), is_workload, has_ended });
+        candidates.push(TemplateCandidate {
+            name,
+            programs: programs_of(&home),
+            is_workload,
+            has_ended,
+        });
     }
     Ok((candidates, manifest))
 }

@@ -20,7 +20,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use checker::Budget;
 use plan::schedule::PlannedFault;
-use plan::timeline::{Phase, Step, Timeline};
+use plan::timeline::{Phase, Timeline, TimelineStep};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::GLANCE;
@@ -28,7 +28,7 @@ use crate::clients::abandon::Abandonment;
 use crate::clients::open_loops::OpenLoops;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::workers::{Workers, take_seats};
-use crate::nemesis::control::Session;
+use crate::nemesis::control::LiveSession;
 use crate::nemesis::fault;
 use crate::supervisor::Supervisor;
 use crate::supervisor::context::RunContext;
@@ -201,21 +201,23 @@ impl<'r> Work<'_, 'r> {
         Ok(())
     }
 
-    async fn step(&mut self, step: Step) -> Result<()> {
-        if let Step::Phase(phase) = &step {
+    async fn step(&mut self, step: TimelineStep) -> Result<()> {
+        if let TimelineStep::Phase(phase) = &step {
             self.abandonment.set_active(*phase == Phase::Faults);
         }
         match step {
             // The recovery may have to be extended first.
-            Step::Phase(Phase::Over) => Ok(()),
-            Step::Phase(phase) => {
+            TimelineStep::Phase(Phase::Over) => Ok(()),
+            TimelineStep::Phase(phase) => {
                 if phase == Phase::Faults {
                     self.leaders.start(self.run.plan.suite.node_names());
                 }
                 self.run.phase(phase.name())
             }
-            Step::Begin(_) if let Some(session) = self.run.session => self.serve(session).await,
-            Step::Begin(number) => {
+            TimelineStep::Begin(_) if let Some(session) = self.run.session => {
+                self.serve(session).await
+            }
+            TimelineStep::Begin(number) => {
                 let fault = self.planned(number)?;
                 if self.quiet.admit(fault)? {
                     let fault = self.supervisor.among_members(fault, self.position())?;
@@ -228,14 +230,14 @@ impl<'r> Work<'_, 'r> {
                 self.run.progress.fault();
                 Ok(())
             }
-            Step::End(number) => {
+            TimelineStep::End(number) => {
                 self.supervisor.nemesis.end(&mut self.supervisor.cluster, number).await
             }
         }
     }
 
     /// Takes steps from the control socket until the session ends. The timeline stands still meanwhile.
-    async fn serve(&mut self, session: &Session) -> Result<()> {
+    async fn serve(&mut self, session: &LiveSession) -> Result<()> {
         let position = self.position();
         let mut controller = Controller::start(session, self.supervisor)?;
         while Box::pin(controller.serve(self.supervisor, GLANCE)).await? {
@@ -279,7 +281,7 @@ impl<'r> Work<'_, 'r> {
             }
             sleep(FAST_POLL_INTERVAL).await;
             self.poll().await?;
-            if matches!(self.timeline.next_step(), Some(Step::End(_))) {
+            if matches!(self.timeline.next_step(), Some(TimelineStep::End(_))) {
                 self.supervisor.nemesis.advance_scenario(&mut self.supervisor.cluster).await?;
             }
             self.delay = earlier_delay + due.elapsed();
@@ -291,24 +293,26 @@ impl<'r> Work<'_, 'r> {
     fn awaited(&self, waited: Duration) -> Result<Option<String>> {
         let is_futile = self.workers.is_empty() || self.supervisor.nemesis.has_seen_crash();
         Ok(match self.timeline.next_step() {
-            Some(Step::Phase(Phase::Faults)) => {
+            Some(TimelineStep::Phase(Phase::Faults)) => {
                 let awaited = self.warm_up.awaited(waited).filter(|_| !is_futile);
                 awaited.map(|it| format!("{it} (`timeouts.warm-up`)"))
             }
-            Some(Step::Begin(_) | Step::Phase(Phase::Over))
+            Some(TimelineStep::Begin(_) | TimelineStep::Phase(Phase::Over))
                 if !is_futile && self.gate.is_closed(waited) =>
             {
                 Some("the application to serve (`recovery-seconds`)".to_owned())
             }
-            Some(Step::Begin(number)) if self.quiet.postpones(self.planned(number)?, waited) => {
+            Some(TimelineStep::Begin(number))
+                if self.quiet.postpones(self.planned(number)?, waited) =>
+            {
                 Some("the end of a test command's quiet period".to_owned())
             }
-            Some(Step::End(number))
+            Some(TimelineStep::End(number))
                 if !is_futile && self.supervisor.nemesis.is_in_overtime(number, waited) =>
             {
                 Some("a complete round of the scenario (`overtime`)".to_owned())
             }
-            Some(Step::End(number))
+            Some(TimelineStep::End(number))
                 if !is_futile && self.awaits_election(self.planned(number)?, waited) =>
             {
                 Some("an election or a scenario's first round (`must-elect-within`)".to_owned())
@@ -341,7 +345,7 @@ impl<'r> Work<'_, 'r> {
         self.supervisor.poll().await?;
         let now = self.position();
         let may_scale =
-            self.timeline.next_step().is_some_and(|it| it != Step::Phase(Phase::Faults));
+            self.timeline.next_step().is_some_and(|it| it != TimelineStep::Phase(Phase::Faults));
         if let Some(scaling) = self.scaling.as_mut().filter(|_| may_scale) {
             scaling.look(now, self.supervisor).await?;
         }

@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use anyhow::Result;
 use checker::Reason;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::targets::Capability;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{EXTRA_OPERATIONS_MAX, Work};
 use crate::GLANCE;
 use crate::clients::workers::Workers;
-use crate::evidence::service_log::{Resumption, Service};
+use crate::evidence::service_log::{OperationsAfterFaults, WorkloadService};
 use crate::supervisor::Supervisor;
 use crate::supervisor::recovery_timer::RecoveryTimer;
 
@@ -24,7 +24,7 @@ const RETRY_GAP_MAX: Duration = Duration::from_secs(2);
 
 /// The state of a cluster after its last fault. A later recovery is greater.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Recovery {
+pub(crate) enum RecoveryState {
     /// In nanoseconds since the run began.
     ServingSince(u64),
     /// Describes what has not succeeded yet.
@@ -32,7 +32,7 @@ pub(crate) enum Recovery {
 }
 
 /// What one workload's clients can be expected to reach.
-pub(crate) struct Traffic<'a> {
+pub(crate) struct ExpectedTraffic<'a> {
     /// The members that are running.
     pub(crate) nodes: &'a [String],
     /// Those with clients that use no other node.
@@ -46,14 +46,17 @@ impl Work<'_, '_> {
     /// Only their own timeout ends that wait, so it must not count against `timeouts.recovery`.
     pub(super) async fn await_stranded_clients(&mut self) -> Result<()> {
         let run = self.run;
-        let may_strand = run.plan.faults.iter().any(|it| it.act.has(Tag::InterceptsDisk));
+        let may_strand = run.plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
         if !(may_strand && run.plan.suite.expects_recovery() && self.may_extend()) {
             return Ok(());
         }
         while run.clients.workloads.iter().any(|it| !run.service.of(&**it).stranded.is_empty())
             && !self.workers.is_empty()
             && !self.supervisor.nemesis.has_seen_crash()
-            && matches!(Recovery::of(self.supervisor, &self.workers), Recovery::Awaiting(_))
+            && matches!(
+                RecoveryState::of(self.supervisor, &self.workers),
+                RecoveryState::Awaiting(_)
+            )
         {
             sleep(GLANCE).await;
             self.poll().await?;
@@ -79,8 +82,8 @@ impl Work<'_, '_> {
         while !self.supervisor.nemesis.has_seen_crash()
             && !self.supervisor.nemesis.has_late_change()
         {
-            match Recovery::of(self.supervisor, &self.workers) {
-                Recovery::ServingSince(time) => {
+            match RecoveryState::of(self.supervisor, &self.workers) {
+                RecoveryState::ServingSince(time) => {
                     let end =
                         self.run.recorder.clock().beginning() + Duration::from_nanos(time) + length;
                     if Instant::now() >= end {
@@ -88,7 +91,7 @@ impl Work<'_, '_> {
                     }
                     sleep_until(end.min(Instant::now() + GLANCE)).await;
                 }
-                Recovery::Awaiting(what) => {
+                RecoveryState::Awaiting(what) => {
                     let gap = format!("no {what} has succeeded since the last fault");
                     let has_room = self.run.recorder.tally().invoked < operations_max;
                     if !(may_wait && has_room && retries.may_retry(self.supervisor, &gap).await?) {
@@ -122,14 +125,14 @@ impl Work<'_, '_> {
     }
 }
 
-impl Recovery {
+impl RecoveryState {
     /// Returns the state of the workload that recovers last.
-    pub(crate) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> Recovery {
+    pub(crate) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> RecoveryState {
         let run = supervisor.run;
         let members = supervisor.members().into_iter().map(|(name, _)| name);
         let nodes: Vec<_> =
             members.filter(|name| supervisor.cluster.is_running_or_restarting(name)).collect();
-        let mut latest = Recovery::ServingSince(0);
+        let mut latest = RecoveryState::ServingSince(0);
         for (index, workload) in run.clients.workloads.iter().enumerate() {
             if nodes.is_empty() || !workers.runs_workload(index) {
                 continue;
@@ -138,7 +141,7 @@ impl Recovery {
             let pinned = clients.filter(|it| it.nodes.len() == 1).map(|it| &*it.nodes[0]).collect();
             let gap = run.plan.suite.workloads[index].timeout + RETRY_GAP_MAX;
             let recently = run.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
-            let traffic = Traffic { nodes: &nodes, pinned, recently };
+            let traffic = ExpectedTraffic { nodes: &nodes, pinned, recently };
             latest = latest
                 .max(traffic.recovery(workload.describe().keyspace, &run.service.of(&**workload)));
         }
@@ -146,8 +149,8 @@ impl Recovery {
     }
 }
 
-impl Traffic<'_> {
-    pub(crate) fn recovery(&self, keyspace: &str, service: &Service) -> Recovery {
+impl ExpectedTraffic<'_> {
+    pub(crate) fn recovery(&self, keyspace: &str, service: &WorkloadService) -> RecoveryState {
         let mut states = Vec::new();
         if !service.all.is_empty() {
             states.push(demanded(service.all.cluster, format!("operation of {keyspace}")));
@@ -170,10 +173,10 @@ impl Traffic<'_> {
                 states.extend(self.if_tried(service, series.through(node), what));
             }
         }
-        let awaited = states.iter().position(|it| matches!(it, Recovery::Awaiting(_)));
+        let awaited = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_)));
         match awaited {
             Some(broadest) => states.swap_remove(broadest),
-            None => states.into_iter().fold(Recovery::ServingSince(service.healed), Ord::max),
+            None => states.into_iter().fold(RecoveryState::ServingSince(service.healed), Ord::max),
         }
     }
 
@@ -182,17 +185,22 @@ impl Traffic<'_> {
     }
 
     /// The time before the first attempt is not the cluster's, so it does not delay the recovery.
-    fn if_tried(&self, service: &Service, since: Resumption, what: String) -> Option<Recovery> {
+    fn if_tried(
+        &self,
+        service: &WorkloadService,
+        since: OperationsAfterFaults,
+        what: String,
+    ) -> Option<RecoveryState> {
         let Some(success) = since.first_success else {
-            return (since.last_event? >= self.recently).then_some(Recovery::Awaiting(what));
+            return (since.last_event? >= self.recently).then_some(RecoveryState::Awaiting(what));
         };
         let idle = since.first_attempt?.saturating_sub(service.all.cluster.first_success?);
-        Some(Recovery::ServingSince(success - idle))
+        Some(RecoveryState::ServingSince(success - idle))
     }
 }
 
-fn demanded(since: Resumption, what: String) -> Recovery {
-    since.first_success.map_or(Recovery::Awaiting(what), Recovery::ServingSince)
+fn demanded(since: OperationsAfterFaults, what: String) -> RecoveryState {
+    since.first_success.map_or(RecoveryState::Awaiting(what), RecoveryState::ServingSince)
 }
 
 #[cfg(test)]
@@ -203,11 +211,11 @@ mod tests {
     use crate::evidence::tests::history_of;
 
     /// Each operation takes two ticks, the start of a fault one, and its end two.
-    fn recovery(steps: &str, pinned: &[&str], recently: u64) -> Recovery {
-        let mut service = Service::new(RegisterOptions::default().build());
+    fn recovery(steps: &str, pinned: &[&str], recently: u64) -> RecoveryState {
+        let mut service = WorkloadService::new(RegisterOptions::default().build());
         history_of(steps).events().iter().for_each(|event| service.observe(event));
         let nodes = ["n1", "n2"].map(String::from);
-        Traffic { nodes: &nodes, pinned: pinned.to_vec(), recently }.recovery("r", &service)
+        ExpectedTraffic { nodes: &nodes, pinned: pinned.to_vec(), recently }.recovery("r", &service)
     }
 
     #[test]
@@ -221,7 +229,7 @@ mod tests {
             // A rare operation that succeeds at once adds only its latency.
             ("write cas [ ] write write write cas", 10),
         ] {
-            assert_eq!(recovery(steps, &[], 0), Recovery::ServingSince(since), "{steps}");
+            assert_eq!(recovery(steps, &[], 0), RecoveryState::ServingSince(since), "{steps}");
         }
     }
 
@@ -235,7 +243,11 @@ mod tests {
             ("write write@n2 write write@n2 [ ] write", "operation of r through n2"),
             ("write write@n2 write write@n2 [ ] write read@n2 write!@n2", "update of r through n2"),
         ] {
-            assert_eq!(recovery(steps, &["n2"], 0), Recovery::Awaiting(awaited.into()), "{steps}");
+            assert_eq!(
+                recovery(steps, &["n2"], 0),
+                RecoveryState::Awaiting(awaited.into()),
+                "{steps}"
+            );
         }
     }
 
@@ -250,22 +262,25 @@ mod tests {
             "write cas! [ ] write cas!",
         ] {
             let state = recovery(steps, &["n1", "n2"], 0);
-            assert!(matches!(state, Recovery::ServingSince(_)), "{steps}: {state:?}");
+            assert!(matches!(state, RecoveryState::ServingSince(_)), "{steps}: {state:?}");
         }
     }
 
     #[test]
     fn clients_get_time_to_return_to_a_node() {
         let steps = "write write@n2 write write@n2 [ ] write";
-        assert!(matches!(recovery(steps, &[], 10), Recovery::Awaiting(_)));
-        assert_eq!(recovery(steps, &[], 11), Recovery::ServingSince(13));
-        assert_eq!(recovery(&format!("{steps} write@n2"), &[], 99), Recovery::ServingSince(15));
+        assert!(matches!(recovery(steps, &[], 10), RecoveryState::Awaiting(_)));
+        assert_eq!(recovery(steps, &[], 11), RecoveryState::ServingSince(13));
+        assert_eq!(
+            recovery(&format!("{steps} write@n2"), &[], 99),
+            RecoveryState::ServingSince(15)
+        );
     }
 
     #[test]
     fn a_node_that_clients_have_left_is_not_awaited() {
         let steps = "write write@n2 write write@n2 [ ] write!@n2 write";
-        assert!(matches!(recovery(steps, &[], 13), Recovery::Awaiting(_)));
-        assert_eq!(recovery(steps, &[], 14), Recovery::ServingSince(15));
+        assert!(matches!(recovery(steps, &[], 13), RecoveryState::Awaiting(_)));
+        assert_eq!(recovery(steps, &[], 14), RecoveryState::ServingSince(15));
     }
 }

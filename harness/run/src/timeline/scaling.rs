@@ -12,11 +12,11 @@ use cluster::Cluster;
 use cluster::tasks::{JoinHandle, spawn};
 use plan::Plan;
 use plan::fault::Act;
-use plan::scale::{Action, Decision, Meter, Observation, Scaler, Survey};
+use plan::scale::{Decision, LoadSurvey, Meter, Observation, Scaler, ScalingAction};
 use plan::schedule::PlannedFault;
 use serde_json::json;
 
-use crate::nemesis::Nemesis;
+use crate::nemesis::FaultScheduler;
 use crate::supervisor::Supervisor;
 
 /// How long a change may wait for other faults before it is called off. One that has begun goes on.
@@ -34,7 +34,7 @@ pub(crate) struct Scaling {
     /// All nodes, in the order in which they join. They leave in the opposite one.
     nodes: Vec<String>,
     /// A running question to all members.
-    asked: Option<JoinHandle<Survey>>,
+    asked: Option<JoinHandle<LoadSurvey>>,
     /// The change under way: its number as a fault, and when it was decided.
     change: Option<(u64, Duration)>,
     /// The number of the next change, above those of all planned faults.
@@ -88,7 +88,7 @@ impl Scaling {
         let observation = self.meter.add(now, &survey);
         let decision = self.scaler.decide(&observation);
         run.recorder.note(&self.note(&decision, &observation))?;
-        if decision.action != Action::Hold {
+        if decision.action != ScalingAction::Hold {
             let change = self.planned(decision.action, now);
             self.change = Some((self.number, now));
             self.number += 1;
@@ -102,7 +102,7 @@ impl Scaling {
         &mut self,
         now: Duration,
         cluster: &mut Cluster,
-        nemesis: &mut Nemesis,
+        nemesis: &mut FaultScheduler,
     ) -> Result<()> {
         let Some((number, since)) = self.change else { return Ok(()) };
         if nemesis.goes_on(number) && now < since + PATIENCE {
@@ -113,10 +113,10 @@ impl Scaling {
     }
 
     /// Returns the change that carries out `action`.
-    fn planned(&self, action: Action, at: Duration) -> PlannedFault {
+    fn planned(&self, action: ScalingAction, at: Duration) -> PlannedFault {
         let nodes = self.nodes.clone();
         let act = match action {
-            Action::Grow => change("join", nodes),
+            ScalingAction::Grow => change("join", nodes),
             _ => change("leave", nodes.into_iter().rev().collect()),
         };
         let (fault, spec, lasting) = (self.number, self.entry, PATIENCE);
@@ -135,13 +135,13 @@ impl Scaling {
     fn note(&self, decision: &Decision, observation: &Observation) -> Scale {
         Scale {
             decision: match decision.action {
-                Action::Hold => ScaleDecision::Hold,
-                Action::Grow => ScaleDecision::Grow,
-                Action::Shrink => ScaleDecision::Shrink,
+                ScalingAction::Hold => ScaleDecision::Hold,
+                ScalingAction::Grow => ScaleDecision::Grow,
+                ScalingAction::Shrink => ScaleDecision::Shrink,
             },
             reason: decision.reason.clone(),
             load: observation.load.as_ref().ok().map(|load| json!(load)),
-            fault: (decision.action != Action::Hold).then_some(self.number),
+            fault: (decision.action != ScalingAction::Hold).then_some(self.number),
         }
     }
 }
@@ -154,20 +154,23 @@ fn change(kind: &str, candidates: Vec<String>) -> Act {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::{Embedded, Suite};
+    use plan::suite::{EmbeddedSuite, Suite};
 
     use super::*;
 
     #[test]
     fn nodes_leave_in_the_opposite_order_of_joining_and_share_no_number_with_a_fault() {
-        let text = Embedded::named("elastic").expect("it is embedded").text;
+        let text = EmbeddedSuite::named("elastic").expect("it is embedded").text;
         let plan = Plan::resolve(Suite::parse("elastic", text).expect("it is valid"), 1);
         let scaling = Scaling::of(&plan).expect("its suite asks for it");
         let mut nodes = plan.suite.node_names();
-        let join = scaling.planned(Action::Grow, Duration::ZERO);
+        let join = scaling.planned(ScalingAction::Grow, Duration::ZERO);
         assert!(plan.faults.iter().all(|fault| fault.fault < join.fault));
         assert_eq!(join.act, change("join", nodes.clone()));
         nodes.reverse();
-        assert_eq!(scaling.planned(Action::Shrink, Duration::ZERO).act, change("leave", nodes));
+        assert_eq!(
+            scaling.planned(ScalingAction::Shrink, Duration::ZERO).act,
+            change("leave", nodes)
+        );
     }
 }

@@ -9,7 +9,7 @@ use sandbox::antithesis::templates::{Program, TEMPLATES};
 use workloads::test_template::containers::{Command, is_command, runs_under_faults};
 
 /// A container and the programs in its templates.
-pub(crate) struct Candidate {
+pub(crate) struct TemplateCandidate {
     pub(crate) name: String,
     pub(crate) programs: Vec<Program>,
     /// Whether it exists to test the others.
@@ -28,18 +28,18 @@ pub(crate) struct TemplateChoice {
     pub(crate) skipped: Vec<String>,
 }
 
-impl Candidate {
+impl TemplateCandidate {
     pub(crate) fn commands(&self) -> impl Iterator<Item = &Program> {
         self.programs.iter().filter(|it| is_command(&it.name))
     }
 }
 
 impl TemplateChoice {
-    pub(crate) fn new(containers: &[Candidate], seed: u64) -> Result<TemplateChoice> {
+    pub(crate) fn new(containers: &[TemplateCandidate], seed: u64) -> Result<TemplateChoice> {
         let runnable = containers
             .iter()
             .filter(|it| !it.has_ended)
-            .flat_map(Candidate::commands)
+            .flat_map(TemplateCandidate::commands)
             .collect_vec();
         let has_drivers = runnable.iter().any(|it| runs_under_faults(&it.name));
         let eligible = runnable.iter().filter(|it| !has_drivers || runs_under_faults(&it.name));
@@ -72,7 +72,7 @@ impl TemplateChoice {
         Ok(choice)
     }
 
-    fn add_commands(&mut self, containers: &[Candidate], template: &str) {
+    fn add_commands(&mut self, containers: &[TemplateCandidate], template: &str) {
         let has_one_workload = containers.iter().filter(|it| it.is_workload).count() == 1;
         for container in containers.iter().filter(|it| !it.has_ended) {
             for Program { name, .. } in
@@ -94,9 +94,9 @@ impl TemplateChoice {
 mod tests {
     use super::*;
 
-    fn container(name: &str, paths: &[&str]) -> Candidate {
+    fn container(name: &str, paths: &[&str]) -> TemplateCandidate {
         let parts = paths.iter().map(|it| it.split_once('/').unwrap());
-        Candidate {
+        TemplateCandidate {
             name: name.to_owned(),
             programs: parts
                 .map(|(template, name)| Program { template: template.into(), name: name.into() })

@@ -9,7 +9,7 @@ use checker::{Event, History, Kind, Process};
 use plan::Plan;
 use workloads::{OperationKind, Workload};
 
-use crate::evidence::draws::Draws;
+use crate::evidence::draws::OperationSampler;
 use crate::evidence::workload_history::{
     Attempt, WorkloadHistory, is_in, is_test_command, required_before_faults,
 };
@@ -36,7 +36,8 @@ impl WarmUp {
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> WarmUp {
         let loads = plan.suite.workloads.iter().enumerate().filter(|_| plan.awaits_updates());
         let pending = loads.map(|(index, load)| {
-            let kinds = Draws::new(plan, index, None).kinds_until(&OperationKind::Update);
+            let kinds =
+                OperationSampler::new(plan, index, None).kinds_until(&OperationKind::Update);
             let (workload, missing) = (load.workload.build(), required_before_faults(&kinds));
             let keyspace = load.workload.keyspace().to_owned();
             Pending {

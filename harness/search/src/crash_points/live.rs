@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use batch::executor::{Executor, LOG_INTERVAL};
-use batch::{Outcome, read};
+use batch::{RunOutcome, read};
 use checker::{FaultWindow, Verdict};
 use faults::crash_point::{CrashPoint, CrashPointAct};
 use itertools::Itertools as _;
@@ -38,10 +38,10 @@ pub struct Enumeration {
 }
 
 /// The last run for one point.
-pub struct Trial {
+pub struct CrashTrial {
     shape: String,
     pub fault: FaultWindow,
-    pub outcome: Outcome,
+    pub outcome: RunOutcome,
     not_checked: Vec<String>,
     /// The known failures of all its runs.
     known: Option<KnownOutcome>,
@@ -51,15 +51,15 @@ pub struct Trial {
 
 /// The results of an enumeration.
 #[derive(Default)]
-pub struct Tally {
+pub struct EnumerationTally {
     /// The number of operations by shape.
     pub seen: BTreeMap<String, u64>,
-    pub trials: Vec<Trial>,
+    pub trials: Vec<CrashTrial>,
 }
 
 impl Enumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
-    pub fn execute(&self, plan: &Plan, tally: &mut Tally) -> Result<()> {
+    pub fn execute(&self, plan: &Plan, tally: &mut EnumerationTally) -> Result<()> {
         let begun = Instant::now();
         let first = self.try_point(plan, 1, None)?;
         let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
@@ -97,7 +97,12 @@ impl Enumeration {
     }
 
     /// Tries the states of one point, until one is not valid.
-    fn try_point(&self, plan: &Plan, number: u64, point: Option<(u64, &str)>) -> Result<Trial> {
+    fn try_point(
+        &self,
+        plan: &Plan,
+        number: u64,
+        point: Option<(u64, &str)>,
+    ) -> Result<CrashTrial> {
         let mut trial = self.try_state(plan, number, point, 0)?;
         let count =
             trial.fault.evidence.get(CrashPointAct::STATES).and_then(serde_json::Value::as_u64);
@@ -116,7 +121,7 @@ impl Enumeration {
         number: u64,
         point: Option<(u64, &str)>,
         state: usize,
-    ) -> Result<Trial> {
+    ) -> Result<CrashTrial> {
         let (mut plan, (nth, shape)) = (plan.clone(), point.unzip());
         plan.faults[0].act.edit::<CrashPoint>(|act| {
             (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
@@ -156,7 +161,7 @@ impl Enumeration {
         if outcome.verdict == Verdict::Valid {
             let _ = std::fs::remove_dir_all(&directory);
         }
-        Ok(Trial {
+        Ok(CrashTrial {
             shape: shape.unwrap_or(AT_THE_END).to_owned(),
             fault,
             known: outcome.known.clone(),
@@ -180,9 +185,9 @@ fn merged<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<Kn
 )]
 pub struct NoOperations;
 
-impl Tally {
+impl EnumerationTally {
     /// Returns the first trial with the worst verdict.
-    pub fn worst(&self) -> Option<&Trial> {
+    pub fn worst(&self) -> Option<&CrashTrial> {
         self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())
     }
 

@@ -6,34 +6,34 @@ use anyhow::{Result, bail, ensure};
 use checker::notes::{FinalReadsBegin, RoundKind, TargetState};
 use checker::{Budget, Event, History, Verdict};
 use crash::Steps;
-use run::final_reads::rule::{Gap, Now, Request, Rule, Wait};
-use run::final_reads::shell::Reader;
+use run::final_reads::rule::{CurrentTime, FinalReadRule, MissingAnswer, RoundRequest, WaitReason};
+use run::final_reads::shell::FinalReader;
 use run::final_reads::{drain, shell};
 use workloads::Completion;
 
 use super::server::Server;
-use super::verification::Stop;
+use super::verification::CheckStopped;
 
 impl Server {
     /// Reads all data, and fails unless the server has answered and delivered it.
     pub(super) async fn read_all(&mut self, steps: Steps) -> Result<()> {
         self.session.enter_final_reads();
         let plan = self.plan.clone();
-        let mut rule = Rule::new(&plan, &History::default());
+        let mut rule = FinalReadRule::new(&plan, &History::default());
         rule.drains = !matches!(steps, Steps::Recover | Steps::RecoverAndWrite);
         let mut facts = FinalReadsBegin::default();
         facts.target = TargetState::Restarted;
         facts.recovery_ms = self.recovery_timeout().as_millis() as u64;
         facts.members = vec![self.session.node.clone()];
         let ending = shell::execute(&rule, &facts, self).await?;
-        if let Some(Gap { function, key, error, .. }) = ending.unanswered.first() {
+        if let Some(MissingAnswer { function, key, error, .. }) = ending.unanswered.first() {
             if ending.has_undelivered {
                 // Data that could not be read is not lost.
                 self.session.leave_final_reads();
             }
-            bail!(Stop::TimedOut(format!("every `{function}` of {key} failed: {error}")));
+            bail!(CheckStopped::TimedOut(format!("every `{function}` of {key} failed: {error}")));
         }
-        ensure!(!ending.has_undelivered, Stop::MissingData);
+        ensure!(!ending.has_undelivered, CheckStopped::MissingData);
         Ok(())
     }
 
@@ -49,13 +49,13 @@ impl Server {
     }
 }
 
-impl Reader for Server {
+impl FinalReader for Server {
     fn history(&mut self) -> Result<History> {
         self.session.history()
     }
 
-    fn now(&mut self) -> Now {
-        Now { time: self.session.now(), ..Now::default() }
+    fn now(&mut self) -> CurrentTime {
+        CurrentTime { time: self.session.now(), ..CurrentTime::default() }
     }
 
     fn record(&mut self, note: Event) -> Result<()> {
@@ -63,14 +63,14 @@ impl Reader for Server {
         Ok(())
     }
 
-    async fn wait(&mut self, Wait { until, .. }: Wait) -> Result<()> {
+    async fn wait(&mut self, WaitReason { until, .. }: WaitReason) -> Result<()> {
         self.require_no_crash()?;
-        ensure!(!self.has_worse_than_missing_data()?, Stop::WrongData);
+        ensure!(!self.has_worse_than_missing_data()?, CheckStopped::WrongData);
         tokio::time::sleep(Duration::from_nanos(until.saturating_sub(self.session.now()))).await;
         Ok(())
     }
 
-    async fn read(&mut self, requests: &[Request]) -> Result<()> {
+    async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         let [request] = requests else { unreachable!("one connection sends one round at a time") };
         let workload = self.session.loads[request.load].workload.clone();
         let follow_up = drain::begin_pass(&*workload, self.session.events.len() / 2, 1);

@@ -12,8 +12,8 @@ use plan::fault::FaultSpec;
 use plan::targets::templates::Templates;
 use run::clients::workers::Workers;
 use run::evidence::crash_state::{checks_durability, first_acknowledgement};
-use run::history::clock::Clock;
-use run::history::recorder::{Recorder, Tally};
+use run::history::clock::RunClock;
+use run::history::recorder::{EventCounts, Recorder};
 use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use tokio::time::{Instant, sleep};
@@ -75,10 +75,10 @@ impl Server {
 
     /// Starts the recording, whose positions count the events of the session and of the returned recorder.
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
-        let recorder = Recorder::create(&self.directory.history(), Clock::start())?;
+        let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
         let (counted, added) = (recorder.clone(), Arc::clone(&self.session.added));
         let position = move || {
-            let Tally { invoked, ok, fail, info, .. } = counted.tally();
+            let EventCounts { invoked, ok, fail, info, .. } = counted.tally();
             invoked + ok + fail + info + added.load(SeqCst)
         };
         self.session.resume(&[]);

@@ -21,7 +21,7 @@ use sandbox::home::LOG;
 use tokio::runtime::Runtime;
 use workloads::Datatype;
 
-use super::session::Session;
+use super::session::ClientSession;
 
 /// Marks the summary of a crash state, in all releases.
 pub const NETWORK_MODE: &str = "a recorded crash state";
@@ -45,7 +45,7 @@ pub fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
 pub(super) struct Server {
     pub(super) plan: Arc<Plan>,
     pub(super) cluster: Cluster,
-    pub(super) session: Session,
+    pub(super) session: ClientSession,
     pub(super) directory: RunDirectory,
     /// Shortens the suite's timeouts.
     pub(super) timeout: Option<Duration>,
@@ -71,8 +71,10 @@ pub fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
     let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
     let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
-    let session =
-        Session::new(Arc::clone(&plan), Clients::new(&plan, cluster.addresses(), cluster.driver()));
+    let session = ClientSession::new(
+        Arc::clone(&plan),
+        Clients::new(&plan, cluster.addresses(), cluster.driver()),
+    );
     let server =
         Server { plan, cluster, session, directory, timeout, findings, position, recorded };
     Ok(Box::new(ServerSubject { server, runtime }))

@@ -24,17 +24,17 @@ const FIRST_OWN_PROCESS: u32 = 1 << 30;
 /// Marks a completion that generators observe, but that checkers get as an unknown outcome.
 const EXEMPT: &str = "not checked, because a restart may read what a kill has left unsynced";
 
-pub(super) struct Load {
+pub(super) struct ClientLoad {
     pub(super) workload: Arc<dyn Workload>,
     connector: Arc<dyn Connector>,
     generator: Box<dyn Generator>,
     client: Option<Box<dyn Client>>,
 }
 
-pub(super) struct Session {
+pub(super) struct ClientSession {
     /// The name of the only node.
     pub(super) node: String,
-    pub(super) loads: Vec<Load>,
+    pub(super) loads: Vec<ClientLoad>,
     pub(super) clients: Clients,
     /// Only those of clients.
     pub(super) events: Vec<Event>,
@@ -52,15 +52,15 @@ pub(super) struct Session {
     last_event: Instant,
 }
 
-impl Session {
-    pub(super) fn new(plan: Arc<Plan>, clients: Clients) -> Session {
-        let load = |(index, workload): (usize, &Arc<dyn Workload>)| Load {
+impl ClientSession {
+    pub(super) fn new(plan: Arc<Plan>, clients: Clients) -> ClientSession {
+        let load = |(index, workload): (usize, &Arc<dyn Workload>)| ClientLoad {
             workload: Arc::clone(workload),
             connector: clients.connector(&**workload),
             generator: new_generator(&plan, index, &**workload),
             client: None,
         };
-        Session {
+        ClientSession {
             node: plan.suite.node_names().remove(0),
             loads: clients.workloads.iter().enumerate().map(load).collect(),
             events: Vec::new(),
@@ -164,7 +164,7 @@ impl Session {
     pub(super) fn exempt_reads(&mut self, first: usize) {
         for [request, reply] in self.events[first..].as_chunks_mut::<2>().0 {
             let key = request.key.as_deref().unwrap_or_default();
-            let is_update = |load: &Load| {
+            let is_update = |load: &ClientLoad| {
                 key.split(':').next() == Some(load.workload.describe().keyspace)
                     && load.workload.classify(&request.f, key, &request.value)
                         == Some(OperationKind::Update)
@@ -193,7 +193,7 @@ impl Session {
             .map_or(FIRST_OWN_PROCESS as usize + count, |it| count * self.plan.clients.len() + it);
         let mut event = invoked(process as u32, &self.node, invocation);
         self.add(event.clone());
-        let Load { client, connector, .. } = &mut self.loads[load];
+        let ClientLoad { client, connector, .. } = &mut self.loads[load];
         let connected = match client.take() {
             Some(client) => Ok(client),
             None => connector.connect(self.clients.nodes[&self.node], self.timeout).await,

@@ -28,7 +28,7 @@ const LOG_LINES: usize = 20;
 
 /// Ends a check early. Any other error is one of the harness.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Stop {
+pub(super) enum CheckStopped {
     #[error("{0}")]
     Failed(String),
     /// A longer timeout might have let the server pass.
@@ -68,11 +68,11 @@ impl Server {
     }
 
     /// Records how the check has ended, and returns what the history then shows.
-    fn conclude(&mut self, stop: Option<&Stop>, prefix: &str) -> Result<Outcome> {
+    fn conclude(&mut self, stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
         match stop {
             None => self.session.note(&CrashRecovery { error: None }),
-            Some(Stop::WrongData | Stop::MissingData) => {}
-            Some(Stop::Failed(why) | Stop::TimedOut(why)) => {
+            Some(CheckStopped::WrongData | CheckStopped::MissingData) => {}
+            Some(CheckStopped::Failed(why) | CheckStopped::TimedOut(why)) => {
                 // A long result must not hide the next.
                 let why = why.split(ALSO).map(|it| one_line(it, SUMMARY_CHARS)).join(ALSO);
                 let error = Some(format!("{prefix}{why}"));
@@ -81,10 +81,10 @@ impl Server {
         }
         let history = self.update_findings()?;
         let prefixed = |it: Symptom| Symptom { summary: prefix.to_owned() + &it.summary, ..it };
-        let has_timed_out = matches!(stop, Some(Stop::TimedOut(_)));
+        let has_timed_out = matches!(stop, Some(CheckStopped::TimedOut(_)));
         let failure = symptom::server_failure(&history, &self.findings);
         if let Some(mut wrong) = symptom::wrong_data(&self.findings) {
-            if matches!(stop, Some(Stop::MissingData)) {
+            if matches!(stop, Some(CheckStopped::MissingData)) {
                 wrong.kind = SymptomKind::Timeout;
             }
             // The search does not confirm a shortened timeout beside wrong data.
@@ -128,7 +128,7 @@ impl Server {
             // An update could overwrite the trace of a lost write.
             self.update_findings()?;
             if symptom::wrong_data(&self.findings).is_some() {
-                bail!(Stop::WrongData);
+                bail!(CheckStopped::WrongData);
             }
         }
         if matches!(steps, Steps::RecoverAndWrite) {
@@ -163,9 +163,9 @@ impl Server {
         };
         let why = format!("the server did not start: {why}");
         bail!(if self.cluster.is_running(&self.session.node) {
-            Stop::TimedOut(why)
+            CheckStopped::TimedOut(why)
         } else {
-            Stop::Failed(why)
+            CheckStopped::Failed(why)
         })
     }
 
@@ -179,7 +179,7 @@ impl Server {
 
     pub(super) fn require_no_crash(&mut self) -> Result<()> {
         let Some(crash) = self.cluster.take_crashes()?.pop() else { return Ok(()) };
-        bail!(Stop::Failed(symptom::describe_crash(&crash)))
+        bail!(CheckStopped::Failed(symptom::describe_crash(&crash)))
     }
 
     fn log_tail(&self) -> String {
@@ -200,7 +200,7 @@ impl Server {
             failures.extend(note.failed.keys().map(|it| format!("an assertion failed: {it}")));
             self.session.note(&note);
         }
-        if failures.is_empty() { Ok(()) } else { bail!(Stop::Failed(failures.join(ALSO))) }
+        if failures.is_empty() { Ok(()) } else { bail!(CheckStopped::Failed(failures.join(ALSO))) }
     }
 
     fn setup_operations(&self) -> Vec<(usize, Invocation)> {
@@ -224,7 +224,7 @@ impl Server {
     }
 
     /// Pauses before another attempt, or fails with `stop` if the server has had its time since `start`.
-    async fn retry(&mut self, start: Instant, stop: Stop) -> Result<()> {
+    async fn retry(&mut self, start: Instant, stop: CheckStopped) -> Result<()> {
         self.require_no_crash()?;
         if start.elapsed() > self.recovery_timeout() {
             bail!(stop);
@@ -251,7 +251,7 @@ impl Server {
                         invocation.f.name(),
                         invocation.key
                     );
-                    self.retry(start, Stop::TimedOut(why)).await?;
+                    self.retry(start, CheckStopped::TimedOut(why)).await?;
                 }
             }
         }
@@ -271,8 +271,11 @@ impl Server {
                 Completion::Ok(..) if updates + 1 == UPDATES => break,
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    self.retry(start, Stop::TimedOut(format!("every update failed: {error}")))
-                        .await?;
+                    self.retry(
+                        start,
+                        CheckStopped::TimedOut(format!("every update failed: {error}")),
+                    )
+                    .await?;
                 }
             }
         }

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use batch::{Outcome, read};
+use batch::{RunOutcome, read};
 use checker::Verdict;
 use plan::Plan;
 use plan::targets::Capability;
@@ -15,26 +15,26 @@ use results::explore::{Bug, BugSymptom, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Explorer, State, shapes};
+use super::{ExplorationState, Explorer, shapes};
 use crate::explore::space::Choices;
 
 /// How the directory of a run that did not complete begins.
 pub(super) const ERROR: &str = "error-";
 
-pub(super) struct Attempt {
+pub(super) struct ExploredRun {
     pub(super) plan: Plan,
     pub(super) choices: Choices,
     /// Its run directory.
     pub(super) scratch: PathBuf,
 }
 
-impl Attempt {
+impl ExploredRun {
     /// Adds a run with a verdict to `state`.
     pub(super) fn count(
         &self,
-        outcome: &Outcome,
+        outcome: &RunOutcome,
         explorer: &Explorer,
-        state: &mut State,
+        state: &mut ExplorationState,
     ) -> Result<()> {
         let run = RunDirectory::open(&outcome.directory)?;
         let summary: Summary = read(&run.summary())?;
@@ -81,7 +81,7 @@ impl Attempt {
         &self,
         error: &anyhow::Error,
         explorer: &Explorer,
-        state: &mut State,
+        state: &mut ExplorationState,
     ) -> Result<()> {
         let error = format!("{error:#}");
         // The message begins and ends with the scratch directory, which will be gone.
@@ -102,7 +102,7 @@ impl Attempt {
         )
     }
 
-    fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut State) {
+    fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
         let Choices { taken, offered, .. } = &self.choices;
         let reached = summary.marks.iter().filter(|(_, it)| it.hits > 0);
         let suite = &self.plan.suite;
@@ -121,9 +121,9 @@ impl Attempt {
     fn count_bug(
         &self,
         symptoms: &[BugSymptom],
-        (outcome, info): (&Outcome, RunInfo),
+        (outcome, info): (&RunOutcome, RunInfo),
         explorer: &Explorer,
-        state: &mut State,
+        state: &mut ExplorationState,
     ) -> Result<()> {
         let bug = match BugSymptom::recognise(symptoms, &state.results.bugs) {
             Err(new) => Bug::named_after(new, symptoms),
@@ -161,7 +161,7 @@ impl Attempt {
         why: String,
         symptom: Option<&checker::Undecided>,
         explorer: &Explorer,
-        state: &mut State,
+        state: &mut ExplorationState,
     ) -> Result<()> {
         let directory = format!("undecided/{name}");
         if let Some(known) = state.results.undecided.iter_mut().find(|it| it.directory == directory)

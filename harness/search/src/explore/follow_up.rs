@@ -9,7 +9,7 @@ use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::shrink::{Shrink, Wanted, faults_of, told};
+use crate::shrink::{Shrink, TargetAnomaly, faults_of, told};
 
 /// How often a plan is run to see whether it shows the bug.
 const TRIES: usize = 3;
@@ -94,7 +94,7 @@ fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         executor: explorer.executor.clone(),
     };
-    let wanted = Wanted { checker: None, signature: Some(signature(bug)) };
+    let wanted = TargetAnomaly { checker: None, signature: Some(signature(bug)) };
     let plan = shrink.carry_out(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
     Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
 }

@@ -15,14 +15,14 @@ use itertools::Itertools as _;
 use results::explore::Bug;
 
 use super::shard::copy_run;
-use super::{Explorer, State};
+use super::{ExplorationState, Explorer};
 
 /// The name of an exploration's directory in a result. Further ones in a merge get a number.
 const DIRECTORY: &str = "explore";
 
 /// The explorations that were found, by their suites.
 #[derive(Default)]
-pub struct Parts(BTreeMap<String, Group>);
+pub struct ExplorationShards(BTreeMap<String, Group>);
 
 #[derive(Default)]
 struct Group {
@@ -33,29 +33,29 @@ struct Group {
 }
 
 struct Part {
-    state: State,
+    state: ExplorationState,
     /// `None` for a base, whose files its shards have.
     home: Option<PathBuf>,
 }
 
-impl Parts {
+impl ExplorationShards {
     /// Reads the explorations in the `directory` of a result. Returns an error for each that cannot be read.
     pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
         let below = fs::read_dir(directory).into_iter().flatten().flatten();
         let below = below.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
         let homes = below.map(|it| it.path()).sorted().chain([directory.to_owned()]);
-        let homes = homes.filter(|it| it.join(State::FILE).exists());
+        let homes = homes.filter(|it| it.join(ExplorationState::FILE).exists());
         homes.filter_map(|home| self.add_state(home).err()).collect()
     }
 
     fn add_state(&mut self, home: PathBuf) -> Result<()> {
-        let mut state = State::read(&home)?;
+        let mut state = ExplorationState::read(&home)?;
         // Without call IDs no record claims this state, so the cases of the records stay as they are.
         if state.calls.is_empty() {
             return Ok(());
         }
         let is_whole = state.base.iter().map(Box::as_ref).chain([&state]).all(is_well_formed);
-        ensure!(is_whole, "{} is corrupted", home.join(State::FILE).display());
+        ensure!(is_whole, "{} is corrupted", home.join(ExplorationState::FILE).display());
         let group = self.0.entry(state.space_id()).or_default();
         group.homes.insert(home.clone());
         if let Some(base) = state.base.take() {
@@ -100,7 +100,7 @@ impl Parts {
 }
 
 /// Whether each bug has a symptom, and no run lies outside the exploration.
-fn is_well_formed(state: &State) -> bool {
+fn is_well_formed(state: &ExplorationState) -> bool {
     let is_inside =
         |path: &str| Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
     let is_sound = |bug: &Bug| {
@@ -115,16 +115,16 @@ fn is_well_formed(state: &State) -> bool {
 
 impl Group {
     /// Returns the state of the whole, and copies the runs that it keeps to `home`.
-    fn unite(self, home: &Path) -> Result<State> {
+    fn unite(self, home: &Path) -> Result<ExplorationState> {
         let single: BTreeSet<String> =
             self.states.keys().filter(|it| it.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
         // A shard may have gone on after an earlier merge, so such a merge counts only if it has other calls too.
-        parts.sort_by_key(|Part { state: State { calls, .. }, .. }| {
+        parts.sort_by_key(|Part { state: ExplorationState { calls, .. }, .. }| {
             (calls.len() > 1 && calls.is_subset(&single), Reverse(calls.len()))
         });
         let seed = parts.iter().map(|it| it.state.results.seed).min().unwrap_or_default();
-        let mut whole = State::new(parts[0].state.space.clone(), seed, None);
+        let mut whole = ExplorationState::new(parts[0].state.space.clone(), seed, None);
         let mut reports = Vec::new();
         for Part { state, home } in parts {
             let is_new = state.calls.is_disjoint(&whole.calls);

@@ -30,18 +30,18 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use attempt::Attempt;
-use batch::executor::{Executor, LOG_INTERVAL, Stop};
+use attempt::ExploredRun;
+use batch::executor::{Cancelled, Executor, LOG_INTERVAL};
 use batch::runs::Shard;
-use batch::{Outcome, Seeds};
+use batch::{RunOutcome, Seeds};
 use follow_up::FollowUp;
 use itertools::Itertools as _;
-pub use merge::Parts;
+pub use merge::ExplorationShards;
 use results::batch::Scope;
 use results::explore::Bug;
 use run::progress::status_line;
 use run_numbers::RunNumbers;
-pub use state::{State, lock};
+pub use state::{ExplorationState, lock};
 
 pub(crate) use self::attempt::target_of;
 
@@ -70,7 +70,7 @@ pub struct Explorer {
 
 impl Explorer {
     /// Explores until the time is up. `state` is saved after each run, and however this ends.
-    pub fn execute(&self, state: &mut State) -> Result<()> {
+    pub fn execute(&self, state: &mut ExplorationState) -> Result<()> {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
@@ -93,7 +93,7 @@ impl Explorer {
     }
 
     /// Writes the commands anew, because the exploration may have been moved, or begun in another working directory.
-    fn update_commands(&self, state: &mut State) {
+    fn update_commands(&self, state: &mut ExplorationState) {
         state.results.resume = self.command_for("explore --resume", &self.home);
         for bug in state.results.bugs.iter_mut().filter(|it| self.has_files_of(it)) {
             bug.repeat = follow_up::repeat_command(bug, self);
@@ -144,7 +144,7 @@ impl Explorer {
 /// An exploration under way.
 struct Search<'s> {
     explorer: &'s Explorer,
-    state: Mutex<&'s mut State>,
+    state: Mutex<&'s mut ExplorationState>,
     begun: Instant,
     /// The duration of earlier calls.
     earlier_ms: u64,
@@ -152,14 +152,14 @@ struct Search<'s> {
 
 impl<'s> Search<'s> {
     /// Locks the state, and updates its duration.
-    fn state(&self) -> MutexGuard<'_, &'s mut State> {
+    fn state(&self) -> MutexGuard<'_, &'s mut ExplorationState> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.results.duration_ms = self.earlier_ms + self.begun.elapsed().as_millis() as u64;
         state
     }
 
     fn execute(&self) -> Result<()> {
-        let opening = &space::Opening::of(&self.state().space);
+        let opening = &space::InitialRuns::of(&self.state().space);
         let mut scope = Scope::default();
         scope.not_checked.clone_from(&opening.not_checked);
         self.state().results.scope.merge(&scope);
@@ -172,14 +172,19 @@ impl<'s> Search<'s> {
         });
         match result {
             // These are the regular ends of an exploration.
-            Err(error) if matches!(error.downcast_ref(), Some(Stop::TimeLimit | Stop::Failure)) => {
+            Err(error)
+                if matches!(
+                    error.downcast_ref(),
+                    Some(Cancelled::TimeLimit | Cancelled::Failure)
+                ) =>
+            {
                 Ok(())
             }
             result => result,
         }
     }
 
-    fn run_attempts(&self, opening: &space::Opening, run_ended: &Sender<()>) -> Result<()> {
+    fn run_attempts(&self, opening: &space::InitialRuns, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
         for note in &opening.notes {
             (explorer.report)(note);
@@ -187,14 +192,15 @@ impl<'s> Search<'s> {
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
         let attempts = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
             let (number, plan, choices) = self.state().draw(opening);
-            Attempt { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
+            ExploredRun { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
-        let work = |attempt: &Attempt| match executor.run_plan(&attempt.plan, &attempt.scratch) {
-            Err(error) if error.is::<Stop>() => Err(error),
+        let work = |attempt: &ExploredRun| match executor.run_plan(&attempt.plan, &attempt.scratch)
+        {
+            Err(error) if error.is::<Cancelled>() => Err(error),
             outcome => Ok(outcome),
         };
         let mut errors = 0;
-        let on_result = |attempt, outcome: Result<Outcome>| {
+        let on_result = |attempt, outcome: Result<RunOutcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
             self.count(&attempt, outcome, run_ended)?;
             ensure!(
@@ -213,8 +219,8 @@ impl<'s> Search<'s> {
 
     fn count(
         &self,
-        attempt: &Attempt,
-        outcome: Result<Outcome>,
+        attempt: &ExploredRun,
+        outcome: Result<RunOutcome>,
         run_ended: &Sender<()>,
     ) -> Result<()> {
         let (explorer, mut state) = (self.explorer, self.state());
@@ -227,7 +233,7 @@ impl<'s> Search<'s> {
         if let Some(bug) = state.results.bugs.get(known) {
             (explorer.report)(&format!("found {}: {}", bug.title(), bug.repeat));
             if explorer.fail_fast {
-                explorer.executor.stop(Stop::Failure);
+                explorer.executor.stop(Cancelled::Failure);
             }
         }
         run_ended.send(()).ok();
@@ -235,7 +241,7 @@ impl<'s> Search<'s> {
     }
 
     /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
-    fn follow_up(&self, opening: &space::Opening, ended_runs: &Receiver<()>) {
+    fn follow_up(&self, opening: &space::InitialRuns, ended_runs: &Receiver<()>) {
         // The opening finds the most bugs for its time, so it has the machine to itself.
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
         let own = (0..opening.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;

@@ -13,23 +13,28 @@ use std::{fs, io};
 
 use anyhow::{Context, Result, bail};
 use batch::Seeds;
-use batch::runs::{Explored, Shard};
+use batch::runs::{ExplorationShard, Shard};
 use itertools::Itertools as _;
 use results::explore::Bug;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::State;
+use super::ExplorationState;
 
-impl State {
+impl ExplorationState {
     /// Returns the state of `shard`, which continues this exploration from `from` in the directory `home`.
-    pub fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<State> {
+    pub fn into_shard(
+        mut self,
+        shard: Shard,
+        from: &Path,
+        home: &Path,
+    ) -> Result<ExplorationState> {
         if let Some(own) = self.shard {
             bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
         }
         self.forget_errors();
         // Each shard must give the same ID to a base that has none.
         if self.calls.is_empty() {
-            self.calls.insert(hash(&fs::read(from.join(State::FILE))?));
+            self.calls.insert(hash(&fs::read(from.join(ExplorationState::FILE))?));
         }
         let results = &self.results;
         let directories = results.bugs.iter().map(|it| &it.directory);
@@ -37,7 +42,7 @@ impl State {
         for (_, name) in (0..).zip(directories).filter(|(index, _)| shard.has_run(*index)) {
             copy_run(&from.join(name), &home.join(name))?;
         }
-        let mut state = State::new(self.space.clone(), results.seed, Some(shard));
+        let mut state = ExplorationState::new(self.space.clone(), results.seed, Some(shard));
         state.results.bugs = results.bugs.iter().map(|it| Bug { runs: 0, ..it.clone() }).collect();
         state.numbers = self.numbers.clone();
         state.corpus = self.corpus.clone();
@@ -46,12 +51,12 @@ impl State {
     }
 
     /// Registers a new call for the runs `numbers`, and returns what its record says of it.
-    pub fn begin_call(&mut self, numbers: Option<Seeds>) -> Explored {
+    pub fn begin_call(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());
         let base = self.base.iter().flat_map(|it| &it.calls).join(" ");
         let round = format!("{} {} {numbers:?} {base}", self.space_id(), self.results.seed);
-        Explored {
+        ExplorationShard {
             id,
             name: self.results.name.clone(),
             round: hash(round.as_bytes()),

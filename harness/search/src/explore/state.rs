@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
 use super::run_numbers::RunNumbers;
-use crate::explore::space::{Choices, Opening, Space};
+use crate::explore::space::{Choices, InitialRuns, SearchSpace};
 use crate::migration::exploration as migration;
 
 /// The version of the file format.
@@ -22,10 +22,10 @@ const FORMAT: u64 = 3;
 
 /// The content of `explore.json`.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct State {
+pub struct ExplorationState {
     /// The runs of this directory. The bugs include those of `base`.
     pub results: Exploration,
-    pub(super) space: Space,
+    pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
     /// It includes that of `base`.
@@ -37,14 +37,14 @@ pub struct State {
     pub(super) shard: Option<Shard>,
     /// The exploration that this shard and its siblings continue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) base: Option<Box<State>>,
+    pub(super) base: Option<Box<ExplorationState>>,
 }
 
-impl State {
+impl ExplorationState {
     pub const FILE: &str = "explore.json";
 
-    pub fn new(space: Space, seed: u64, shard: Option<Shard>) -> State {
-        State {
+    pub fn new(space: SearchSpace, seed: u64, shard: Option<Shard>) -> ExplorationState {
+        ExplorationState {
             results: Exploration { name: space.name(), seed, ..Exploration::default() },
             space,
             numbers: RunNumbers::default(),
@@ -56,20 +56,20 @@ impl State {
     }
 
     /// Reads the state of the exploration in `home`, in order to continue it.
-    pub fn load(home: &Path) -> Result<State> {
-        let mut state = State::read(home)?;
+    pub fn load(home: &Path) -> Result<ExplorationState> {
+        let mut state = ExplorationState::read(home)?;
         state.space.validate()?;
         migration::add_signatures(&mut state.results.bugs, home);
         Ok(state)
     }
 
     /// Reads the state in `home`. This machine need not be able to run its suites.
-    pub(super) fn read(home: &Path) -> Result<State> {
+    pub(super) fn read(home: &Path) -> Result<ExplorationState> {
         #[derive(Deserialize)]
         struct Head {
             format: u64,
         }
-        let file = home.join(State::FILE);
+        let file = home.join(ExplorationState::FILE);
         let Head { format } = read(&file)?;
         ensure!(
             (1..=FORMAT).contains(&format),
@@ -96,12 +96,12 @@ impl State {
     pub(super) fn save(&self, home: &Path) -> Result<()> {
         let mut file = serde_json::to_value(self)?;
         file["format"] = FORMAT.into();
-        results::write_report(&home.join(State::FILE), format!("{file:#}").as_bytes())?;
+        results::write_report(&home.join(ExplorationState::FILE), format!("{file:#}").as_bytes())?;
         Ok(self.results.write(home)?)
     }
 
     /// Draws the next run, and returns it with its number.
-    pub(super) fn draw(&mut self, opening: &Opening) -> (u64, Plan, Choices) {
+    pub(super) fn draw(&mut self, opening: &InitialRuns) -> (u64, Plan, Choices) {
         let number = self.numbers.take(self.shard.unwrap_or(Shard::WHOLE));
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
         let mut choices = if let Some(recipe) = opening.recipes.get(number.wrapping_sub(1) as usize)

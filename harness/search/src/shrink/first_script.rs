@@ -7,7 +7,7 @@ use itertools::Itertools as _;
 use results::KeyContext;
 use workloads::{Protocol, WorkloadSpec};
 
-use super::story::Story;
+use super::story::RunScript;
 use super::{COPIES, GAPS, Search};
 
 /// Number of short scripts that are tried.
@@ -22,7 +22,7 @@ impl Search<'_> {
         &mut self,
         history: &History,
         anomalies: &[Anomaly],
-    ) -> Option<Story> {
+    ) -> Option<RunScript> {
         // The keys of a template name its commands, which cannot be copied and may depend on each other.
         // An outage needs requests for as long as it lasts.
         let mut workloads =
@@ -30,7 +30,7 @@ impl Search<'_> {
         if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
-        let story = Story::of(&self.plan, history);
+        let story = RunScript::of(&self.plan, history);
         let witnesses =
             anomalies.iter().take(WITNESSES_MAX).flat_map(|it| short_stories(&story, it, history));
         let witnesses = witnesses.take(WITNESSES_MAX).collect_vec();
@@ -70,7 +70,7 @@ impl Search<'_> {
 }
 
 /// Returns the counterexample alone and with the indeterminate updates before it, the likelier one first.
-fn short_stories(story: &Story, anomaly: &Anomaly, history: &History) -> Vec<Story> {
+fn short_stories(story: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
     let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
     let mut stories =
@@ -87,7 +87,7 @@ fn short_stories(story: &Story, anomaly: &Anomaly, history: &History) -> Vec<Sto
 mod tests {
     use checker::{Checker as _, StaleReads};
     use plan::Plan;
-    use plan::suite::{Embedded, Suite};
+    use plan::suite::{EmbeddedSuite, Suite};
     use serde_json::json;
 
     use super::*;
@@ -113,9 +113,10 @@ mod tests {
         }
         let history = History::parse(lines.iter().join("\n").as_bytes()).unwrap();
         let finding = StaleReads::new("register").check(&history);
-        let text = Embedded::named("minio-abandoned-put").unwrap().text;
+        let text = EmbeddedSuite::named("minio-abandoned-put").unwrap().text;
         let plan = Plan::resolve(Suite::parse("suite", text).unwrap(), 1);
-        let stories = short_stories(&Story::of(&plan, &history), &finding.anomalies[0], &history);
+        let stories =
+            short_stories(&RunScript::of(&plan, &history), &finding.anomalies[0], &history);
         let script = stories[0].plan(&plan, 1).script;
         assert_eq!(script.iter().map(|it| it.abandon).collect_vec(), [false, true, false]);
     }

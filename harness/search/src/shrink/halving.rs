@@ -51,13 +51,14 @@ fn excerpt(plan: &Plan, faults: &[PlannedFault]) -> Plan {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::{Embedded, Suite};
+    use plan::suite::{EmbeddedSuite, Suite};
 
     use super::*;
 
     #[test]
     fn the_late_half_becomes_a_valid_plan_of_half_the_length() {
-        let suite = Suite::parse("suite", Embedded::named("etcd-crashes").unwrap().text).unwrap();
+        let suite =
+            Suite::parse("suite", EmbeddedSuite::named("etcd-crashes").unwrap().text).unwrap();
         let plan = Plan::resolve(suite, 1);
         let half = excerpt(&plan, &plan.faults[plan.faults.len() / 2..]);
         Plan::parse("half", &serde_yaml::to_string(&half).unwrap()).unwrap();

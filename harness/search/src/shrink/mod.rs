@@ -37,7 +37,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
-use batch::executor::{Executor, Stop};
+use batch::executor::{Cancelled, Executor};
 use checker::shrink::minimal;
 use checker::{Anomaly, Finding, History, Signature};
 use plan::Plan;
@@ -46,7 +46,7 @@ use rates::Rate;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
 use scenario::scenario_of;
-use story::{Story, Told, with_faults};
+use story::{RunScript, ScriptedOperation, with_faults};
 
 pub use self::rates::is_result;
 
@@ -79,12 +79,12 @@ pub struct Shrink {
 
 /// Which anomaly of a run to shrink. `None` stands for any.
 #[derive(Clone, Copy, Debug)]
-pub struct Wanted<'w> {
+pub struct TargetAnomaly<'w> {
     pub checker: Option<&'w str>,
     pub signature: Option<&'w Signature>,
 }
 
-impl Wanted<'_> {
+impl TargetAnomaly<'_> {
     /// Returns the first of `all` that is wanted, if possible one of the `preferred` checker.
     fn among<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
         let wanted = all.iter().filter(|own| {
@@ -97,7 +97,7 @@ impl Wanted<'_> {
 
 /// The smallest plan that was found.
 #[derive(Clone, Debug)]
-pub struct Smallest {
+pub struct SmallestPlan {
     pub plan: Plan,
     /// The anomaly that the plan shows.
     pub kind: Signature,
@@ -134,9 +134,9 @@ impl Shrink {
         &self,
         mut plan: Plan,
         directory: &RunDirectory,
-        wanted: Wanted<'_>,
+        wanted: TargetAnomaly<'_>,
         tell: &dyn Fn(&str),
-    ) -> Result<Smallest> {
+    ) -> Result<SmallestPlan> {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = batch::read(&directory.findings())?;
         let history = run::judge::read_history(&directory.history())?;
@@ -178,7 +178,7 @@ impl Shrink {
             search.smallest(&history, &anomalies)
         };
         // The error of a failed run refers to its files.
-        if search.failure.as_ref().is_none_or(anyhow::Error::is::<Stop>) {
+        if search.failure.as_ref().is_none_or(anyhow::Error::is::<Cancelled>) {
             let _ = fs::remove_dir_all(&self.scratch);
         }
         // This fails, as intended, if another search still uses the directory.
@@ -205,7 +205,7 @@ fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Signature) -> Vec<An
 
 impl Search<'_> {
     /// Saves the best plan. It is an error if no run has shown the anomaly.
-    fn conclude(self, smallest: Option<Plan>) -> Result<Smallest> {
+    fn conclude(self, smallest: Option<Plan>) -> Result<SmallestPlan> {
         let smaller = smallest.filter(|it| *it != self.plan);
         let Some(plan) = smaller.or_else(|| self.most_frequent()) else {
             let (kind, runs) = (&self.kind, self.tried.len() * self.how.tries);
@@ -222,7 +222,7 @@ impl Search<'_> {
             (self.tell)("no smaller plan has failed, so the result is the whole plan");
         }
         self.save(&plan)?;
-        Ok(Smallest { rate: self.rate_of(&plan), plan, kind: self.kind })
+        Ok(SmallestPlan { rate: self.rate_of(&plan), plan, kind: self.kind })
     }
 
     fn smallest(&mut self, history: &History, anomalies: &[Anomaly]) -> Option<Plan> {
@@ -247,14 +247,17 @@ impl Search<'_> {
         Some(if plan.copies == 1 || self.shows(&alone) == Some(true) { alone } else { plan })
     }
 
-    fn fewer_operations(&mut self, story: &Story) -> Story {
-        let with = |operations: &[Told]| Story { operations: operations.to_vec(), ..story.clone() };
+    fn fewer_operations(&mut self, story: &RunScript) -> RunScript {
+        let with = |operations: &[ScriptedOperation]| RunScript {
+            operations: operations.to_vec(),
+            ..story.clone()
+        };
         let fewest = minimal(&story.operations, |operations| self.shows_story(&with(operations)));
         with(&fewest)
     }
 
-    fn fewer_faults(&mut self, story: &Story) -> Story {
-        let with = |faults: &[PlannedFault]| Story { faults: faults.to_vec(), ..story.clone() };
+    fn fewer_faults(&mut self, story: &RunScript) -> RunScript {
+        let with = |faults: &[PlannedFault]| RunScript { faults: faults.to_vec(), ..story.clone() };
         let faults = self.fewest(&story.faults, |search, faults| search.shows_story(&with(faults)));
         with(&faults)
     }
@@ -302,7 +305,7 @@ impl Search<'_> {
         plan
     }
 
-    fn shows_story(&mut self, story: &Story) -> Option<bool> {
+    fn shows_story(&mut self, story: &RunScript) -> Option<bool> {
         self.shows(&story.plan(&self.plan, self.copies))
     }
 }
@@ -359,7 +362,9 @@ mod tests {
             .map(|(checker, anomaly)| Signature::new(checker, anomaly));
         let chosen = |checker, anomaly: Option<&str>, preferred| {
             let signature = kinds.iter().find(|it| Some(&*it.anomaly) == anomaly);
-            Wanted { checker, signature }.among(&kinds, preferred).map(|kind| kind.anomaly.as_str())
+            TargetAnomaly { checker, signature }
+                .among(&kinds, preferred)
+                .map(|kind| kind.anomaly.as_str())
         };
         assert_eq!(chosen(None, None, None), Some("x"));
         assert_eq!(chosen(None, None, Some("b")), Some("y"));

@@ -13,7 +13,7 @@ use std::time::Duration;
 use checker::notes::Phase;
 use checker::{FaultWindow, Function, History, Operation, Value};
 use plan::schedule::PlannedFault;
-use plan::script::Line;
+use plan::script::ScriptLine;
 use plan::suite::{Phases, Placement};
 use plan::{Plan, PlannedClient};
 
@@ -24,16 +24,16 @@ const TRAIL: Duration = Duration::from_millis(100);
 
 /// The operations and faults of a run, or a part of them.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Story {
+pub(super) struct RunScript {
     /// Operations, ordered by begin.
-    pub(super) operations: Vec<Told>,
+    pub(super) operations: Vec<ScriptedOperation>,
     /// Faults with the times at which they were injected.
     pub(super) faults: Vec<PlannedFault>,
 }
 
 /// One operation, with its client, node and times.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Told {
+pub(super) struct ScriptedOperation {
     workload: usize,
     process: u32,
     node: String,
@@ -46,7 +46,7 @@ pub(super) struct Told {
     pub(super) is_abandoned: bool,
 }
 
-impl Told {
+impl ScriptedOperation {
     /// Returns whether this is the given operation of the history.
     fn is(&self, operation: &Operation) -> bool {
         self.began == Duration::from_nanos(operation.began)
@@ -55,10 +55,10 @@ impl Told {
     }
 }
 
-impl Story {
+impl RunScript {
     /// Returns all operations of clients in a run of `plan`, except for the final reads, which
     /// every run has.
-    pub(super) fn of(plan: &Plan, history: &History) -> Story {
+    pub(super) fn of(plan: &Plan, history: &History) -> RunScript {
         let workload = |key: &str| {
             let prefix = key.split_once(':')?.0;
             plan.suite.workloads.iter().position(|load| load.workload.keyspace() == prefix)
@@ -72,7 +72,7 @@ impl Story {
         let told = |operation: &Operation| {
             let key = operation.key.clone()?;
             let began = Duration::from_nanos(operation.began);
-            Some(Told {
+            Some(ScriptedOperation {
                 workload: workload(&key)?,
                 process: operation.process % plan.clients.len() as u32,
                 node: operation.node.clone()?,
@@ -84,18 +84,18 @@ impl Story {
                 is_abandoned: operation.is_abandoned(),
             })
         };
-        Story {
+        RunScript {
             operations: asked.filter_map(told).collect(),
             faults: struck(plan, &history.faults()),
         }
     }
 
     /// Returns the story of `wanted` alone, without the faults that began after them.
-    pub(super) fn only(&self, wanted: &[Operation]) -> Story {
-        let is_wanted = |told: &&Told| wanted.iter().any(|it| told.is(it));
+    pub(super) fn only(&self, wanted: &[Operation]) -> RunScript {
+        let is_wanted = |told: &&ScriptedOperation| wanted.iter().any(|it| told.is(it));
         let end = wanted.iter().map(|it| it.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
         let faults = self.faults.iter().filter(|it| it.at <= Duration::from_nanos(end));
-        Story {
+        RunScript {
             operations: self.operations.iter().filter(is_wanted).cloned().collect(),
             faults: faults.cloned().collect(),
         }
@@ -112,7 +112,7 @@ impl Story {
 
     /// Returns the story without idle times longer than `gap`. A time is idle if no operation is
     /// running, and no operation or fault begins or ends.
-    pub(super) fn hastened(&self, gap: Duration) -> Story {
+    pub(super) fn hastened(&self, gap: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
         let operations = self.operations.iter().flat_map(|told| [told.began, told.ended]);
         let moments: BTreeSet<Duration> =
@@ -137,9 +137,13 @@ impl Story {
         };
         let operations = self.operations.iter();
         let faults = self.faults.iter();
-        Story {
+        RunScript {
             operations: operations
-                .map(|told| Told { began: to(told.began), ended: to(told.ended), ..told.clone() })
+                .map(|told| ScriptedOperation {
+                    began: to(told.began),
+                    ended: to(told.ended),
+                    ..told.clone()
+                })
                 .collect(),
             faults: faults
                 .map(|fault| {
@@ -164,7 +168,7 @@ impl Story {
                 seats.len() - 1
             });
             let before = self.operations.iter().filter(|other| other.ended <= told.began);
-            script.push(Line {
+            script.push(ScriptLine {
                 at: whole(told.began),
                 after: before.count() as u64,
                 client: client as u32,
@@ -230,7 +234,7 @@ fn struck(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::{Embedded, Suite};
+    use plan::suite::{EmbeddedSuite, Suite};
 
     use super::*;
 
@@ -238,8 +242,8 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    fn told(process: u32, began: u64, ended: u64) -> Told {
-        Told {
+    fn told(process: u32, began: u64, ended: u64) -> ScriptedOperation {
+        ScriptedOperation {
             workload: 0,
             process,
             node: format!("n{}", process + 1),
@@ -253,19 +257,19 @@ mod tests {
     }
 
     fn plan() -> Plan {
-        let text = Embedded::named("ack-one-short").expect("it is embedded").text;
+        let text = EmbeddedSuite::named("ack-one-short").expect("it is embedded").text;
         Plan::resolve(Suite::parse("ack-one-short", text).expect("it is valid"), 1)
     }
 
     #[test]
     fn waits_are_shortened_but_not_those_for_an_answer_and_the_order_stays() {
         let fault = PlannedFault { at: ms(900), lasting: ms(2000), ..plan().faults[0].clone() };
-        let story = Story {
+        let story = RunScript {
             operations: vec![told(0, 1000, 1300), told(1, 2500, 2501)],
             faults: vec![fault],
         };
         let hastened = story.hastened(ms(10));
-        let times = |told: &Told| (told.began, told.ended);
+        let times = |told: &ScriptedOperation| (told.began, told.ended);
         let seen: Vec<_> = hastened.operations.iter().map(times).collect();
         assert_eq!(seen, [(ms(60), ms(360)), (ms(370), ms(371))]);
         assert_eq!((hastened.faults[0].at, hastened.faults[0].end()), (ms(50), ms(381)));
@@ -275,7 +279,7 @@ mod tests {
     fn a_story_becomes_a_valid_plan_whose_lines_wait_for_those_that_had_ended() {
         let of = plan();
         let operations = vec![told(0, 100, 110), told(1, 105, 130), told(0, 120, 140)];
-        let story = Story { operations, faults: of.faults[..1].to_vec() };
+        let story = RunScript { operations, faults: of.faults[..1].to_vec() };
         let plan = story.plan(&of, 7);
         assert_eq!(plan.script.iter().map(|line| line.after).collect::<Vec<_>>(), [0, 0, 1]);
         assert_eq!(plan.script.iter().map(|line| line.client).collect::<Vec<_>>(), [0, 1, 0]);

@@ -1,7 +1,7 @@
 //! `schism bugs`: lists the bugs that can be planted in the store, and the suites that find them.
 
 use clap::Args;
-use plan::suite::Embedded;
+use plan::suite::EmbeddedSuite;
 use store_cli::Failure;
 
 use crate::output::console::print_text;
@@ -26,7 +26,7 @@ pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
     for bug in bundled::Bug::ALL.iter().filter(is_requested) {
         print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
     }
-    match arguments.bug.and_then(|bug| Embedded::named(bug.name())) {
+    match arguments.bug.and_then(|bug| EmbeddedSuite::named(bug.name())) {
         Some(suite) => {
             print_text(&format!("ci/suites/bugs/{}.yaml:\n\n{}", suite.name, suite.text))
         }

@@ -10,7 +10,7 @@ use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::Failure;
 use sweep::matrix::{EMBEDDED, complaints, render, run_cells};
-use sweep::{Cell, Grid, Table, Tally};
+use sweep::{Cell, CellTally, Grid, Table};
 
 use crate::options::execution::conclude;
 use crate::options::search::SearchOptions;
@@ -98,13 +98,13 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let scope = search.executor.scope();
     reporter.add_table(&name, &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
-    let verdict = Verdict::worst(tallies.values().map(Tally::agreement));
+    let verdict = Verdict::worst(tallies.values().map(CellTally::agreement));
     let kept = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
     } else {
         format!("; runs that differ from the prediction are in {}", search.runs.display())
     };
-    let runs: u64 = tallies.values().map(Tally::run_count).sum();
+    let runs: u64 = tallies.values().map(CellTally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
     let (cells, took) = (tallies.len(), begun.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));

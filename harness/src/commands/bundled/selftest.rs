@@ -57,7 +57,7 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     let text = table(&rows);
     reporter.add_table("", &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
-    let verdict = Verdict::worst(rows.iter().map(bundled::selftest::Row::verdict));
+    let verdict = Verdict::worst(rows.iter().map(bundled::selftest::SelftestRow::verdict));
     let kept = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()
     } else {

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::anyhow;
 use batch::Seeds;
-use batch::executor::Stop;
-use batch::subject::{Document, Subject};
+use batch::executor::Cancelled;
+use batch::subject::{RunSubject, SubjectFile};
 use checker::Verdict;
 use clap::Args;
 use cluster::network_mode::NetworkMode;
@@ -77,11 +77,11 @@ fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8
                 "a plan has its own seed: use --times, not --seeds"
             )));
         }
-        Ok(plan) => Document::Plan(plan),
-        Err(_) => Document::Suite(load_suite(&arguments.what)?),
+        Ok(plan) => SubjectFile::Plan(plan),
+        Err(_) => SubjectFile::Suite(load_suite(&arguments.what)?),
     };
-    match search(&Subject::new(&arguments.what, document), arguments, reporter) {
-        Err(failure) if failure.error.is::<Stop>() => {
+    match search(&RunSubject::new(&arguments.what, document), arguments, reporter) {
+        Err(failure) if failure.error.is::<Cancelled>() => {
             conclude(Verdict::Unknown, Err(failure.error))
         }
         result => result,
@@ -89,7 +89,7 @@ fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8
 }
 
 fn search(
-    subject: &Subject,
+    subject: &RunSubject,
     arguments: &BisectArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {

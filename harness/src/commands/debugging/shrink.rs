@@ -9,7 +9,7 @@ use cluster::network_mode::NetworkMode;
 use plan::words::duration_or_seconds;
 use results::batch::Run;
 use results::{Bundle, shell_word};
-use search::shrink::{NoViolation, Shrink, Smallest, Wanted, faults_of, told};
+use search::shrink::{NoViolation, Shrink, SmallestPlan, TargetAnomaly, faults_of, told};
 use store_cli::{Failure, OutputGuard};
 
 use crate::options::execution::ExecutorOptions;
@@ -88,9 +88,9 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         out: out.clone(),
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
-    let wanted = Wanted { checker: arguments.checker.as_deref(), signature: None };
+    let wanted = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
     let smallest = how.carry_out(plan, &directory, wanted, &print_error);
-    let Smallest { plan, kind, rate } = smallest.map_err(|error| {
+    let SmallestPlan { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
     let size = told(&plan);

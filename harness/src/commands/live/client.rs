@@ -5,7 +5,9 @@ use std::os::unix::net::UnixStream;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
-use run::nemesis::control::{Answer, Attachment, CallError, PROTOCOL_VERSION, Reply, Request};
+use run::nemesis::control::{
+    Attachment, CallError, ControlAnswer, ControlReply, ControlRequest, PROTOCOL_VERSION,
+};
 use store_cli::Failure;
 
 use super::sockets::{SocketDirectory, parse_name};
@@ -48,12 +50,12 @@ pub(super) struct ControlClient {
 }
 
 impl ControlClient {
-    pub(super) fn call(&self, request: &Request) -> Result<Answer, Failure> {
+    pub(super) fn call(&self, request: &ControlRequest) -> Result<ControlAnswer, Failure> {
         self.receive(&self.send(request)?)
     }
 
     /// Returns the connection on which the reply will arrive, once the cluster is ready.
-    pub(super) fn send(&self, request: &Request) -> Result<UnixStream, Failure> {
+    pub(super) fn send(&self, request: &ControlRequest) -> Result<UnixStream, Failure> {
         let request = serde_json::to_string(request).map_err(Failure::harness)?;
         let sent = self.sockets.connect(&self.name).and_then(|mut stream| {
             stream.write_all(format!("{PROTOCOL_VERSION} {request}\n").as_bytes()).map(|()| stream)
@@ -62,18 +64,18 @@ impl ControlClient {
             .map_err(Failure::harness)
     }
 
-    pub(super) fn receive(&self, connection: &UnixStream) -> Result<Answer, Failure> {
+    pub(super) fn receive(&self, connection: &UnixStream) -> Result<ControlAnswer, Failure> {
         let Some(Ok(line)) = BufReader::new(connection).lines().next() else {
             return Err(Failure::harness(anyhow!("the cluster {} has stopped", self.name)));
         };
-        let reply: Reply = serde_json::from_str(&line).map_err(Failure::harness)?;
+        let reply: ControlReply = serde_json::from_str(&line).map_err(Failure::harness)?;
         reply.map_err(|error| match error {
             CallError::Refused(_) => Failure::usage(error),
             CallError::Failed(_) => Failure { code: CALL_FAILED, error: error.into() },
         })
     }
 
-    /// Receives the reply to [`Request::Attach`].
+    /// Receives the reply to [`ControlRequest::Attach`].
     pub(super) fn receive_attachment(
         &self,
         connection: &UnixStream,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::anyhow;
 use clap::Args;
 use plan::words::duration_or_seconds;
-use run::nemesis::control::{Answer, Request, StepRequest};
+use run::nemesis::control::{ControlAnswer, ControlRequest, StepRequest};
 use run::pipeline::without_repeated_causes;
 use run::progress::status_line;
 use serde_json::json;
@@ -74,14 +74,14 @@ pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
     result.map(|_| 0)
 }
 
-fn call(arguments: &CtlArguments) -> Result<Answer, Failure> {
+fn call(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
     let client = arguments.cluster.find().map_err(Failure::usage)?;
     let request = match (arguments.call.as_str(), &arguments.arguments[..]) {
-        ("status", []) => Request::Status,
+        ("status", []) => ControlRequest::Status,
         ("status", _) => return Err(Failure::usage(anyhow!("`status` takes no arguments"))),
-        ("show", [key]) => Request::Show { key: key.clone() },
+        ("show", [key]) => ControlRequest::Show { key: key.clone() },
         ("show", _) => return Err(Failure::usage(anyhow!("`show` takes one key"))),
-        (call, words) => Request::Step(StepRequest {
+        (call, words) => ControlRequest::Step(StepRequest {
             step: steps::parse(call, words, &node_names(&client)?).map_err(Failure::usage)?,
             timeout: arguments.timeout,
             waits: !arguments.no_wait,
@@ -91,12 +91,14 @@ fn call(arguments: &CtlArguments) -> Result<Answer, Failure> {
 }
 
 fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {
-    let attachment = client.receive_attachment(&client.send(&Request::Attach)?)?;
+    let attachment = client.receive_attachment(&client.send(&ControlRequest::Attach)?)?;
     Ok(attachment.nodes.into_iter().map(|(name, _)| name).collect())
 }
 
 /// Shows the elapsed time while `work` takes long.
-fn with_progress(work: &dyn Fn() -> Result<Answer, Failure>) -> Result<Answer, Failure> {
+fn with_progress(
+    work: &dyn Fn() -> Result<ControlAnswer, Failure>,
+) -> Result<ControlAnswer, Failure> {
     const LOG_INTERVAL: Duration = Duration::from_secs(15);
     let start = Instant::now();
     std::thread::scope(|scope| {

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::Args;
-use run::nemesis::control::Request;
+use run::nemesis::control::ControlRequest;
 use store_cli::Failure;
 
 use super::attach::{command_or_shell, run_attached};
@@ -23,7 +23,7 @@ pub(crate) struct ExecArguments {
 
 pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
     let client = arguments.cluster.find().map_err(Failure::usage)?;
-    let connection = client.send(&Request::Attach)?;
+    let connection = client.send(&ControlRequest::Attach)?;
     let attachment = client.receive_attachment(&connection)?;
     let mut command = command_or_shell(&arguments.command);
     run_attached(&mut command, &client, &attachment, &connection).map(|it| it.code)

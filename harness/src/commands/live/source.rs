@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 use plan::registry;
 use plan::suite::known_failures::KEYSPACE_PREFIX;
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use plan::suite::{NODES_MAX, OF_TARGETS, Suite};
 use plan::targets::TargetSpec;
 use plan::through_yaml::parse_entry;
@@ -28,7 +28,7 @@ pub(super) fn is_target(source: &str) -> bool {
 }
 
 /// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
-pub(super) fn load(sources: &[String], values: &Values) -> Result<Suite> {
+pub(super) fn load(sources: &[String], values: &VariableValues) -> Result<Suite> {
     let mut suite = match sources {
         [source] if source != BUNDLED && !is_target(source) => of_file(source, values)?,
         _ if !values.is_empty() => bail!("--set needs a suite, not a target"),
@@ -46,10 +46,10 @@ pub(super) fn load(sources: &[String], values: &Values) -> Result<Suite> {
 }
 
 fn parse(name: &str, text: &str) -> Result<Suite> {
-    parse_with(name, text, &Values::new())
+    parse_with(name, text, &VariableValues::new())
 }
 
-fn parse_with(name: &str, text: &str, values: &Values) -> Result<Suite> {
+fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> {
     let keys = yaml::parse::<Value>(text).unwrap_or_default();
     let mut text = text.to_owned();
     // Editing the text keeps the line numbers of errors.
@@ -111,7 +111,7 @@ fn of_targets(names: &[String]) -> Result<Suite> {
     Ok(suite)
 }
 
-fn of_file(source: &str, values: &Values) -> Result<Suite> {
+fn of_file(source: &str, values: &VariableValues) -> Result<Suite> {
     let text = match suite_text(source) {
         Err(_) if !Path::new(source).exists() => bail!(
             "`{source}` is no file, target or embedded suite; see `schism targets` and `schism suites`. \
@@ -178,7 +178,7 @@ mod tests {
         let suites = EMBEDDED.iter().chain(OF_TARGETS).map(|it| it.name);
         for source in suites.chain(registry::ready_made().iter().map(|it| it.name)).chain([BUNDLED])
         {
-            let mut suite = load(&[source.to_owned()], &Values::new()).unwrap();
+            let mut suite = load(&[source.to_owned()], &VariableValues::new()).unwrap();
             separate_keyspaces(&mut suite).unwrap();
             validate(&suite).unwrap_or_else(|error| panic!("{source}: {error}"));
         }

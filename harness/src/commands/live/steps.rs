@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
-use plan::fault::selector::{Selector, State};
+use plan::fault::selector::{NodeState, Selector};
 use plan::registry;
 use run::nemesis::control::ALL_FAULTS;
 use serde_json::{Value, json};
@@ -85,7 +85,9 @@ fn selectors(words: &[String]) -> Vec<&str> {
 fn is_plural(selector: &str) -> bool {
     matches!(
         Selector::parse(selector),
-        Selector::All | Selector::Role(_) | Selector::State(State::Followers | State::Others, _)
+        Selector::All
+            | Selector::Role(_)
+            | Selector::State(NodeState::Followers | NodeState::Others, _)
     )
 }
 

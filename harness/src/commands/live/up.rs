@@ -16,16 +16,16 @@ use clap::{Args, ValueEnum};
 use cluster::network_mode::NetworkMode;
 use itertools::Itertools as _;
 use plan::Plan;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::references::to_yaml;
-use plan::scenario::live::Recording;
+use plan::scenario::live::LiveRecording;
 use plan::suite::{Suite, store_options};
 use plan::targets::Capability;
 use results::batch::Status;
 use results::{RunDirectory, shell_word};
-use run::nemesis::control::{Attachment, Outcome, Request, Session};
+use run::nemesis::control::{Attachment, ControlRequest, LiveSession, SessionOutcome};
 use run::pipeline::{run_cluster, setup};
-use run::progress::Progress;
+use run::progress::ProgressDisplay;
 use sandbox::isolation::attach::{Background, NetworkAccess};
 use store_cli::{Failure, HARNESS_FAILED};
 
@@ -116,7 +116,8 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
         let (name, listener) =
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
-        let without_steps = Plan::resolve(Recording::default().to_suite(&plan.suite), plan.seed);
+        let without_steps =
+            Plan::resolve(LiveRecording::default().to_suite(&plan.suite), plan.seed);
         let directory = create_directory(&without_steps, &arguments.runs, reporter)?;
         let launch = PendingSession { arguments, suite, plan, directory };
         let Some(harness) = Background::fork().map_err(Failure::harness)? else {
@@ -164,15 +165,15 @@ impl UpArguments {
     }
 
     /// Returns the tags of the faults for which the cluster must be prepared.
-    fn fault_tags(&self, suite: &Suite) -> Vec<Tag> {
-        let mut tags = vec![Tag::CutsLinks, Tag::ChangesMembers];
+    fn fault_tags(&self, suite: &Suite) -> Vec<FaultTag> {
+        let mut tags = vec![FaultTag::CutsLinks, FaultTag::ChangesMembers];
         if !self.without.contains(&FaultPreparation::Clock) {
-            tags.push(Tag::SkewsClock);
+            tags.push(FaultTag::SkewsClock);
         }
         let lacks_fuse =
             suite.cluster.supports(Capability::FileOperations) && !sandbox::disk::has_fuse();
         if !self.without.contains(&FaultPreparation::Disk) && !lacks_fuse {
-            tags.push(Tag::InterceptsDisk);
+            tags.push(FaultTag::InterceptsDisk);
         }
         tags
     }
@@ -181,7 +182,7 @@ impl UpArguments {
 impl PendingSession<'_> {
     /// Runs the user's command once the cluster is ready, and ends the session. The harness reports its own failures.
     fn run_command(&self, client: &ControlClient, harness: &Background) {
-        let Ok(connection) = client.send(&Request::Attach) else { return };
+        let Ok(connection) = client.send(&ControlRequest::Attach) else { return };
         if matches!(harness.await_readable(connection.as_fd()), Ok(false)) {
             return;
         }
@@ -199,7 +200,8 @@ impl PendingSession<'_> {
             return;
         }
         let exit_code = result.as_ref().map_or(HARNESS_FAILED, |it| it.code);
-        if let (Ok(_), Err(failure)) = (client.send(&Request::Finish { exit_code }), result) {
+        if let (Ok(_), Err(failure)) = (client.send(&ControlRequest::Finish { exit_code }), result)
+        {
             print_error(&failure_text(&failure));
         }
     }
@@ -234,7 +236,7 @@ impl PendingSession<'_> {
 
     fn run_harness(&self, listener: UnixListener, reporter: &mut Reporter) -> Result<u8, Failure> {
         let PendingSession { arguments, plan, directory, .. } = self;
-        let session = Session {
+        let session = LiveSession {
             listener,
             scenario: plan.live_scenario().expect("the plan is that of a session").clone(),
             outer_process: std::process::id(),
@@ -243,9 +245,9 @@ impl PendingSession<'_> {
         };
         let network_mode = setup::enter_prepared(plan, arguments.network_mode, &Terminal)
             .map_err(Failure::harness)?;
-        let progress = Progress::counting(None);
+        let progress = ProgressDisplay::counting(None);
         let ending = run_cluster(plan, directory, network_mode, &progress, Some(&session));
-        let Outcome { recording, exit_code: command_code } =
+        let SessionOutcome { recording, exit_code: command_code } =
             std::mem::take(&mut *session.outcome());
         let plan = self.save(&recording).map_err(|error| match &ending.error {
             // A full disk may be the cause of both.
@@ -270,7 +272,7 @@ impl PendingSession<'_> {
     }
 
     /// Writes the suite that repeats the steps, and the plan of what has run. Returns that plan.
-    fn save(&self, recording: &Recording) -> Result<Plan> {
+    fn save(&self, recording: &LiveRecording) -> Result<Plan> {
         let suite = store_options::to_yaml_without_ignored(&recording.to_suite(&self.suite))?;
         results::write_atomically(&self.directory.path().join(SAVED_SUITE), suite.as_bytes())?;
         let plan = Plan::resolve(recording.to_suite(&self.plan.suite), self.plan.seed);

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use batch::executor::Stop;
-use batch::subject::{Document, Subject};
+use batch::executor::Cancelled;
+use batch::subject::{RunSubject, SubjectFile};
 use bench::compare::text::{comparison_text, headline};
-use bench::compare::{Comparison, Conditions, Turns, conditions};
+use bench::compare::{AlternatingRuns, Comparison, Conditions, conditions};
 use bench::definition::{Benchmark, Options};
 use checker::{Reason, Undecided, Verdict, Waiver, WaiverSyntax};
 use clap::Args;
@@ -108,7 +108,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
 }
 
 /// Returns the waivers of the command line, and those of the second side's file.
-fn waivers(after: &Subject, arguments: &CompareArguments) -> Vec<Waiver> {
+fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
     [&after.suite().waive[..], &arguments.waive.waivers].concat()
 }
 
@@ -145,21 +145,21 @@ fn report(
 }
 
 /// Loads a suite or a benchmark, with its load.
-fn load(name: &str) -> Result<(Subject, Conditions), Failure> {
+fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
     let Some(text) = suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
         let suite = load_suite(name)?;
         let conditions = Conditions::of_suite(&suite);
-        return Ok((Subject::new(name, Document::Suite(suite)), conditions));
+        return Ok((RunSubject::new(name, SubjectFile::Suite(suite)), conditions));
     };
     let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
     let conditions = Conditions::planned(&benchmark.description(), None);
     let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
-    Ok((Subject::new(name, Document::Benchmark(benchmark.suite, file)), conditions))
+    Ok((RunSubject::new(name, SubjectFile::Benchmark(benchmark.suite, file)), conditions))
 }
 
 /// Runs both sides alternately below `runs`, and compares them.
 fn run_both(
-    [before, after]: [Subject; 2],
+    [before, after]: [RunSubject; 2],
     runs: PathBuf,
     arguments: &CompareArguments,
     reporter: &mut Reporter,
@@ -170,7 +170,7 @@ fn run_both(
         return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
     }
     print_error(&format!("the runs are in {}", runs.display()));
-    let turns = Turns {
+    let turns = AlternatingRuns {
         before: Some(before),
         after,
         seeds,
@@ -182,7 +182,8 @@ fn run_both(
         print_error(&format!("round {completed} of {rounds} done"));
     });
     let [before, after] = turns.sides();
-    let has_failed = result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Stop::TimeLimit));
+    let has_failed =
+        result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Cancelled::TimeLimit));
     if has_failed && completed > 0 {
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));

@@ -7,7 +7,7 @@ use batch::read;
 use clap::Args;
 use results::marks::Coverage;
 use results::{RunDirectory, Summary};
-use search::explore::State;
+use search::explore::ExplorationState;
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
@@ -55,8 +55,8 @@ fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
 /// Adds the marks of a run or an exploration. Returns whether `directory` is one.
 fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
     let summary = RunDirectory::open(directory)?.summary();
-    if directory.join(State::FILE).is_file() {
-        coverage.merge(State::load(directory)?.results.coverage);
+    if directory.join(ExplorationState::FILE).is_file() {
+        coverage.merge(ExplorationState::load(directory)?.results.coverage);
     } else if summary.is_file() {
         coverage.merge(Coverage::of(&read::<Summary>(&summary)?.marks));
     } else {

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use clap::Args;
-use plan::fault::{Entry, FaultKind, Parameter};
+use plan::fault::{CatalogueEntry, FaultKind, FaultParameter};
 use plan::registry;
 use store_cli::Failure;
 
@@ -43,18 +43,18 @@ pub(crate) struct FaultsArguments {
     markdown: bool,
 }
 
-fn catalogue() -> impl Iterator<Item = &'static Entry> {
-    static ENTRIES: LazyLock<Vec<Entry>> =
+fn catalogue() -> impl Iterator<Item = &'static CatalogueEntry> {
+    static ENTRIES: LazyLock<Vec<CatalogueEntry>> =
         LazyLock::new(|| registry::faults().map(FaultKind::entry).collect());
     ENTRIES.iter()
 }
 
-fn name(entry: &Entry) -> &'static str {
+fn name(entry: &CatalogueEntry) -> &'static str {
     entry.kind
 }
 
 /// Returns what the fault needs of a target, as a sentence.
-fn requirements(entry: &Entry) -> Option<String> {
+fn requirements(entry: &CatalogueEntry) -> Option<String> {
     let needs: Vec<_> =
         registry::fault(entry.kind)?.info.requires.iter().map(|it| it.description()).collect();
     (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
@@ -66,10 +66,10 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
         print_text(markdown().trim_end())?;
         return Ok(0);
     }
-    let is_asked = |entry: &&Entry| {
+    let is_asked = |entry: &&CatalogueEntry| {
         arguments.kind.as_ref().is_none_or(|kind| kind == entry.kind || kind == name(entry))
     };
-    let entries: Vec<&Entry> = catalogue().filter(is_asked).collect();
+    let entries: Vec<&CatalogueEntry> = catalogue().filter(is_asked).collect();
     if let (Some(kind), []) = (&arguments.kind, entries.as_slice()) {
         let known: Vec<&str> = catalogue().map(name).collect();
         let known = known.join(", ");
@@ -86,7 +86,7 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
-fn describe_fault(entry: &Entry) -> String {
+fn describe_fault(entry: &CatalogueEntry) -> String {
     let mut text = paragraph(name(entry), entry.what);
     text.extend(requirements(entry).map(|it| paragraph("", &it)));
     for parameter in entry.parameters {
@@ -121,18 +121,18 @@ fn markdown() -> String {
 }
 
 /// Whether the page on suites describes this parameter, because it means the same as for `kill`.
-fn is_common(parameter: &Parameter) -> bool {
+fn is_common(parameter: &FaultParameter) -> bool {
     let mut common = catalogue().filter(|it| it.kind == "kill").flat_map(|it| it.parameters);
     ["nodes", "at-once"].contains(&parameter.name) && common.any(|it| it.means == parameter.means)
 }
 
-fn section(entry: &Entry) -> String {
-    let Entry { what, parameters, evidence, example, .. } = entry;
+fn section(entry: &CatalogueEntry) -> String {
+    let CatalogueEntry { what, parameters, evidence, example, .. } = entry;
     let kind = name(entry);
     let first = catalogue().find(|it| it.evidence == *evidence).map(name).filter(|it| *it != kind);
     let evidence = first.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
     let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
-    let row = |it: &Parameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
+    let row = |it: &FaultParameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
     let rows: String = parameters.iter().filter(|it| !is_common(it)).map(row).collect();
     let table = match &rows[..] {
         "" => String::new(),

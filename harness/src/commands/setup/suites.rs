@@ -1,7 +1,7 @@
 //! `schism suites`: lists the embedded suites, or prints one.
 
 use clap::Args;
-use plan::suite::{EMBEDDED, Embedded, OF_TARGETS, Suite};
+use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS, Suite};
 use store_cli::Failure;
 
 use crate::output::console::{print_text, style};
@@ -17,7 +17,7 @@ pub(crate) struct SuitesArguments {
 pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
         let known = || EMBEDDED.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
-        let embedded = Embedded::named(name).ok_or_else(|| {
+        let embedded = EmbeddedSuite::named(name).ok_or_else(|| {
             Failure::usage(anyhow::anyhow!(
                 "there is no embedded suite {name:?}; there are {}",
                 known()

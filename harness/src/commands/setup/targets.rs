@@ -2,7 +2,7 @@
 
 use itertools::Itertools as _;
 use plan::registry;
-use plan::suite::{Embedded, OF_TARGETS, Suite};
+use plan::suite::{EmbeddedSuite, OF_TARGETS, Suite};
 use plan::targets::{ResolvedTarget, TargetSpec};
 use sandbox::clock::find_program;
 use store_cli::Failure;
@@ -26,7 +26,7 @@ pub(crate) struct TargetsArguments {
 }
 
 /// Returns the name of the target that a suite tests.
-fn target_of(suite: &Embedded) -> Option<String> {
+fn target_of(suite: &EmbeddedSuite) -> Option<String> {
     Some(Suite::parse(suite.name, suite.text).ok()?.cluster.target_name())
 }
 

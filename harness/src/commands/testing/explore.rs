@@ -9,8 +9,8 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use cluster::network_mode::NetworkMode;
 use plan::suite::NODES_MAX;
-use search::explore::space::{Space, fault_kinds};
-use search::explore::{Explorer, State, lock};
+use search::explore::space::{SearchSpace, fault_kinds};
+use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::Failure;
 
 use crate::options::execution::ExecutorOptions;
@@ -158,13 +158,13 @@ fn stored_kind(name: &str) -> String {
 fn create_exploration(
     arguments: &ExploreArguments,
     reporter: &mut Reporter,
-) -> Result<(PathBuf, File, State), Failure> {
+) -> Result<(PathBuf, File, ExplorationState), Failure> {
     if arguments.shard.is_some() && arguments.seed.is_none() {
         let why =
             "--shard needs --seed or --resume, because each shard would generate a different seed";
         return Err(Failure::usage(anyhow!(why)));
     }
-    let space = Space {
+    let space = SearchSpace {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
         faults: arguments.fault.iter().map(|it| stored_kind(it)).collect(),
@@ -174,7 +174,7 @@ fn create_exploration(
     space.validate().map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
-    Ok((home, lock, State::new(space, seed(arguments.seed)?, arguments.shard)))
+    Ok((home, lock, ExplorationState::new(space, seed(arguments.seed)?, arguments.shard)))
 }
 
 /// Creates the directory of a shard that continues the exploration in `base`.
@@ -183,7 +183,7 @@ fn begin_shard(
     shard: Shard,
     arguments: &ExploreArguments,
     reporter: &mut Reporter,
-) -> Result<(PathBuf, File, State), Failure> {
+) -> Result<(PathBuf, File, ExplorationState), Failure> {
     let (base, state) = load(base).map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
@@ -191,7 +191,10 @@ fn begin_shard(
     Ok((home, lock, state))
 }
 
-fn resume(home: &Path, arguments: &ExploreArguments) -> anyhow::Result<(PathBuf, File, State)> {
+fn resume(
+    home: &Path,
+    arguments: &ExploreArguments,
+) -> anyhow::Result<(PathBuf, File, ExplorationState)> {
     ensure!(
         arguments.runs == Path::new(DEFAULT_RUNS),
         "--resume goes on in its directory, so --runs needs --shard"
@@ -202,16 +205,16 @@ fn resume(home: &Path, arguments: &ExploreArguments) -> anyhow::Result<(PathBuf,
     Ok((home, lock, state))
 }
 
-fn load(home: &Path) -> anyhow::Result<(PathBuf, State)> {
+fn load(home: &Path) -> anyhow::Result<(PathBuf, ExplorationState)> {
     let home = locate(home)?;
-    let state = State::load(&home).context("there is no exploration to resume")?;
+    let state = ExplorationState::load(&home).context("there is no exploration to resume")?;
     Ok((home, state))
 }
 
 /// Returns the exploration at `path`, which may also be the result that holds it.
 fn locate(path: &Path) -> anyhow::Result<PathBuf> {
     let inner = path.join("explore");
-    let home = if inner.join(State::FILE).exists() { &inner } else { path };
+    let home = if inner.join(ExplorationState::FILE).exists() { &inner } else { path };
     // The link `latest` may name another exploration before this one ends.
     home.canonicalize().with_context(|| format!("failed to open {}", home.display()))
 }

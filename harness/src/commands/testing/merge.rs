@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use batch::home;
-use batch::runs::{Record, claim, records};
+use batch::runs::{BatchRecord, claim, records};
 use clap::Args;
 use run::pipeline::without_repeated_causes;
-use search::explore::Parts;
+use search::explore::ExplorationShards;
 use store_cli::Failure;
 
 use crate::output::console::print_error;
@@ -44,8 +44,8 @@ pub(crate) struct MergeArguments {
 
 /// Joins all records in the directories, and prints the result.
 pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
-    let mut whole = Record { merged: true, ..Record::default() };
-    let mut explorations = Parts::default();
+    let mut whole = BatchRecord { merged: true, ..BatchRecord::default() };
+    let mut explorations = ExplorationShards::default();
     for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
         let beside = file
             .iter()
@@ -55,7 +55,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
             whole.join(part.unwrap_or_else(|error| {
                 let why = format!("Not merged: {}.", without_repeated_causes(&error));
-                Record { unread: vec![why], ..Record::default() }
+                BatchRecord { unread: vec![why], ..BatchRecord::default() }
             }));
         }
     }
@@ -94,7 +94,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
 /// Returns the records in and below `directory`. If there is none, that is the one error.
 fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
     let found = records(directory).and_then(|files| {
-        let (shown, name) = (directory.display(), Record::FILE);
+        let (shown, name) = (directory.display(), BatchRecord::FILE);
         ensure!(
             !files.is_empty(),
             "{shown} has no {name}, which the option `--results DIR` writes"
@@ -104,8 +104,12 @@ fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
     found.map_or_else(|error| vec![Err(error)], |files| files.into_iter().map(Ok).collect())
 }
 
-fn read(file: &Path) -> Result<Record> {
-    let parsed =
-        || Record::parse(&String::from_utf8(decoding::read(file)?)?, file.parent().unwrap_or(file));
+fn read(file: &Path) -> Result<BatchRecord> {
+    let parsed = || {
+        BatchRecord::parse(
+            &String::from_utf8(decoding::read(file)?)?,
+            file.parent().unwrap_or(file),
+        )
+    };
     parsed().with_context(|| format!("failed to read {}", file.display()))
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use batch::runs::{Batch, Event, Record, Selection};
+use batch::runs::{Batch, BatchEvent, BatchRecord, Selection};
 use clap::ValueEnum;
 use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
@@ -50,10 +50,10 @@ enum NdjsonEvent<'l> {
 
 impl ResultFormat {
     /// Prints an event of `batch`, if this form has a line for it.
-    pub(crate) fn event(self, batch: &Batch, event: &Event<'_>) {
+    pub(crate) fn event(self, batch: &Batch, event: &BatchEvent<'_>) {
         let Batch { selection, directory, .. } = batch;
         match *event {
-            Event::Started(runs) => {
+            BatchEvent::Started(runs) => {
                 self.line(&NdjsonEvent::BatchStarted {
                     format: NDJSON_VERSION,
                     selection,
@@ -61,10 +61,10 @@ impl ResultFormat {
                     directory,
                 });
             }
-            Event::RunStarted(run) => {
+            BatchEvent::RunStarted(run) => {
                 self.line(&NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed });
             }
-            Event::RunEnded(run) => self.run_ended(run),
+            BatchEvent::RunEnded(run) => self.run_ended(run),
         }
     }
 
@@ -75,7 +75,7 @@ impl ResultFormat {
     /// Prints the result: `record`, whose `report` is in `directory`.
     pub(crate) fn conclude(
         self,
-        record: &Record,
+        record: &BatchRecord,
         report: &Report,
         directory: Option<&Path>,
         exit_code: u8,

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
-use batch::executor::{Stop, read_results, signal_count};
-use batch::runs::{Ending, Recorder, ensure_unused};
+use batch::executor::{Cancelled, read_results, signal_count};
+use batch::runs::{BatchRecorder, InvocationEnd, ensure_unused};
 use checker::{Finding, Verdict};
 use jiff::Timestamp;
 use results::RunDirectory;
@@ -29,7 +29,7 @@ pub(crate) struct Reporter {
     output: ResultFormat,
     /// Whether nothing is written or printed.
     is_silent: bool,
-    pub(crate) recorder: Recorder,
+    pub(crate) recorder: BatchRecorder,
     /// The findings so far, if a snapshot needs them.
     pub(crate) collected: Option<CollectedFindings>,
     /// The Markdown report of the last run that was added.
@@ -48,7 +48,7 @@ impl Reporter {
         if output != ResultFormat::Text {
             console::reserve_standard_output();
         }
-        let mut recorder = Recorder::new(&invocation::arguments());
+        let mut recorder = BatchRecorder::new(&invocation::arguments());
         if let Some(directory) = &options.results {
             recorder.claim(directory).map_err(Failure::usage)?;
         }
@@ -250,13 +250,14 @@ impl Reporter {
         let message = error.map(|it| secrets::mask(&without_repeated_causes(it)));
         let verdicts = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
         let verdict = verdicts.into_iter().find(|&it| exit_code(it) == code);
-        let is_signal =
-            |it: &anyhow::Error| it.is::<Interrupted>() || it.downcast_ref() == Some(&Stop::Signal);
+        let is_signal = |it: &anyhow::Error| {
+            it.is::<Interrupted>() || it.downcast_ref() == Some(&Cancelled::Signal)
+        };
         self.recorder.call.ending = match verdict {
-            _ if signal_count() > 0 || error.is_some_and(is_signal) => Ending::Interrupted,
-            Some(_) => Ending::Complete,
-            None if code == WRONG_USAGE => Ending::WrongUsage,
-            None => Ending::Failed,
+            _ if signal_count() > 0 || error.is_some_and(is_signal) => InvocationEnd::Interrupted,
+            Some(_) => InvocationEnd::Complete,
+            None if code == WRONG_USAGE => InvocationEnd::WrongUsage,
+            None => InvocationEnd::Failed,
         };
         match verdict {
             Some(verdict) => self.account_for(verdict, message),

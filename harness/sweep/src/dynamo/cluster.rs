@@ -6,12 +6,12 @@ use anyhow::{Result, bail, ensure};
 use itertools::Itertools as _;
 use plan::impairment::Impairment;
 use plan::registry;
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use plan::suite::{Suite, spread_replicas};
-use plan::targets::{BuiltIn, Capability, Description, TargetSpec};
+use plan::targets::{Capability, Description, ReadyMadeTarget, TargetSpec};
 use results::sweep::dynamo::Datacentre;
 
-use super::{DynamoTable, Subject};
+use super::{DynamoTable, SweepSubject};
 
 const REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
@@ -24,7 +24,7 @@ const DATACENTRE_NAMES: [&str; 4] = ["east", "west", "north", "south"];
 
 /// A suite whose workloads and faults are still to be replaced.
 #[derive(Debug)]
-pub(super) struct Cluster {
+pub(super) struct SweepCluster {
     pub(super) suite: Suite,
     /// The replicas of each key in each data centre.
     pub(super) replicas: Vec<u8>,
@@ -32,7 +32,11 @@ pub(super) struct Cluster {
 
 impl DynamoTable {
     /// Returns the cluster under faults, with `values` for the variables of `subject`.
-    pub(super) fn cluster(&self, subject: &Subject, mut values: Values) -> Result<Cluster> {
+    pub(super) fn cluster(
+        &self,
+        subject: &SweepSubject,
+        mut values: VariableValues,
+    ) -> Result<SweepCluster> {
         let total: u8 = self.datacentres.iter().sum();
         let asked = self.n.or((total > 0).then_some(total));
         let own = subject.variables()?.remove("n");
@@ -63,10 +67,10 @@ impl DynamoTable {
             replicas.len() > 1 || nodes % 2 == 1,
             "--nodes must be odd, so that a partition has a majority"
         );
-        Ok(Cluster { suite, replicas: replicas.into_iter().map(|it| it as u8).collect() })
+        Ok(SweepCluster { suite, replicas: replicas.into_iter().map(|it| it as u8).collect() })
     }
 
-    fn place_nodes(&self, suite: &mut Suite, subject: &Subject, n: u8) -> Result<()> {
+    fn place_nodes(&self, suite: &mut Suite, subject: &SweepSubject, n: u8) -> Result<()> {
         if !self.datacentres.is_empty() {
             ensure!(
                 (2..=DATACENTRE_NAMES.len()).contains(&self.datacentres.len()),
@@ -126,7 +130,7 @@ impl DynamoTable {
 /// Gives each key of another target `asked` replicas, and returns how many it has.
 fn set_replicas(suite: &mut Suite, asked: Option<usize>) -> Result<usize> {
     let own = suite.cluster.own_target();
-    let base = own.like.as_deref().and_then(registry::built_in).map(BuiltIn::description);
+    let base = own.like.as_deref().and_then(registry::built_in).map(ReadyMadeTarget::description);
     let templates = serde_json::to_string(&own.over(base.unwrap_or_default()))?;
     let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
     if asked.is_some() && reference.is_match(&templates) {
@@ -144,7 +148,7 @@ fn set_replicas(suite: &mut Suite, asked: Option<usize>) -> Result<usize> {
     }
 }
 
-impl Cluster {
+impl SweepCluster {
     pub(super) fn n(&self) -> u8 {
         self.replicas.iter().sum()
     }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use plan::targets::Quorums;
 use plan::words::{duration_or_seconds, named};
 use results::sweep::dynamo::{Experiment, Keyspace, Setup, TargetFacts};
@@ -22,9 +22,9 @@ use run::quiesce::SETTLE;
 use settings::Quorum;
 use workloads::Level;
 
-use self::cluster::Cluster;
-use self::subject::Control;
-pub use self::subject::Subject;
+use self::cluster::SweepCluster;
+use self::subject::QuorumControl;
+pub use self::subject::SweepSubject;
 use super::{Fault, Grid};
 
 /// The default operations per second of a configuration, on a lightweight target.
@@ -102,17 +102,17 @@ pub struct DynamoTable {
 /// The options, resolved for one subject.
 struct Experiments<'a> {
     options: &'a DynamoTable,
-    subject: &'a Subject,
-    cluster: Cluster,
-    control: Control,
+    subject: &'a SweepSubject,
+    cluster: SweepCluster,
+    control: QuorumControl,
     quorums: Quorums,
 }
 
 impl DynamoTable {
     /// Returns what is measured on `subject`, and the cells to run.
-    pub fn compose(&self, subject: &Subject) -> Result<(Setup, Grid)> {
-        let (control, quorums) = subject.control(&subject.parse(&Values::new())?)?;
-        let cluster = self.cluster(subject, Values::new())?;
+    pub fn compose(&self, subject: &SweepSubject) -> Result<(Setup, Grid)> {
+        let (control, quorums) = subject.control(&subject.parse(&VariableValues::new())?)?;
+        let cluster = self.cluster(subject, VariableValues::new())?;
         let experiments = Experiments { options: self, subject, cluster, control, quorums };
         experiments.validate()?;
         let setup = experiments.setup();
@@ -124,7 +124,7 @@ impl DynamoTable {
 impl Experiments<'_> {
     /// Whether the suite's keyspaces set the quorums and the conflict policy.
     fn has_keyspaces(&self) -> bool {
-        self.control == Control::Keyspace
+        self.control == QuorumControl::Keyspace
     }
 
     fn is_lightweight(&self) -> bool {

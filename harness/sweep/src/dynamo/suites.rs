@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use itertools::Itertools as _;
-use plan::suite::variables::Values;
+use plan::suite::variables::VariableValues;
 use plan::suite::{Load, Suite, Timeouts, validate};
 use results::sweep::Expected;
 use results::sweep::dynamo::{Experiment, Keyspace, Setup};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use serde_yaml::with::singleton_map_recursive;
 use workloads::WorkloadSpec;
 
-use super::{Control, Experiments};
+use super::{Experiments, QuorumControl};
 use crate::faults::Column;
 use crate::grid::heading;
 use crate::prediction::Prediction;
@@ -46,7 +46,7 @@ impl Experiments<'_> {
         for row in self.rows(&setup.keyspaces) {
             let first = row.keyspaces[0];
             let suite = self.base_suite(first)?;
-            if self.control == Control::Variables {
+            if self.control == QuorumControl::Variables {
                 let equal = clusters.iter().find(|it| it.1.cluster == suite.cluster);
                 let other = equal.map_or(first.sizes(), |it| it.0.clone());
                 ensure!(
@@ -86,7 +86,7 @@ impl Experiments<'_> {
                 Experiment::Availability => it.quorum(),
                 _ => "carts",
             };
-            let is_own_row = self.control == Control::Variables;
+            let is_own_row = self.control == QuorumControl::Variables;
             if is_own_row { format!("{experiment} {}", it.sizes()) } else { experiment.to_owned() }
         };
         let rows =
@@ -99,11 +99,12 @@ impl Experiments<'_> {
 
     /// Returns the subject's suite, with the quorums of `keyspace` if its variables set them.
     fn base_suite(&self, keyspace: Keyspace) -> Result<Suite> {
-        if self.control != Control::Variables {
+        if self.control != QuorumControl::Variables {
             return Ok(self.cluster.suite.clone());
         }
         let levels = keyspace.levels().map(|it| it.to_string());
-        let values: Values = ["r", "w"].map(str::to_owned).into_iter().zip(levels).collect();
+        let values: VariableValues =
+            ["r", "w"].map(str::to_owned).into_iter().zip(levels).collect();
         let cluster = self.options.cluster(self.subject, values);
         let cluster = cluster.map_err(|it| anyhow!("with {}: {it}", keyspace.sizes()))?;
         ensure!(cluster.replicas == self.cluster.replicas, "N must not depend on `r` or `w`");
@@ -263,7 +264,7 @@ impl Experiments<'_> {
                 options["conflicts"] = json!(own.conflicts);
             }
         }
-        if self.control == Control::Request {
+        if self.control == QuorumControl::Request {
             [options["r"], options["w"]] = keyspace.levels().map(|it| json!(it.to_string()));
         }
         json!({ "register": options })

@@ -21,7 +21,7 @@ phases: { warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s }
 ";
 
 fn compose(options: &str) -> Result<(Setup, Grid)> {
-    grid_of(&Subject::target("schism"), options)
+    grid_of(&SweepSubject::target("schism"), options)
 }
 
 /// Returns the keyspaces in which theory guarantees fresh reads under faults.
@@ -37,7 +37,7 @@ fn guaranteed(setup: &Setup, grid: &Grid) -> String {
     keyspaces.filter(|it| is_guaranteed(&it.name())).map(|it| it.sizes()).join(", ")
 }
 
-fn grid_of(subject: &Subject, options: &str) -> Result<(Setup, Grid)> {
+fn grid_of(subject: &SweepSubject, options: &str) -> Result<(Setup, Grid)> {
     let command = DynamoTable::augment_args(clap::Command::new("dynamo").no_binary_name(true));
     DynamoTable::from_arg_matches(&command.try_get_matches_from(options.split_whitespace())?)?
         .compose(subject)
@@ -92,7 +92,7 @@ fn extreme_options_give_valid_suites_or_name_the_option() {
 
 #[test]
 fn quorums_of_requests_share_a_cluster_whose_faults_outlast_failure_detection() {
-    let (setup, grid) = grid_of(&Subject::target("cassandra"), "").unwrap();
+    let (setup, grid) = grid_of(&SweepSubject::target("cassandra"), "").unwrap();
     let workloads = grid.cells.iter().map(|it| it.suite.workloads.len()).collect_vec();
     assert_eq!(workloads, [9; 3]);
     assert_eq!(
@@ -110,14 +110,14 @@ fn quorums_of_requests_share_a_cluster_whose_faults_outlast_failure_detection() 
 
 #[test]
 fn a_target_that_does_not_declare_strict_quorums_gets_no_guarantee() {
-    let (setup, grid) = grid_of(&Subject::target("couchdb"), "").unwrap();
+    let (setup, grid) = grid_of(&SweepSubject::target("couchdb"), "").unwrap();
     assert_eq!(guaranteed(&setup, &grid), "");
 }
 
 #[test]
 fn with_two_data_centres_only_global_quorums_are_guaranteed() {
     for target in ["schism", "cassandra"] {
-        let (setup, grid) = grid_of(&Subject::target(target), "--datacentres 3,2").unwrap();
+        let (setup, grid) = grid_of(&SweepSubject::target(target), "--datacentres 3,2").unwrap();
         assert_eq!(setup.replicas(), [3, 2]);
         assert_eq!(guaranteed(&setup, &grid), "R=QUORUM W=QUORUM");
         let faults = grid.faults.iter().map(|it| &it.name).join(", ");
@@ -128,7 +128,7 @@ fn with_two_data_centres_only_global_quorums_are_guaranteed() {
 #[test]
 fn variables_give_each_setting_a_cluster_of_its_own() {
     let (setup, grid) =
-        grid_of(&Subject::suite("s.yaml", SUITE), "--n 4 --r 1,3 --w 2 --fault kill").unwrap();
+        grid_of(&SweepSubject::suite("s.yaml", SUITE), "--n 4 --r 1,3 --w 2 --fault kill").unwrap();
     assert_eq!((setup.n, setup.nodes), (4, 5));
     assert_eq!(guaranteed(&setup, &grid), "R=3 W=2");
     let commands = grid.cells.iter().map(|it| it.suite.cluster.own_target().start[1..].join(""));
@@ -137,16 +137,16 @@ fn variables_give_each_setting_a_cluster_of_its_own() {
 
 #[test]
 fn a_subject_that_would_ignore_n_r_or_w_is_refused() {
-    let suite = |from, to| Subject::suite("s.yaml", &SUITE.replace(from, to));
+    let suite = |from, to| SweepSubject::suite("s.yaml", &SUITE.replace(from, to));
     let other_client =
         "{ suite: s, workloads: [], phases: { warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s },
         cluster: { nodes: 3, target: { like: cassandra, client: { command: [mine] } } } }";
     for (subject, options, reason) in [
-        (Subject::target("etcd"), "", "does not say how"),
-        (Subject::suite("s.yaml", other_client), "", "does not say how"),
-        (Subject::target("couchdb"), "--r QUORUM", "--r cannot be QUORUM"),
-        (Subject::target("cassandra"), "--lasting 10s", "outlast"),
-        (Subject::target("cassandra"), "--quorum sloppy", "bundled store"),
+        (SweepSubject::target("etcd"), "", "does not say how"),
+        (SweepSubject::suite("s.yaml", other_client), "", "does not say how"),
+        (SweepSubject::target("couchdb"), "--r QUORUM", "--r cannot be QUORUM"),
+        (SweepSubject::target("cassandra"), "--lasting 10s", "outlast"),
+        (SweepSubject::target("cassandra"), "--quorum sloppy", "bundled store"),
         (suite("replicas: '{{n}}'", ""), "", "holds each key on 5 nodes"),
         (suite("'{{w}}'", "'{{w > 1}}'"), "", "give the same cluster"),
     ] {

@@ -8,13 +8,13 @@ mod text;
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use batch::Outcome;
-use batch::seed_search::{NextRun, Progress, Search};
+use batch::RunOutcome;
+use batch::seed_search::{NextRun, SearchProgress, SeedSearch};
 use checker::Verdict;
 
 pub use self::text::{complaints, render};
 use super::prediction::Prediction;
-use super::{Grid, Tally};
+use super::{CellTally, Grid};
 
 /// The table embedded in the binary.
 pub const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");
@@ -22,15 +22,15 @@ pub const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");
 /// Runs the cells with these `numbers`, and calls `print` with a line for each. Returns the results so far, and
 /// whether all cells were run.
 pub fn run_cells<'g>(
-    search: &Search,
+    search: &SeedSearch,
     grid: &'g Grid,
     numbers: &[usize],
     print: impl Fn(&str),
-) -> (BTreeMap<usize, Tally<'g>>, Result<()>) {
+) -> (BTreeMap<usize, CellTally<'g>>, Result<()>) {
     let mut tallies = BTreeMap::new();
     let work = |&number: &usize| {
         let cell = &grid.cells[number];
-        search.repeat(&cell.suite, &cell.write_suite(&search.runs)?, Tally::new(cell))
+        search.repeat(&cell.suite, &cell.write_suite(&search.runs)?, CellTally::new(cell))
     };
     let result = search.executor.for_each(numbers.iter().copied(), work, |number, tally| {
         print(&format!("{}/{}  {}", tallies.len() + 1, numbers.len(), text::progress(&tally)));
@@ -40,7 +40,7 @@ pub fn run_cells<'g>(
     (tallies, result)
 }
 
-impl Tally<'_> {
+impl CellTally<'_> {
     /// Returns whether the runs agree with all predictions of the cell.
     pub fn agreement(&self) -> Verdict {
         Verdict::worst(self.cell.predictions.iter().map(|it| self.agreement_with(it)))
@@ -59,9 +59,9 @@ impl Tally<'_> {
     }
 }
 
-impl Progress for Tally<'_> {
+impl SearchProgress for CellTally<'_> {
     /// The seeds of `search` test the properties that should hold. The search for a violation continues past them.
-    fn next_run(&self, search: &Search) -> Option<NextRun> {
+    fn next_run(&self, search: &SeedSearch) -> Option<NextRun> {
         let runs = self.run_count();
         let needs_run = |prediction: &Prediction| {
             if prediction.holds() {
@@ -75,7 +75,7 @@ impl Progress for Tally<'_> {
             .then(|| NextRun { seed, directory_name: seed.to_string() })
     }
 
-    fn record(&mut self, seed: u64, outcome: &Outcome) {
+    fn record(&mut self, seed: u64, outcome: &RunOutcome) {
         self.add(seed, outcome);
     }
 

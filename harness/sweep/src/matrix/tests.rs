@@ -166,7 +166,7 @@ fn predicting(predictions: &str) -> Grid {
 
 #[test]
 fn a_violation_is_searched_until_the_timeout_and_a_property_that_holds_gets_every_seed() {
-    let search = Search {
+    let search = SeedSearch {
         seeds: "2".parse().unwrap(),
         timeout: Duration::from_secs(12),
         runs: "runs".into(),
@@ -180,7 +180,7 @@ fn a_violation_is_searched_until_the_timeout_and_a_property_that_holds_gets_ever
         ("LIN✓", Valid, Unknown, (2, Unknown)),
     ] {
         let grid = predicting(prediction);
-        let mut tally = Tally::new(&grid.cells[1]);
+        let mut tally = CellTally::new(&grid.cells[1]);
         while let Some(run) = tally.next_run(&search) {
             tally.add(run.seed, &outcome(&[("linearizability", verdict), ("faults", faults)]));
         }
@@ -191,7 +191,7 @@ fn a_violation_is_searched_until_the_timeout_and_a_property_that_holds_gets_ever
 #[test]
 fn a_run_that_finds_a_violation_is_never_inconclusive() {
     let grid = predicting("LIN✓");
-    let mut tally = Tally::new(&grid.cells[1]);
+    let mut tally = CellTally::new(&grid.cells[1]);
     for (seed, verdict, faults) in [(1, Valid, Unknown), (2, Valid, Valid), (3, Invalid, Unknown)] {
         tally.add(seed, &outcome(&[("linearizability", verdict), ("faults", faults)]));
     }
@@ -221,7 +221,7 @@ columns:
 ";
     let grid = parse(table).unwrap();
     let tally = |number: usize, findings: &[_]| {
-        let mut tally = Tally::new(&grid.cells[number]);
+        let mut tally = CellTally::new(&grid.cells[number]);
         tally.add(7, &outcome(findings));
         (number, tally)
     };

@@ -8,7 +8,7 @@ use itertools::Itertools as _;
 use results::sweep::Expected;
 
 use crate::prediction::Prediction;
-use crate::{Cell, Grid, Tally};
+use crate::{Cell, CellTally, Grid};
 
 /// Prefix of results that theory did not predict.
 const DISAGREES: &str = "!!";
@@ -18,7 +18,7 @@ const LEGEND: &str =
 
 /// Formats the results in `tallies`, which has the numbers of cells as keys. Rows without results
 /// are left out.
-pub fn render(grid: &Grid, tallies: &BTreeMap<usize, Tally<'_>>) -> String {
+pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
     let columns = grid.faults.iter().map(|it| it.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
     for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
@@ -32,7 +32,7 @@ pub fn render(grid: &Grid, tallies: &BTreeMap<usize, Tally<'_>>) -> String {
     text.trim_end().to_owned()
 }
 
-fn marks(cell: &Cell, tally: Option<&Tally<'_>>) -> String {
+fn marks(cell: &Cell, tally: Option<&CellTally<'_>>) -> String {
     match tally {
         None if cell.predictions.is_empty() => "~".to_owned(),
         None => "·".to_owned(),
@@ -41,7 +41,7 @@ fn marks(cell: &Cell, tally: Option<&Tally<'_>>) -> String {
 }
 
 /// Formats the result of one property: `LIN✗`, or `!!LIN✓` if a violation was predicted.
-fn mark(tally: &Tally<'_>, prediction: &Prediction) -> String {
+fn mark(tally: &CellTally<'_>, prediction: &Prediction) -> String {
     let property = &prediction.property;
     let mark = if tally.is_violated(prediction) { '✗' } else { '✓' };
     match tally.agreement_with(prediction) {
@@ -52,7 +52,7 @@ fn mark(tally: &Tally<'_>, prediction: &Prediction) -> String {
 }
 
 /// Returns a sentence for each prediction that was not confirmed.
-pub fn complaints(tally: &Tally<'_>) -> Vec<String> {
+pub fn complaints(tally: &CellTally<'_>) -> Vec<String> {
     let complain = |prediction: &Prediction| {
         let result = match (tally.agreement_with(prediction), &prediction.expected) {
             (Verdict::Valid, _) => return None,
@@ -73,7 +73,7 @@ pub fn complaints(tally: &Tally<'_>) -> Vec<String> {
     tally.cell.predictions.iter().filter_map(complain).collect()
 }
 
-fn first_violation(tally: &Tally<'_>, prediction: &Prediction) -> Option<String> {
+fn first_violation(tally: &CellTally<'_>, prediction: &Prediction) -> Option<String> {
     tally.runs.iter().find_map(|(seed, run)| {
         let checker =
             prediction.checkers.chunks(1).find(|it| run.verdict(None, it) == Verdict::Invalid)?;
@@ -82,7 +82,7 @@ fn first_violation(tally: &Tally<'_>, prediction: &Prediction) -> Option<String>
 }
 
 /// Formats the line that reports a finished cell.
-pub(super) fn progress(tally: &Tally<'_>) -> String {
+pub(super) fn progress(tally: &CellTally<'_>) -> String {
     let agreement = match tally.agreement() {
         Verdict::Valid => "as predicted",
         Verdict::Unknown => "UNKNOWN",
@@ -92,7 +92,7 @@ pub(super) fn progress(tally: &Tally<'_>) -> String {
 }
 
 /// Formats the number of runs: `1 run`, `3 runs`, `3 runs of which 1 had no verdict`.
-fn count_runs(tally: &Tally<'_>) -> String {
+fn count_runs(tally: &CellTally<'_>) -> String {
     let runs = format!("{} {}", tally.run_count(), pluralize("run", tally.run_count()));
     let inconclusive = tally.runs.values().filter(|run| {
         tally.cell.predictions.iter().any(|it| run.verdict(None, &it.checkers) == Verdict::Unknown)

@@ -15,7 +15,7 @@ use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
-use super::{BuiltIn, Definition};
+use super::{Definition, ReadyMadeTarget};
 
 /// Stands in where users bring their own clients, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
@@ -39,16 +39,16 @@ fn runs_in_python(script: &str) -> bool {
 }
 
 /// Whether it needs the Python clients even without a workload, for its checks or its setup.
-pub(super) fn runs_client(target: &BuiltIn) -> bool {
+pub(super) fn runs_client(target: &ReadyMadeTarget) -> bool {
     REFERENCE.is_match(&format!("{:?}", Description { client: None, ..target.description() }))
 }
 
 /// Returns the package that its client needs, as a word for a shell, unless `python3` finds it.
-pub fn missing_driver(target: &BuiltIn) -> Option<&'static str> {
+pub fn missing_driver(target: &ReadyMadeTarget) -> Option<&'static str> {
     missing_package(target, target.name == "mysql")
 }
 
-fn missing_package(target: &BuiltIn, needs_rsa: bool) -> Option<&'static str> {
+fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
     let package = target.driver?;
     let module = package.trim_end_matches("-driver");
     let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");

@@ -8,7 +8,7 @@ use minijinja::context;
 use minijinja::value::Serde;
 use plan::suite::{ValidationError, steps};
 
-use super::{Definition, Templates, Variables};
+use super::{Definition, TemplateVariables, Templates};
 
 type Strings = BTreeMap<String, String>;
 
@@ -18,7 +18,7 @@ impl Definition {
     /// Where several define a variable, the first has it, and each role also has it after its own name.
     pub(super) fn render_connection(
         &self,
-        variables: &Variables,
+        variables: &TemplateVariables,
     ) -> Result<Strings, ValidationError> {
         let roles = &self.description.roles;
         let is_served = |node: &str| match self.role_index(node) {
@@ -55,7 +55,7 @@ impl Definition {
     fn render_for(
         &self,
         templates: &Strings,
-        variables: &Variables,
+        variables: &TemplateVariables,
         is_member: &dyn Fn(&str) -> bool,
     ) -> Result<Strings, ValidationError> {
         if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
@@ -77,7 +77,7 @@ impl Definition {
             addresses => addresses.format(",").to_string(),
             members => Serde(&nodes),
         };
-        let variables = Variables { node: first.node.clone(), ..variables.clone() };
+        let variables = TemplateVariables { node: first.node.clone(), ..variables.clone() };
         let groups = self.node_groups(std::slice::from_ref(&first.node));
         Templates::new(&groups, variables).with(own).map("connection", templates)
     }

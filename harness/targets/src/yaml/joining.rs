@@ -5,7 +5,7 @@ use plan::suite::{ValidationError, steps};
 use plan::targets::{DEFAULT_PORT, Description};
 use workloads::Protocol;
 
-use super::{Addresses, Definition, Variables};
+use super::{Addresses, Definition, TemplateVariables};
 
 const JOINING: &str = include_str!("built-in/schism.yaml");
 
@@ -61,7 +61,8 @@ impl Definition {
         };
         let address: std::net::SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
         let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });
-        definition.render_launch(Variables::example("n1", DEFAULT_PORT, addresses), None)?;
+        definition
+            .render_launch(TemplateVariables::example("n1", DEFAULT_PORT, addresses), None)?;
         Ok(definition)
     }
 }

@@ -3,14 +3,14 @@
 use cluster::http::Endpoint;
 use minijinja::context;
 use plan::suite::{ValidationError, spread_replicas, steps};
-use plan::targets::templates::{Templates, Variables};
+use plan::targets::templates::{TemplateVariables, Templates};
 use plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use sandbox::image::ENTRYPOINT;
 
 use super::Definition;
 
 impl Definition {
-    pub(super) fn templates(&self, variables: Variables) -> Templates {
+    pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
         let members = variables.clone().within_target(&groups).members.len();
         let replicas = self.description_of(&variables.node).replicas;
@@ -29,14 +29,15 @@ impl Definition {
         }
     }
 
-    pub(super) fn example_variables(&self, node: &str) -> Variables {
-        Variables::example(node, self.port_of(node), None).with_nodes_of(&self.node_groups(&[]))
+    pub(super) fn example_variables(&self, node: &str) -> TemplateVariables {
+        TemplateVariables::example(node, self.port_of(node), None)
+            .with_nodes_of(&self.node_groups(&[]))
     }
 
     /// Returns how a node starts with `program`, or else with the target's own.
     pub fn render_launch(
         &self,
-        variables: Variables,
+        variables: TemplateVariables,
         program: Option<&str>,
     ) -> Result<Launch, ValidationError> {
         let description = self.description_of(&variables.node);

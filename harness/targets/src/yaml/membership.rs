@@ -11,7 +11,7 @@ use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use plan::targets::{MembershipCommands, NodeContext};
 use workloads::BoxFuture;
 
-use super::{Definition, Templates, Variables};
+use super::{Definition, TemplateVariables, Templates};
 
 impl Definition {
     fn commands(&self, node: &NodeContext) -> Result<&MembershipCommands> {
@@ -78,7 +78,8 @@ impl Definition {
             .iter()
             .position(|it| it.name == *subject)
             .expect("plans name only nodes of the cluster");
-        let variables = Variables { node: subject.clone(), number: index + 1, ..via.into() };
+        let variables =
+            TemplateVariables { node: subject.clone(), number: index + 1, ..via.into() };
         let number = variables.within_target(&via.groups).number;
         let ip = via.nodes[index].address.ip();
         let templates = with_subject(self.templates(via.into()), subject, number, ip);

@@ -23,10 +23,10 @@ use plan::fault::FaultSpec;
 use plan::suite::{NODES_MAX, Suite, ValidationError, steps};
 use plan::targets::membership::MembershipApi;
 pub(crate) use plan::targets::templates::Templates;
-pub use plan::targets::templates::{Addresses, Member, Variables};
+pub use plan::targets::templates::{Addresses, TemplateNode, TemplateVariables};
 use plan::targets::{
-    BuiltIn, Capability, Check, ClientEnvironment, Description, Launch, Leader, NodeContext,
-    NodeKind, Repairer, ReplicaState, Replicas, SetupScope, Target, TargetInfo,
+    Capability, Check, ClientEnvironment, Description, Launch, Leader, NodeContext, NodeKind,
+    ReadyMadeTarget, Repairer, ReplicaState, Replicas, SetupScope, Target, TargetInfo,
 };
 use tokio::net::TcpStream;
 use workloads::{Driver, Leadership, Protocol};
@@ -40,19 +40,19 @@ pub struct Definition {
     client: Protocol,
     /// The services to which `login` may refer.
     compose: Option<compose::Compose>,
-    base: Option<BuiltIn>,
+    base: Option<ReadyMadeTarget>,
     description: Description,
     /// The complete description of each role.
     by_role: Vec<Description>,
     /// The target that each role names in `like`.
-    role_bases: Vec<Option<BuiltIn>>,
+    role_bases: Vec<Option<ReadyMadeTarget>>,
 }
 
 impl Definition {
     /// Completes `own` with the fields of `base`.
     pub(super) fn new(
         own: &Description,
-        base: Option<&BuiltIn>,
+        base: Option<&ReadyMadeTarget>,
     ) -> Result<Definition, ValidationError> {
         // Each role gets a copy of the description, so this cannot wait for the validation.
         if own.roles.len() > NODES_MAX {
@@ -60,7 +60,7 @@ impl Definition {
             return Err(ValidationError::at(steps!["cluster", "target", "roles"], message));
         }
         let name = own.like.as_ref().or(server_name(own));
-        let mut description = own.over(base.map_or_default(BuiltIn::description));
+        let mut description = own.over(base.map_or_default(ReadyMadeTarget::description));
         let refuse = |message| Err(ValidationError::at(steps!["cluster", "target"], message));
         if !description.has_command() && description.roles.is_empty() {
             return refuse(

@@ -10,15 +10,17 @@ use plan::suite::{ValidationError, steps};
 use plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use workloads::Protocol;
 
-use super::{BuiltIn, Definition};
+use super::{Definition, ReadyMadeTarget};
 
 /// Returns the target that each role names in `like`.
-pub(super) fn find_bases(target: &Description) -> Result<Vec<Option<BuiltIn>>, ValidationError> {
+pub(super) fn find_bases(
+    target: &Description,
+) -> Result<Vec<Option<ReadyMadeTarget>>, ValidationError> {
     let roles = target.roles.iter().enumerate();
     roles.map(|(index, role)| find_base(role).map_err(|it| refuse(index, "like", it))).collect()
 }
 
-fn find_base(role: &NodeRole) -> Result<Option<BuiltIn>, String> {
+fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
     let Some(name) = &role.like else { return Ok(None) };
     let base = for_role(name)?;
     if role.kind() == NodeKind::Job {
@@ -31,8 +33,8 @@ fn find_base(role: &NodeRole) -> Result<Option<BuiltIn>, String> {
 }
 
 /// Returns the target `name`, or why a role cannot run it.
-pub fn for_role(name: &str) -> Result<BuiltIn, String> {
-    let fits = |it: &&BuiltIn| it.description().roles.is_empty();
+pub fn for_role(name: &str) -> Result<ReadyMadeTarget, String> {
+    let fits = |it: &&ReadyMadeTarget| it.description().roles.is_empty();
     let why = match registry::built_in(name) {
         Some(base) if fits(&base) => return Ok(*base),
         Some(_) => format!("{name} has roles of its own"),
@@ -52,7 +54,7 @@ fn refuse(role: usize, key: &str, message: impl Into<String>) -> ValidationError
 /// Decides whether a ready-made role serves the workloads. If so, `target` inherits how they use it.
 pub(super) fn assign_clients(
     target: &mut Description,
-    bases: &[Option<BuiltIn>],
+    bases: &[Option<ReadyMadeTarget>],
 ) -> Result<(), ValidationError> {
     let roles = &target.roles;
     // Without a client of the suite, the user's own roles cannot serve.
@@ -96,8 +98,11 @@ pub(super) fn assign_clients(
 }
 
 /// Returns the complete description of each role.
-pub(super) fn describe_roles(target: &Description, bases: &[Option<BuiltIn>]) -> Vec<Description> {
-    let describe = |(role, base): (&NodeRole, &Option<BuiltIn>)| match base {
+pub(super) fn describe_roles(
+    target: &Description,
+    bases: &[Option<ReadyMadeTarget>],
+) -> Vec<Description> {
+    let describe = |(role, base): (&NodeRole, &Option<ReadyMadeTarget>)| match base {
         Some(base) => {
             role.over(&Description { private_tmp: target.private_tmp, ..base.description() })
         }
@@ -115,7 +120,7 @@ pub(super) fn name(target: &Description) -> Option<String> {
 
 impl Definition {
     /// Returns the target that the role of `node` names in `like`.
-    pub(super) fn role_base(&self, node: &str) -> Option<BuiltIn> {
+    pub(super) fn role_base(&self, node: &str) -> Option<ReadyMadeTarget> {
         self.role_bases[self.role_index(node)?]
     }
 
@@ -150,7 +155,7 @@ impl Definition {
 
 #[cfg(test)]
 mod tests {
-    use plan::targets::templates::{Member, Variables};
+    use plan::targets::templates::{TemplateNode, TemplateVariables};
 
     use super::*;
 
@@ -159,13 +164,14 @@ mod tests {
     }
 
     /// Returns the variables of `node` among n1 to n5, and a node `cache` without faults.
-    fn variables(node: &str) -> Variables {
-        let member = |node, last| Member { node, ip: [10, 0, 0, last].into(), addresses: None };
-        Variables {
+    fn variables(node: &str) -> TemplateVariables {
+        let member =
+            |node, last| TemplateNode { node, ip: [10, 0, 0, last].into(), addresses: None };
+        TemplateVariables {
             members: (1..=5).map(|it| member(format!("n{it}"), it)).collect(),
             spares: Vec::new(),
             support_nodes: vec![member("cache".to_owned(), 9)],
-            ..Variables::example(node, 1, None)
+            ..TemplateVariables::example(node, 1, None)
         }
     }
 

@@ -2,7 +2,7 @@
 
 use plan::suite::{ValidationError, steps};
 use plan::targets::{
-    DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMade,
+    DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMadeRole,
     resolve_dependencies,
 };
 use workloads::Protocol;
@@ -30,7 +30,7 @@ impl Definition {
                 volume: description.volume.clone(),
                 uses_program: true,
                 program: description.program.clone(),
-                ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMade {
+                ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMadeRole {
                     has_standing: description.client.as_ref().is_some_and(Protocol::has_standing),
                     has_promote: !description.promote.is_empty(),
                 }),

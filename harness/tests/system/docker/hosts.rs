@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use itertools::Itertools as _;
-use plan::suite::Embedded;
+use plan::suite::EmbeddedSuite;
 
 use super::engine::{BUNDLED_STORE, Containers, ETCD, docker, suite};
 use crate::hosts::lab::eventually;
@@ -41,7 +41,7 @@ fn await_nothing_left(containers: &Containers) {
 #[ignore = "slow tier"]
 fn a_partition_of_three_containers_causes_stale_reads_only_with_weak_quorums() {
     let containers = Containers::start(3, "the bundled store, with partitions");
-    let weak = on(&containers, Embedded::named("stale-reads").unwrap().text);
+    let weak = on(&containers, EmbeddedSuite::named("stale-reads").unwrap().text);
     assert_has(&weak.schism(RUN, 1).out, "stale read");
     let strong = on(&containers, &suite(BUNDLED_STORE, "power-loss"));
     assert_has(&strong.schism(RUN, 0).out, "3 faults, 3 with evidence");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use plan::seed::Seed;
-use plan::suite::Embedded;
+use plan::suite::EmbeddedSuite;
 use rand::RngExt;
 
 use super::lab::{Lab, eventually};
@@ -103,7 +103,8 @@ fn nothing_is_left_whoever_is_killed_at_any_moment() {
 #[ignore = "slow tier"]
 fn a_violation_from_before_the_loss_of_a_host_stays_one() {
     let lab = Lab::with_hosts(3);
-    let suite = Embedded::named("stale-reads").unwrap().text.replace("faults: 4s", "faults: 10m");
+    let suite =
+        EmbeddedSuite::named("stale-reads").unwrap().text.replace("faults: 4s", "faults: 10m");
     let run = lab.start(&suite, &lab.all_by_ssh());
     eventually(|| {
         let history = std::fs::read_to_string(lab.path("runs/stale-reads/latest/history.jsonl"));

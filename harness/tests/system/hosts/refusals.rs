@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 
-use plan::suite::Embedded;
+use plan::suite::EmbeddedSuite;
 
 use super::lab::Lab;
 use super::verdicts::SHORT;
@@ -11,7 +11,7 @@ use crate::require;
 
 /// Requires that `stale-reads` is refused on `hosts` with the `expected` message.
 fn assert_refused(lab: &Lab, hosts: &[String], expected: &str) {
-    let (code, printed) = lab.run(Embedded::named("stale-reads").unwrap().text, hosts);
+    let (code, printed) = lab.run(EmbeddedSuite::named("stale-reads").unwrap().text, hosts);
     assert_eq!(code, Some(255), "{printed}");
     assert!(printed.contains(expected), "{expected} is not in {printed}");
     let log = fs::read_to_string(lab.path("runs/stale-reads/latest/nodes/n1/node.log"));

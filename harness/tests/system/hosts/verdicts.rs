@@ -5,7 +5,7 @@ use std::io::BufReader;
 use std::os::unix::fs::MetadataExt;
 
 use checker::History;
-use plan::suite::Embedded;
+use plan::suite::EmbeddedSuite;
 
 use super::lab::{BUILD, Lab, SCHISM, entries, eventually};
 use crate::require;
@@ -63,7 +63,7 @@ fn stale_reads_are_found_on_hosts_of_which_one_is_the_jump_host_of_another() {
     let (before, mut hosts) = (rules(), lab.all_by_ssh());
     // The suite cuts n1 off from n2. Were SSH cut too, n2 could never be told to heal.
     hosts[1] = lab.via_ssh(2, "-J, 10.77.0.1");
-    let (code, printed) = lab.run(Embedded::named("stale-reads").unwrap().text, &hosts);
+    let (code, printed) = lab.run(EmbeddedSuite::named("stale-reads").unwrap().text, &hosts);
     assert_eq!(code, Some(1), "{printed}");
     for expected in ["host    n1 on ssh://10.77.0.1\n", "blocks  all IPv4 traffic", "stale read"] {
         assert!(printed.contains(expected), "{expected} is not in {printed}");

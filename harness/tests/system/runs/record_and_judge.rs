@@ -14,7 +14,7 @@ use run::clients::pacing::Pacing;
 use run::clients::slot::ClientSlot;
 use run::clients::worker::Worker;
 use run::final_reads::FinalReads;
-use run::history::clock::Clock;
+use run::history::clock::RunClock;
 use run::history::recorder::Recorder;
 use tokio::sync::watch;
 use workloads::{
@@ -128,7 +128,7 @@ async fn judge(spec: &WorkloadSpec, lie: Lie) -> BTreeMap<String, Verdict> {
 
 /// Records about a thousand operations, and then the final reads.
 async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
-    let recorder = Recorder::create(path, Clock::start()).expect("a new file");
+    let recorder = Recorder::create(path, RunClock::start()).expect("a new file");
     let store = Arc::new(Store { lie, state: Mutex::default() });
     let connector: Arc<dyn Connector> = Arc::new(ToStore(store.clone()));
     let generator = Arc::new(Mutex::new(workload.generator(Seed(1).stream("workload"))));

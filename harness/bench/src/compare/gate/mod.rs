@@ -17,16 +17,16 @@ use results::bench::{Check, Gate, GateMetric, Step};
 
 use self::tolerance::Metric;
 pub use self::tolerance::{ROUNDS_MAX, Tolerance};
-use super::figure::Delays;
-use super::{CHANCE, Ratio, Round, conditions};
-use crate::runner::Conclusion;
+use super::figure::DelayAccounting;
+use super::{BenchRound, CHANCE, Ratio, conditions};
+use crate::runner::BenchChecks;
 
 /// The rounds of both sides.
-pub struct Rounds<'r> {
+pub struct GateRounds<'r> {
     /// Empty without a baseline.
-    pub baseline: &'r [Round],
+    pub baseline: &'r [BenchRound],
     /// *Requires* at least three.
-    pub candidate: &'r [Round],
+    pub candidate: &'r [BenchRound],
     /// Whether the sides alternated.
     pub are_pairs: bool,
 }
@@ -39,19 +39,21 @@ struct Limit {
     percent: f64,
 }
 
-impl Rounds<'_> {
+impl GateRounds<'_> {
     /// Returns the result. Metrics are decided only if the sides are comparable, or `waivers` accept that they are not.
     pub fn judge(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
-        let [old, new] = [self.baseline, self.candidate].map(Round::gated);
+        let [old, new] = [self.baseline, self.candidate].map(BenchRound::gated);
         let gaps = conditions::gaps(&old, &new, self.are_pairs).into_iter();
         let mut conclusion =
-            Conclusion { checks: self.own_checks(), gaps: gaps.map(Gap::from).collect() };
+            BenchChecks { checks: self.own_checks(), gaps: gaps.map(Gap::from).collect() };
         let is_compared = !self.baseline.is_empty()
             && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
         let limits = self.limits(tolerances);
         let confidence = 1.0 - CHANCE / limits.len() as f64;
-        let mut metrics =
-            limits.iter().map(|it| self.figures(*it, confidence, Delays::Included)).collect_vec();
+        let mut metrics = limits
+            .iter()
+            .map(|it| self.figures(*it, confidence, DelayAccounting::Included))
+            .collect_vec();
         if is_compared {
             conclusion.extend(
                 limits
@@ -100,10 +102,10 @@ impl Rounds<'_> {
         &self,
         Limit { step, metric, percent }: Limit,
         confidence: f64,
-        delays: Delays,
+        delays: DelayAccounting,
     ) -> GateMetric {
         let name = self.steps()[step].name();
-        let values = |rounds: &[Round]| {
+        let values = |rounds: &[BenchRound]| {
             let steps =
                 rounds.iter().map(|it| it.bench.steps.get(step).filter(|it| it.name() == name));
             steps
@@ -154,7 +156,7 @@ impl Rounds<'_> {
             "{change} is {} the tolerance of {percent}%",
             if is_within { "within" } else { "beyond" }
         );
-        let undelayed = self.figures(limit, confidence, Delays::Removed);
+        let undelayed = self.figures(limit, confidence, DelayAccounting::Removed);
         let is_sound =
             ratio_of(&undelayed).is_none_or(|it| metric.is_within(it, percent) == Some(is_within));
         let late = (!is_sound).then(|| {

@@ -16,7 +16,7 @@ use super::*;
 const TRIALS: usize = 400;
 
 /// Returns a round at 100/s whose latencies are `us`.
-fn round(us: f64) -> Round {
+fn round(us: f64) -> BenchRound {
     static RECORDED: std::sync::LazyLock<Bench> = std::sync::LazyLock::new(|| {
         serde_json::from_str(include_str!("../../../../tests/compat/bench-format-1/bench.json"))
             .unwrap()
@@ -31,10 +31,10 @@ fn round(us: f64) -> Round {
     step.undelayed_us = None;
     step.latency_us.p50 = Some(us as u64);
     step.latency_us.p99 = Some(us as u64);
-    Round { directory: "round".into(), bench, failed_gate: None }
+    BenchRound { directory: "round".into(), bench, failed_gate: None }
 }
 
-fn judge(rounds: &Rounds<'_>, tolerance: &str, waivers: &[Waiver]) -> Gate {
+fn judge(rounds: &GateRounds<'_>, tolerance: &str, waivers: &[Waiver]) -> Gate {
     rounds.judge(&[tolerance.parse().unwrap()], waivers, rounds.candidate[0].bench.run.clone())
 }
 
@@ -55,7 +55,7 @@ fn trial(
         })
         .unzip();
     let gate = judge(
-        &Rounds { baseline: &baseline, candidate: &candidate, are_pairs: true },
+        &GateRounds { baseline: &baseline, candidate: &candidate, are_pairs: true },
         "p99=10%",
         &[],
     );
@@ -103,7 +103,7 @@ fn the_estimated_rounds_mostly_decide() {
     );
 }
 
-type Edit = fn(&mut Round);
+type Edit = fn(&mut BenchRound);
 
 const SAME: Edit = |_| {};
 const SLOWER: Edit = |it| it.bench.steps[0].latency_us.p50 = Some(2000);
@@ -118,7 +118,7 @@ fn gate(edits: [Edit; 2], waived: &[Reason]) -> (Verdict, Vec<Reason>) {
     });
     let waivers = waived.iter().map(|it| format!("{it}=a test").parse().unwrap()).collect_vec();
     let Gate { ruling, .. } = judge(
-        &Rounds { baseline: &baseline, candidate: &candidate, are_pairs: false },
+        &GateRounds { baseline: &baseline, candidate: &candidate, are_pairs: false },
         "10%",
         &waivers,
     );
@@ -129,7 +129,7 @@ fn gate(edits: [Edit; 2], waived: &[Reason]) -> (Verdict, Vec<Reason>) {
     (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).dedup().collect())
 }
 
-fn crash(round: &mut Round) {
+fn crash(round: &mut BenchRound) {
     round.bench.ruling = Ruling::of(true, [], &[]);
     round.bench.checks.push(Check::failed("Node n1 exited.".to_owned()));
 }

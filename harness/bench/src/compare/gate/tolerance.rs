@@ -6,7 +6,7 @@ use results::Percentile;
 use results::bench::{Period, Step};
 
 use crate::compare::Ratio;
-use crate::compare::figure::Delays;
+use crate::compare::figure::DelayAccounting;
 use crate::compare::ratio::quantile;
 use crate::definition::split_period;
 
@@ -77,8 +77,8 @@ impl Metric {
     }
 
     /// Returns its value, with the estimates of operations that timed out. `None` if the samples are too few.
-    pub(super) fn value(self, step: &Step, delays: Delays) -> Option<f64> {
-        let is_undelayed = delays == Delays::Removed;
+    pub(super) fn value(self, step: &Step, delays: DelayAccounting) -> Option<f64> {
+        let is_undelayed = delays == DelayAccounting::Removed;
         let (measured, undelayed, percentile) = match self {
             Metric::Throughput => {
                 let rate = Some(step.throughput()).filter(|it| *it > 0.0)?;

@@ -13,10 +13,10 @@ use results::bench::{NodeShare, Period, Recording, Step};
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations, Response};
 
-use super::Session;
-use super::connection::{Demand, InFlight};
+use super::BenchSession;
+use super::connection::{InFlight, OperationSource};
 use super::faults::FaultEvent;
-use super::stalls::Probing;
+use super::stalls::StallProbes;
 use super::step::Measurement;
 use crate::definition::{Benchmark, Options, Threshold};
 
@@ -64,7 +64,7 @@ impl Simulation<'_> {
         self.start + MS * self.now_ms
     }
 
-    fn drive(&mut self, demand: &mut dyn Demand) {
+    fn drive(&mut self, demand: &mut dyn OperationSource) {
         let mut connections: [Option<(InFlight, u32)>; CONNECTIONS] = [None; CONNECTIONS];
         while !demand.is_over(self.now()) || connections.iter().any(Option::is_some) {
             let Conditions { reply_time, fails, is_stopped, .. } = self.conditions;
@@ -113,8 +113,8 @@ fn measure_file(
     measure_under(file, Conditions { fault_ms, reply_time, ..Conditions::PERFECT })
 }
 
-fn session(file: &str, seed: u64) -> Session {
-    Session {
+fn session(file: &str, seed: u64) -> BenchSession {
+    BenchSession {
         benchmark: Benchmark::parse("file", file, &Options::default()).unwrap(),
         skip_load: true,
         seed: Seed(seed),
@@ -149,7 +149,7 @@ fn measure_under(file: &str, conditions: Conditions<'_>) -> (Recording, Ruling) 
         Measurement::begin(&session, &mut operations, rate, vec![node; NODES], Some(events));
     simulation.drive(&mut measurement);
     let deadline = simulation.now() + session.probing_limit();
-    simulation.drive(&mut Probing::new(&mut measurement.stalls, deadline));
+    simulation.drive(&mut StallProbes::new(&mut measurement.stalls, deadline));
     let steps = [measurement.finish(simulation.now())];
     let ruling = session.conclude(&steps, None).ruling(&session.benchmark.suite.waive);
     let [recording] = steps;

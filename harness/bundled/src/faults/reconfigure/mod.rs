@@ -85,10 +85,10 @@ impl Fault for Reconfigure {
             and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
         requires: &[Capability::Placement],
-        selects: Selects::Nothing(
+        selects: NodeSelection::Nothing(
             "has no effect, because all nodes must get the same configuration",
         ),
-        tags: &[Tag::HoldsNodes, Tag::ChangesPlacement, Tag::AssumesFixedMembers],
+        tags: &[FaultTag::HoldsNodes, FaultTag::ChangesPlacement, FaultTag::AssumesFixedMembers],
         offers: &[
             ("restart with other weights", 1, "weights: { n1: 4 }, at: 1s, lasting: 100ms"),
             ("restart with an emptied node", 1, "weights: { n2: 0 }, at: 2s, lasting: 100ms"),
@@ -96,7 +96,11 @@ impl Fault for Reconfigure {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ReconfigureSpec, suite: &Suite, at: &[Step]) -> Result<(), ValidationError> {
+    fn validate(
+        spec: &ReconfigureSpec,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         let ReconfigureSpec { keyspaces, weights, .. } = spec;
         if keyspaces.is_empty() && weights.is_empty() {
             return Err(ValidationError::at(at, "changes neither keyspaces nor weights")
@@ -130,7 +134,7 @@ impl Fault for Reconfigure {
     /// before impossible.
     fn draw(
         spec: &ReconfigureSpec,
-        scene: &Scene<'_>,
+        scene: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(scene, rng).is_empty() {
@@ -157,7 +161,7 @@ impl Fault for Reconfigure {
     fn validate_act(
         act: &Reconfiguration,
         suite: &Suite,
-        at: &[Step],
+        at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
@@ -186,7 +190,7 @@ impl Fault for Reconfigure {
 }
 
 #[async_trait]
-impl FaultAction for Reconfigure {
+impl Nemesis for Reconfigure {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let next = match cx.cluster.members().configuration()?.after(&self.change) {
             Ok(next) => next,

@@ -26,7 +26,7 @@ use sandbox::network::nftables::{Firewall, LEASE};
 use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-use super::protocol::{Call, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
+use super::protocol::{AgentCall, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
 
 /// Serves a harness until it leaves. `home` is an empty directory for the node, which is removed at the
 /// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty.
@@ -59,7 +59,7 @@ fn await_hello() -> Result<Option<(u64, Hello)>> {
         match receive()? {
             ToAgent::Heartbeat => {}
             ToAgent::Leave => return Ok(None),
-            ToAgent::Call(number, Call::Hello(hello)) => return Ok(Some((number, hello))),
+            ToAgent::Call(number, AgentCall::Hello(hello)) => return Ok(Some((number, hello))),
             ToAgent::Call(..) => bail!("the first call must be `Hello`"),
         }
     }
@@ -100,14 +100,14 @@ impl Dispatcher {
                         .context("failed to renew the partition rules")
                         .map(|()| FromAgent::Alive)?
                 }
-                ToAgent::Call(number, Call::Firewall(call)) => {
+                ToAgent::Call(number, AgentCall::Firewall(call)) => {
                     FromAgent::reply(number, self.answer(call))
                 }
-                ToAgent::Call(number, Call::Node(call)) => {
+                ToAgent::Call(number, AgentCall::Node(call)) => {
                     self.node.send((number, call)).context("the thread of the node has ended")?;
                     continue;
                 }
-                ToAgent::Call(_, Call::Hello(_)) => bail!("`Hello` must come only once"),
+                ToAgent::Call(_, AgentCall::Hello(_)) => bail!("`Hello` must come only once"),
             };
             if self.outbox.send(message).is_err() {
                 // Standard output is closed, so the harness is gone.

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::hosts::protocol::{FromAgent, NodeCall, Status};
+use crate::hosts::protocol::{FromAgent, NodeCall, ProcessStatus};
 use crate::instance::{Instance, LOG};
 use crate::sync_watch::SyncWatch;
 use crate::tasks::block_on;
@@ -118,7 +118,7 @@ impl Supervisor {
         let Some(instance) = &mut self.instance else { return };
         // If the process cannot be looked at, the next order for it fails with the cause.
         let status =
-            Status { exit: instance.exit().unwrap_or_default(), waited: instance.waited() };
+            ProcessStatus { exit: instance.exit().unwrap_or_default(), waited: instance.waited() };
         // What cannot be read now is sent later.
         let length = self.log.metadata().map_or(0, |it| it.len());
         while (&self.log)
@@ -128,7 +128,10 @@ impl Supervisor {
             && self.log.stream_position().is_ok_and(|it| it < length)
         {
             let output = take_text(&mut self.unsent);
-            self.send(FromAgent::Status(Status { exit: None, waited: status.waited }, output));
+            self.send(FromAgent::Status(
+                ProcessStatus { exit: None, waited: status.waited },
+                output,
+            ));
         }
         let output = take_text(&mut self.unsent);
         self.send(FromAgent::Status(status, output));

@@ -8,14 +8,14 @@ use itertools::Itertools as _;
 use workloads::Invocation;
 
 use super::differences::differences;
-use super::{Context, Subject};
+use super::{CheckedWorkload, Context};
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::evidence::workload_history::WorkloadHistory;
 
 const NO_REPLY: &str = "no reply";
 
 /// The answers of one round.
-pub(super) struct Answers<'a> {
+pub(super) struct RoundAnswers<'a> {
     pub(super) round: &'a RecordedRound,
     /// When its last read ended.
     pub(super) ended: u64,
@@ -24,7 +24,7 @@ pub(super) struct Answers<'a> {
     /// must have been silent before too, because it has just the keys that have failed.
     pub(super) silent: BTreeMap<String, String>,
     /// One for each missing answer that it needs.
-    pub(super) gaps: Vec<Gap>,
+    pub(super) gaps: Vec<MissingAnswer>,
     /// Whether a node that it needs is silent, and so may still be starting.
     pub(super) awaits_recovery: bool,
     /// The largest number of nodes that answered the same read.
@@ -39,7 +39,7 @@ pub(super) struct Answers<'a> {
 
 /// A read that lacks an answer.
 #[derive(Clone)]
-pub struct Gap {
+pub struct MissingAnswer {
     pub(crate) node: String,
     pub function: String,
     pub key: String,
@@ -57,13 +57,13 @@ enum Quorum<'a> {
     Nodes(&'a [String]),
 }
 
-impl<'a> Answers<'a> {
+impl<'a> RoundAnswers<'a> {
     pub(super) fn of(
         cx: &Context<'_>,
-        subject: &Subject,
+        subject: &CheckedWorkload,
         round: &'a RecordedRound,
-        previous: Option<&Answers<'_>>,
-    ) -> Answers<'a> {
+        previous: Option<&RoundAnswers<'_>>,
+    ) -> RoundAnswers<'a> {
         let kind = round.note.reads;
         let quorum = Quorum::of(cx, subject, kind);
         let operations = round.operations(cx.history);
@@ -97,13 +97,17 @@ impl<'a> Answers<'a> {
             let reads = reads.values().filter_map(replies);
             differences(&*subject.workload, cx.history, reads)
         });
-        let mut answers = Answers {
+        let mut answers = RoundAnswers {
             comparison,
             round,
             ended: operations.iter().filter_map(|it| it.ended).max().unwrap_or(round.began),
             keys: operations.iter().filter_map(|it| it.key.clone()).collect(),
-            silent: silent.into_values().map(Gap::of).map(|it| (it.node, it.error)).collect(),
-            gaps: gaps.into_iter().map(Gap::of).collect(),
+            silent: silent
+                .into_values()
+                .map(MissingAnswer::of)
+                .map(|it| (it.node, it.error))
+                .collect(),
+            gaps: gaps.into_iter().map(MissingAnswer::of).collect(),
             awaits_recovery,
             copies: copies.max().unwrap_or_default(),
             has_declined: operations.iter().any(|it| has_error(it, NOT_SUPPORTED)),
@@ -115,16 +119,21 @@ impl<'a> Answers<'a> {
 
     /// Returns why each node with missing answers keeps the run from being valid.
     pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
-        self.gaps.iter().unique_by(|it| &it.node).map(|Gap { node, key, error, .. }| {
-            let others = self.gaps.iter().filter(|it| it.node == *node).count() - 1;
-            let (reason, keys) = match others {
-                _ if self.silent.contains_key(node) => (Reason::UnansweredFinalReads, key.clone()),
-                0 => (Reason::UnreadableKeys, key.clone()),
-                _ => (Reason::UnreadableKeys, format!("{key} and {others} more")),
-            };
-            let detail = format!("the final reads of {keys} through {node} kept failing ({error})");
-            reason.because(detail).on(node)
-        })
+        self.gaps.iter().unique_by(|it| &it.node).map(
+            |MissingAnswer { node, key, error, .. }| {
+                let others = self.gaps.iter().filter(|it| it.node == *node).count() - 1;
+                let (reason, keys) = match others {
+                    _ if self.silent.contains_key(node) => {
+                        (Reason::UnansweredFinalReads, key.clone())
+                    }
+                    0 => (Reason::UnreadableKeys, key.clone()),
+                    _ => (Reason::UnreadableKeys, format!("{key} and {others} more")),
+                };
+                let detail =
+                    format!("the final reads of {keys} through {node} kept failing ({error})");
+                reason.because(detail).on(node)
+            },
+        )
     }
 
     fn add_comparison(&mut self, quorum: &Quorum<'_>) {
@@ -136,7 +145,7 @@ impl<'a> Answers<'a> {
         self.copies = if comparison.has_compared { 2 } else { 0 };
         let Quorum::Nodes(needed) = quorum else { return };
         let missing = needed.iter().filter(|it| self.silent.contains_key(*it));
-        self.gaps.extend(missing.map(|node| Gap {
+        self.gaps.extend(missing.map(|node| MissingAnswer {
             node: node.clone(),
             function: "read".to_owned(),
             key: self.round.note.keyspace.clone(),
@@ -147,7 +156,7 @@ impl<'a> Answers<'a> {
 }
 
 impl<'a> Quorum<'a> {
-    fn of(cx: &'a Context<'_>, subject: &Subject, kind: RoundKind) -> Quorum<'a> {
+    fn of(cx: &'a Context<'_>, subject: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
         let is_awaited = subject.has_obligations(kind) || subject.awaiting(kind).next().is_some();
         let is_only_view =
             kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(subject.keyspace());
@@ -199,9 +208,9 @@ impl<'a> Quorum<'a> {
     }
 }
 
-impl Gap {
-    fn of(read: &Operation) -> Gap {
-        Gap {
+impl MissingAnswer {
+    fn of(read: &Operation) -> MissingAnswer {
+        MissingAnswer {
             node: node(read).to_owned(),
             function: read.f.name().to_owned(),
             key: read.key.clone().unwrap_or_default(),

@@ -34,7 +34,7 @@ pub(super) struct Deadlines {
 
 /// How far the nodes that a stage needs have recovered.
 #[derive(Clone, Copy)]
-pub(super) enum Recovery {
+pub(super) enum NodeRecovery {
     /// They have all answered, from this time on.
     Since(u64),
     Awaited,
@@ -42,7 +42,7 @@ pub(super) enum Recovery {
 
 /// When the obligations of one stage are due.
 #[derive(Clone, Copy)]
-pub(super) struct Due {
+pub(super) struct StageDeadlines {
     pub(super) time: u64,
     /// When the stage is given up, if lost time still keeps them from being due.
     pub(super) limit: u64,
@@ -110,15 +110,15 @@ impl Deadlines {
     }
 
     /// Returns when local reads are due, if all nodes have answered from the start.
-    pub(super) fn due_after_start(&self) -> Due {
+    pub(super) fn due_after_start(&self) -> StageDeadlines {
         self.due(RoundKind::Local, self.recovered_from_start())
     }
 
-    pub(super) fn recovered_from_start(&self) -> Recovery {
-        Recovery::Since(self.start)
+    pub(super) fn recovered_from_start(&self) -> NodeRecovery {
+        NodeRecovery::Since(self.start)
     }
 
-    pub(super) fn due(&self, kind: RoundKind, recovery: Recovery) -> Due {
+    pub(super) fn due(&self, kind: RoundKind, recovery: NodeRecovery) -> StageDeadlines {
         let wait = match (kind, self.target) {
             // A report on replicas says nothing about messages that consumers have not acknowledged.
             (RoundKind::Drain, _) => self.redelivery,
@@ -128,13 +128,13 @@ impl Deadlines {
             _ => self.quiesce,
         };
         if wait == 0 {
-            return Due { time: self.start, limit: self.start };
+            return StageDeadlines { time: self.start, limit: self.start };
         }
         let planned = match recovery {
-            Recovery::Since(time) => time.max(self.start) + wait,
-            Recovery::Awaited => self.start + wait.max(self.recovery),
+            NodeRecovery::Since(time) => time.max(self.start) + wait,
+            NodeRecovery::Awaited => self.start + wait.max(self.recovery),
         };
-        Due { time: planned + self.lost, limit: planned + wait * EXTENSIONS_MAX }
+        StageDeadlines { time: planned + self.lost, limit: planned + wait * EXTENSIONS_MAX }
     }
 
     /// Returns until when nodes that do not answer may still be recovering.

@@ -9,8 +9,8 @@ use checker::{History, Value};
 use itertools::Itertools as _;
 use workloads::{Invocation, ReplyPart, Workload};
 
-use super::answers::Answers;
-use super::{Context, Subject};
+use super::answers::RoundAnswers;
+use super::{CheckedWorkload, Context};
 use crate::evidence::workload_history::WorkloadHistory;
 
 /// Compares the replies to each of `reads`, given the `history` of the updates.
@@ -64,15 +64,15 @@ fn hash(text: &str) -> String {
 /// effects has `quiesce` after the first sight of its newest one.
 pub(super) fn excused_until(
     cx: &Context<'_>,
-    subject: &Subject,
-    rounds: &[Answers<'_>],
+    subject: &CheckedWorkload,
+    rounds: &[RoundAnswers<'_>],
 ) -> Option<u64> {
     let last = rounds.last()?;
     let comparison =
         last.comparison.as_ref().filter(|it| it.differing.is_some() && !it.is_unexplained)?;
     let mut due = BTreeMap::new();
     let mut late_sights = 0;
-    for Answers { round, ended, comparison, .. } in rounds {
+    for RoundAnswers { round, ended, comparison, .. } in rounds {
         let known = due.len();
         for effect in comparison.iter().flat_map(|it| it.spreading.iter().flatten()) {
             due.entry(effect).or_insert_with(|| last.round.due_after_sight(round, *ended));

@@ -16,8 +16,8 @@ use checker::Event;
 use checker::notes::{ReadIsolation, RunNote as _};
 
 use super::deadlines::nanos;
-use super::stage::Stage;
-use super::{Action, Context, Request, Wait};
+use super::stage::ReadStage;
+use super::{Context, FinalReadAction, RoundRequest, WaitReason};
 
 /// The pause before unanswered reads are repeated.
 const PAUSE: u64 = nanos(Duration::from_millis(500));
@@ -47,7 +47,11 @@ impl Isolation {
 }
 
 /// Returns the next step for `stages`, the local ones with the indexes of their workloads. `None`: they are over.
-pub(super) fn next(cx: &Context<'_>, stages: &[(usize, Stage<'_>)], time: u64) -> Option<Action> {
+pub(super) fn next(
+    cx: &Context<'_>,
+    stages: &[(usize, ReadStage<'_>)],
+    time: u64,
+) -> Option<FinalReadAction> {
     let all = || stages.iter().map(|(_, stage)| stage);
     let (awaited, until, is_due) = match cx.isolations[..] {
         [.., active @ Isolation { ended: None, .. }] => {
@@ -56,9 +60,9 @@ pub(super) fn next(cx: &Context<'_>, stages: &[(usize, Stage<'_>)], time: u64) -
         [] if !stages.is_empty() => {
             ("the end of `background-work`", cx.deadlines.background_end, false)
         }
-        [first] if all().any(Stage::has_misses) && all().all(|it| it.gap().is_none()) => {
+        [first] if all().any(ReadStage::has_misses) && all().all(|it| it.gap().is_none()) => {
             if cx.repaired.is_some_and(|it| it <= first.began) {
-                return Some(Action::Repair);
+                return Some(FinalReadAction::Repair);
             }
             let due = cx.deadlines.due_after_start();
             (
@@ -70,23 +74,31 @@ pub(super) fn next(cx: &Context<'_>, stages: &[(usize, Stage<'_>)], time: u64) -
         _ => return None,
     };
     if time < until {
-        return Some(Action::Wait(Wait { until, cause: Some((awaited.to_owned(), until)) }));
+        return Some(FinalReadAction::Wait(WaitReason {
+            until,
+            cause: Some((awaited.to_owned(), until)),
+        }));
     }
     Some(change(true, is_due))
 }
 
-fn change(is_active: bool, is_due: bool) -> Action {
+fn change(is_active: bool, is_due: bool) -> FinalReadAction {
     let mut note = ReadIsolation::default();
     note.is_active = is_active;
     note.is_due = is_due;
-    Action::Isolate(note)
+    FinalReadAction::Isolate(note)
 }
 
 /// Returns the next step while the nodes are isolated.
-fn read(cx: &Context<'_>, stages: &[(usize, Stage<'_>)], active: Isolation, time: u64) -> Action {
+fn read(
+    cx: &Context<'_>,
+    stages: &[(usize, ReadStage<'_>)],
+    active: Isolation,
+    time: u64,
+) -> FinalReadAction {
     let deadline = cx.deadlines.end_of_isolation(active.began);
     let is_first = cx.isolations.len() == 1;
-    let next_round = |stage: &Stage<'_>| match stage.last() {
+    let next_round = |stage: &ReadStage<'_>| match stage.last() {
         Some(last) if last.round.began >= active.began => {
             let is_complete = last.gaps.is_empty() && !last.round.note.is_sample;
             let is_given_up = !last.gaps.is_empty() && last.ended >= deadline;
@@ -101,14 +113,14 @@ fn read(cx: &Context<'_>, stages: &[(usize, Stage<'_>)], active: Isolation, time
         .collect();
     let due = if active.is_due { active.began } else { cx.deadlines.never_due(time) };
     let ready = open.iter().filter(|(until, ..)| *until <= time);
-    let requests: Vec<Request> =
+    let requests: Vec<RoundRequest> =
         ready.map(|(_, load, stage)| stage.isolated_request(*load, due)).collect();
     match open.iter().map(|(until, ..)| *until).min() {
         None => change(false, false),
-        Some(_) if !requests.is_empty() => Action::Read(requests),
+        Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
         Some(until) => {
             let awaited = "the isolated nodes to answer (`timeouts.recovery`)".to_owned();
-            Action::Wait(Wait { until, cause: Some((awaited, deadline)) })
+            FinalReadAction::Wait(WaitReason { until, cause: Some((awaited, deadline)) })
         }
     }
 }

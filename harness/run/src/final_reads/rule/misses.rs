@@ -8,13 +8,13 @@ use std::collections::BTreeSet;
 use checker::notes::{RoundKind, TargetState};
 use checker::{Convergence, Obligation, Obligations, Reason, Status, Verdict};
 
-use super::answers::Answers;
+use super::answers::RoundAnswers;
 use super::differences::excused_until;
-use super::{Context, Subject};
+use super::{CheckedWorkload, Context};
 
 /// What the latest round has missed.
 #[derive(Default)]
-pub(super) struct Misses {
+pub(super) struct MissedObligations {
     /// The keys that are pending, each with the time at which it is due.
     pub(super) keys: Vec<(String, u64)>,
     /// Whether data is missing that no key is named for. Only the latest round shows that.
@@ -27,11 +27,15 @@ pub(super) struct Misses {
     pub(super) differing: Option<String>,
 }
 
-impl Misses {
-    pub(super) fn of(cx: &Context<'_>, subject: &Subject, rounds: &[Answers<'_>]) -> Misses {
-        let Some(last) = rounds.last() else { return Misses::default() };
+impl MissedObligations {
+    pub(super) fn of(
+        cx: &Context<'_>,
+        subject: &CheckedWorkload,
+        rounds: &[RoundAnswers<'_>],
+    ) -> MissedObligations {
+        let Some(last) = rounds.last() else { return MissedObligations::default() };
         let note = &last.round.note;
-        let mut misses = Misses::default();
+        let mut misses = MissedObligations::default();
         let of_checker = |it| undecided_obligations(cx, it, note.reads);
         let mut obligations: Vec<_> = subject.obligations().flat_map(of_checker).collect();
         // Whatever its checkers are, a run must show that its replicas converge.

@@ -31,13 +31,13 @@ use plan::targets::{Capability, IsolatedRead};
 use plan::{Plan, configuration};
 use workloads::Invocation;
 
-use self::answers::Answers;
-pub use self::answers::Gap;
+pub use self::answers::MissingAnswer;
+use self::answers::RoundAnswers;
 use self::deadlines::{Deadlines, nanos};
 pub(super) use self::differences::differences;
 use self::isolation::Isolation;
-use self::stage::Stage;
-pub(crate) use self::subject::Subject;
+use self::stage::ReadStage;
+pub(crate) use self::subject::CheckedWorkload;
 
 const STAGES: &[RoundKind] = &[
     RoundKind::Local,
@@ -50,9 +50,9 @@ const STAGES: &[RoundKind] = &[
 const CONVERGING: &[RoundKind] = STAGES.split_at(2).0;
 
 /// The obligations of a plan's workloads.
-pub struct Rule<'p> {
+pub struct FinalReadRule<'p> {
     plan: &'p Plan,
-    pub(super) subjects: Vec<Subject>,
+    pub(super) subjects: Vec<CheckedWorkload>,
     isolated_reads: Option<IsolatedRead>,
     has_repair: bool,
     /// Whether queues and logs are drained. A crash state that will crash again must keep its messages.
@@ -61,28 +61,28 @@ pub struct Rule<'p> {
 
 /// The present, on the clock of the history.
 #[derive(Clone, Copy, Default)]
-pub struct Now {
+pub struct CurrentTime {
     /// In nanoseconds since the run began.
     pub time: u64,
     /// How much of the final reads the machine has taken from the nodes.
     pub lost: Duration,
 }
 
-pub(crate) enum Action {
+pub(crate) enum FinalReadAction {
     /// Record the note of each round, and send its reads.
-    Read(Vec<Request>),
+    Read(Vec<RoundRequest>),
     /// Begin or end an isolation, and record that.
     Isolate(ReadIsolation),
     /// Run the repair command again, and record that.
     Repair,
     Record(Vec<Event>),
-    Wait(Wait),
+    Wait(WaitReason),
     /// Record these notes, and stop.
-    Finish(Vec<Event>, Ending),
+    Finish(Vec<Event>, FinalReadSummary),
 }
 
 /// One round of one workload.
-pub struct Request {
+pub struct RoundRequest {
     /// The index of the workload.
     pub load: usize,
     pub round: Round,
@@ -96,7 +96,7 @@ pub struct Request {
     pub(crate) as_replica_reads: BTreeMap<String, &'static str>,
 }
 
-pub struct Wait {
+pub struct WaitReason {
     /// In nanoseconds since the run began.
     pub until: u64,
     /// The reason for the wait, for the progress message, and its deadline. `None` between rounds that hold.
@@ -104,10 +104,10 @@ pub struct Wait {
 }
 
 /// What the steps after the final reads need to know.
-pub struct Ending {
+pub struct FinalReadSummary {
     pub(crate) is_quiescent: bool,
     /// The reads that were given up, other than local ones that ordinary reads have followed.
-    pub unanswered: Vec<Gap>,
+    pub unanswered: Vec<MissingAnswer>,
     /// Whether a drain ended without data that it should have delivered.
     pub has_undelivered: bool,
 }
@@ -128,18 +128,19 @@ struct Context<'a> {
     is_quiescent: Option<bool>,
 }
 
-impl<'p> Rule<'p> {
+impl<'p> FinalReadRule<'p> {
     /// *Requires* that `history` has all changes of the configuration.
-    pub fn new(plan: &'p Plan, history: &History) -> Rule<'p> {
+    pub fn new(plan: &'p Plan, history: &History) -> FinalReadRule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
-        let subjects = suite.workloads.iter().map(|load| Subject::new(&suite, load)).collect();
+        let subjects =
+            suite.workloads.iter().map(|load| CheckedWorkload::new(&suite, load)).collect();
         let isolated_reads = suite.cluster.target().info.isolated_reads;
         let has_repair = suite.cluster.supports(Capability::Repair);
-        Rule { plan, subjects, isolated_reads, has_repair, drains: true }
+        FinalReadRule { plan, subjects, isolated_reads, has_repair, drains: true }
     }
 
     /// Returns what to do next. *Panics* unless `history` has the note that begins the final reads.
-    pub(crate) fn next(&self, history: &History, now: Now) -> Action {
+    pub(crate) fn next(&self, history: &History, now: CurrentTime) -> FinalReadAction {
         let cx = Context::new(self, history, now);
         let mut kinds = if cx.is_quiescent.is_none() { CONVERGING } else { STAGES };
         if cx.isolated_reads.is_some() {
@@ -153,10 +154,10 @@ impl<'p> Rule<'p> {
             let latest = cx.rounds_of(subject).map(|it| it.note.reads).max().unwrap_or_default();
             for stage in self.stages(&cx, subject, kinds.iter().filter(|it| **it >= latest)) {
                 if let Some(note) = stage.withdrawal().or_else(|| stage.postponement(now)) {
-                    return Action::Record(vec![note.to_event(0)]);
+                    return FinalReadAction::Record(vec![note.to_event(0)]);
                 }
                 if stage.needs_repair() {
-                    return Action::Repair;
+                    return FinalReadAction::Repair;
                 }
                 if !stage.is_finished() {
                     open.push((load, stage.wait(), stage));
@@ -168,23 +169,26 @@ impl<'p> Rule<'p> {
         let requests: Vec<_> =
             ready.map(|(load, _, stage)| stage.request(*load, now.time)).collect();
         match open.into_iter().map(|(_, wait, _)| wait).min_by_key(|it| it.until) {
-            Some(_) if !requests.is_empty() => Action::Read(requests),
-            Some(wait) => Action::Wait(wait),
-            None if cx.is_quiescent.is_none() => Action::Record(self.conclude_convergence(&cx)),
+            Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
+            Some(wait) => FinalReadAction::Wait(wait),
+            None if cx.is_quiescent.is_none() => {
+                FinalReadAction::Record(self.conclude_convergence(&cx))
+            }
             None => self.finish(&cx),
         }
     }
 
     /// Returns what the local stages do next, unless they are over.
-    fn read_in_isolation(&self, cx: &Context<'_>, now: Now) -> Option<Action> {
+    fn read_in_isolation(&self, cx: &Context<'_>, now: CurrentTime) -> Option<FinalReadAction> {
         let mut rounds = self.subjects.iter().flat_map(|it| cx.rounds_of(it));
         if rounds.any(|it| it.note.reads > RoundKind::Local) {
             return None;
         }
-        let assess = |(load, subject)| Some((load, Stage::assess(cx, subject, RoundKind::Local)?));
+        let assess =
+            |(load, subject)| Some((load, ReadStage::assess(cx, subject, RoundKind::Local)?));
         let stages: Vec<_> = self.subjects.iter().enumerate().filter_map(assess).collect();
         match stages.iter().find_map(|(_, stage)| stage.withdrawal()) {
-            Some(note) => Some(Action::Record(vec![note.to_event(0)])),
+            Some(note) => Some(FinalReadAction::Record(vec![note.to_event(0)])),
             None => isolation::next(cx, &stages, now.time),
         }
     }
@@ -193,22 +197,22 @@ impl<'p> Rule<'p> {
     fn stages<'a>(
         &'a self,
         cx: &'a Context<'a>,
-        subject: &'a Subject,
+        subject: &'a CheckedWorkload,
         kinds: impl IntoIterator<Item = &'a RoundKind>,
-    ) -> impl Iterator<Item = Stage<'a>> {
+    ) -> impl Iterator<Item = ReadStage<'a>> {
         let kinds = kinds.into_iter().filter(|it| self.drains || **it != RoundKind::Drain);
-        kinds.filter_map(|kind| Stage::assess(cx, subject, *kind))
+        kinds.filter_map(|kind| ReadStage::assess(cx, subject, *kind))
     }
 
-    fn all_stages<'a>(&'a self, cx: &'a Context<'a>, kinds: &'a [RoundKind]) -> Vec<Stage<'a>> {
+    fn all_stages<'a>(&'a self, cx: &'a Context<'a>, kinds: &'a [RoundKind]) -> Vec<ReadStage<'a>> {
         self.subjects.iter().flat_map(|subject| self.stages(cx, subject, kinds)).collect()
     }
 
     /// Returns the notes that say whether the replicas have converged.
     fn conclude_convergence(&self, cx: &Context<'_>) -> Vec<Event> {
         let stages = self.all_stages(cx, CONVERGING);
-        let differing = stages.iter().find_map(Stage::differing_key);
-        let is_only_ready = differing.is_none() && !stages.iter().any(Stage::has_compared);
+        let differing = stages.iter().find_map(ReadStage::differing_key);
+        let is_only_ready = differing.is_none() && !stages.iter().any(ReadStage::has_compared);
         let quiesce =
             Quiesce { compared: is_only_ready.then_some(false), ..quiesce_note(differing) };
         let mut notes = starvation_notes(cx, &stages);
@@ -220,19 +224,19 @@ impl<'p> Rule<'p> {
         notes
     }
 
-    fn finish(&self, cx: &Context<'_>) -> Action {
+    fn finish(&self, cx: &Context<'_>) -> FinalReadAction {
         let stages = self.all_stages(cx, STAGES);
         let mut notes = starvation_notes(cx, &stages);
         // Checkers report missing copies themselves, and a server need not offer local reads.
-        let is_needed = |stage: &Stage<'_>| {
+        let is_needed = |stage: &ReadStage<'_>| {
             stage.kind != RoundKind::Local
                 || cx.isolated_reads.is_some()
                 || cx.is_crash_state() && !stage.subject.has_ordinary_reads
         };
         let needed = stages.iter().filter(|it| is_needed(it));
-        let unanswered: Vec<_> = needed.filter_map(Stage::gap).cloned().collect();
+        let unanswered: Vec<_> = needed.filter_map(ReadStage::gap).cloned().collect();
         for stage in &stages {
-            for why in stage.last().into_iter().flat_map(Answers::undecided) {
+            for why in stage.last().into_iter().flat_map(RoundAnswers::undecided) {
                 let partly_readable =
                     why.node.clone().filter(|_| why.reason == Reason::UnreadableKeys);
                 if is_needed(stage) || partly_readable.is_some() {
@@ -251,7 +255,8 @@ impl<'p> Rule<'p> {
             );
         }
         let drains = || stages.iter().filter(|it| it.kind == RoundKind::Drain);
-        for Stage { subject, .. } in drains().filter(|it| it.lacks_data() && cx.expects_recovery())
+        for ReadStage { subject, .. } in
+            drains().filter(|it| it.lacks_data() && cx.expects_recovery())
         {
             let followers = subject.followers(&cx.facts, cx.history);
             notes.push(
@@ -261,21 +266,22 @@ impl<'p> Rule<'p> {
         // An indeterminate update may take effect after the comparison, and never reach every replica.
         let had_converged = cx.is_quiescent == Some(true);
         let later = stages.iter().filter(|it| had_converged && it.kind == RoundKind::Transactions);
-        let differing = later.filter(|it| !it.has_pending_keys()).find_map(Stage::differing_key);
+        let differing =
+            later.filter(|it| !it.has_pending_keys()).find_map(ReadStage::differing_key);
         notes.extend(differing.map(|key| quiesce_note(Some(key)).to_event(0)));
         notes.push(FinalReadsEnd::default().to_event(0));
-        let ending = Ending {
+        let ending = FinalReadSummary {
             is_quiescent: had_converged && differing.is_none(),
             unanswered,
-            has_undelivered: drains().any(Stage::lacks_data),
+            has_undelivered: drains().any(ReadStage::lacks_data),
         };
-        Action::Finish(notes, ending)
+        FinalReadAction::Finish(notes, ending)
     }
 }
 
-impl Request {
+impl RoundRequest {
     /// Returns the note of the round, which begins `now`. The machine may have stalled since it was `decided`.
-    pub(crate) fn note(&self, decided: Now, now: Now) -> Event {
+    pub(crate) fn note(&self, decided: CurrentTime, now: CurrentTime) -> Event {
         let mut round = self.round.clone();
         round.lost_ms = now.lost.as_millis() as u64;
         if decided.time < round.due {
@@ -286,7 +292,7 @@ impl Request {
 }
 
 impl<'a> Context<'a> {
-    fn new(rule: &Rule<'a>, history: &'a History, now: Now) -> Context<'a> {
+    fn new(rule: &FinalReadRule<'a>, history: &'a History, now: CurrentTime) -> Context<'a> {
         let plan = rule.plan;
         let notes = history.nemesis();
         let begin = notes.iter().rposition(|it| it.f.name() == FinalReadsBegin::NAME);
@@ -321,7 +327,10 @@ impl<'a> Context<'a> {
         }
     }
 
-    fn rounds_of(&self, subject: &Subject) -> impl Iterator<Item = &checker::RecordedRound> {
+    fn rounds_of(
+        &self,
+        subject: &CheckedWorkload,
+    ) -> impl Iterator<Item = &checker::RecordedRound> {
         let rounds = self.rounds.all().iter().filter(|it| !it.is_superseded);
         rounds.filter(|it| it.note.keyspace == subject.keyspace())
     }
@@ -348,8 +357,8 @@ fn quiesce_note(differing: Option<&str>) -> Quiesce {
 }
 
 /// Returns the notes that keep a run from a verdict, if the machine left a stage too little time.
-fn starvation_notes(cx: &Context<'_>, stages: &[Stage<'_>]) -> Vec<Event> {
-    let Some(end) = stages.iter().find_map(Stage::starved_at) else { return Vec::new() };
+fn starvation_notes(cx: &Context<'_>, stages: &[ReadStage<'_>]) -> Vec<Event> {
+    let Some(end) = stages.iter().find_map(ReadStage::starved_at) else { return Vec::new() };
     let reason =
         "the machine left the nodes too little time to converge before the final reads ended";
     vec![

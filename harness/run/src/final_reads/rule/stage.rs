@@ -16,10 +16,10 @@ use plan::seed::Seed;
 use rand::RngExt as _;
 use workloads::Invocation;
 
-use super::answers::{Answers, Gap};
-use super::deadlines::{Due, Recovery, nanos};
-use super::misses::Misses;
-use super::{Context, Now, Request, Subject, Wait};
+use super::answers::{MissingAnswer, RoundAnswers};
+use super::deadlines::{NodeRecovery, StageDeadlines, nanos};
+use super::misses::MissedObligations;
+use super::{CheckedWorkload, Context, CurrentTime, RoundRequest, WaitReason};
 use crate::clients::local_reads;
 
 /// One round may hold by chance: a balanced read may avoid the replica that lacks a write.
@@ -34,33 +34,33 @@ const PAUSE_AFTER_GOING_BACK_MAX: u64 = nanos(Duration::from_secs(1));
 /// Less lost time makes no request between nodes time out.
 const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
-pub(super) struct Stage<'a> {
+pub(super) struct ReadStage<'a> {
     cx: &'a Context<'a>,
-    pub(super) subject: &'a Subject,
+    pub(super) subject: &'a CheckedWorkload,
     pub(super) kind: RoundKind,
     invocations: Vec<Invocation>,
     /// The workload's rounds up to those of this stage.
-    rounds: Vec<Answers<'a>>,
+    rounds: Vec<RoundAnswers<'a>>,
     /// Whether anything is awaited from its reads.
     has_obligations: bool,
-    misses: Misses,
+    misses: MissedObligations,
 }
 
-impl<'a> Stage<'a> {
+impl<'a> ReadStage<'a> {
     /// Returns `None` if the workload has no reads of this `kind`.
     pub(super) fn assess(
         cx: &'a Context<'a>,
-        subject: &'a Subject,
+        subject: &'a CheckedWorkload,
         kind: RoundKind,
     ) -> Option<Self> {
         let invocations = Some(subject.invocations(cx, kind)).filter(|it| !it.is_empty())?;
         let mut rounds = Vec::new();
         for round in cx.rounds_of(subject).filter(|it| it.note.reads <= kind) {
-            let answers = Answers::of(cx, subject, round, rounds.last());
+            let answers = RoundAnswers::of(cx, subject, round, rounds.last());
             rounds.push(answers);
         }
         let compares = cx.facts.target == TargetState::Ready && kind <= RoundKind::Comparison;
-        let mut stage = Stage {
+        let mut stage = ReadStage {
             cx,
             subject,
             kind,
@@ -70,24 +70,24 @@ impl<'a> Stage<'a> {
                 || kind == RoundKind::Transactions
                 || subject.has_obligations(kind)
                 || subject.awaiting(kind).next().is_some(),
-            misses: Misses::default(),
+            misses: MissedObligations::default(),
         };
-        stage.misses = Misses::of(cx, subject, stage.own_rounds());
+        stage.misses = MissedObligations::of(cx, subject, stage.own_rounds());
         Some(stage)
     }
 
-    fn own_rounds(&self) -> &[Answers<'a>] {
+    fn own_rounds(&self) -> &[RoundAnswers<'a>] {
         &self.rounds[self.rounds.partition_point(|it| it.round.note.reads < self.kind)..]
     }
 
-    pub(super) fn last(&self) -> Option<&Answers<'a>> {
+    pub(super) fn last(&self) -> Option<&RoundAnswers<'a>> {
         self.own_rounds().last()
     }
 
     /// Returns when the obligations are due. Once a round has been due, all later ones are.
-    fn due(&self) -> Due {
+    fn due(&self) -> StageDeadlines {
         if let Some(last) = self.last().filter(|it| it.round.is_due()) {
-            return Due { time: last.round.note.due, limit: u64::MAX };
+            return StageDeadlines { time: last.round.note.due, limit: u64::MAX };
         }
         let mut recovery = self.cx.deadlines.recovered_from_start();
         for rounds in
@@ -96,16 +96,16 @@ impl<'a> Stage<'a> {
             // A drain frees the messages that it leaves unacknowledged only when it ends.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
             recovery = match rounds.iter().position(|it| !it.awaits_recovery) {
-                None => Recovery::Awaited,
+                None => NodeRecovery::Awaited,
                 Some(0) if !is_drain => recovery,
-                Some(first) => Recovery::Since(rounds[first].ended),
+                Some(first) => NodeRecovery::Since(rounds[first].ended),
             };
         }
         self.cx.deadlines.due(self.kind, recovery)
     }
 
     /// Returns a read of the latest round that lacks an answer.
-    pub(super) fn gap(&self) -> Option<&Gap> {
+    pub(super) fn gap(&self) -> Option<&MissingAnswer> {
         self.last()?.gaps.first()
     }
 
@@ -166,15 +166,15 @@ impl<'a> Stage<'a> {
     }
 
     /// Returns when the next round begins.
-    pub(super) fn wait(&self) -> Wait {
-        let Some(last) = self.last() else { return Wait { until: 0, cause: None } };
+    pub(super) fn wait(&self) -> WaitReason {
+        let Some(last) = self.last() else { return WaitReason { until: 0, cause: None } };
         let keyspace = self.subject.keyspace();
         let due = self.due();
         let quiesce = nanos(self.cx.plan.suite.phases.quiesce);
         if !self.holds() {
             let latest = self.misses.keys.iter().map(|(_, due)| *due).fold(due.time, u64::max);
             let cause = match self.answers_awaited_until().zip(self.gap()) {
-                Some((until, Gap { node, .. })) => {
+                Some((until, MissingAnswer { node, .. })) => {
                     (format!("{node} to answer the final reads of {keyspace}"), until)
                 }
                 None => (format!("{keyspace} to converge (`phases.quiesce`)"), latest),
@@ -184,7 +184,7 @@ impl<'a> Stage<'a> {
             let deadlines = [due.time.min(due.limit), latest].into_iter();
             let until =
                 deadlines.filter(|it| *it > last.round.began).fold(last.ended + pause, u64::min);
-            return Wait { until, cause: Some(cause) };
+            return WaitReason { until, cause: Some(cause) };
         }
         if !last.round.note.is_sample && last.round.began < self.counts_from() {
             let background = self.cx.deadlines.background_end;
@@ -195,7 +195,7 @@ impl<'a> Stage<'a> {
                     format!("{keyspace} to converge, because a copy went back (`phases.quiesce`)");
                 (awaited, due.time.min(due.limit))
             };
-            return Wait { until, cause: Some((awaited, until)) };
+            return WaitReason { until, cause: Some((awaited, until)) };
         }
         let pause = if self.misses.went_back {
             (quiesce / 16).clamp(PAUSE, PAUSE_AFTER_GOING_BACK_MAX)
@@ -204,7 +204,7 @@ impl<'a> Stage<'a> {
         } else {
             PAUSE
         };
-        Wait { until: last.ended + self.irregular(pause), cause: None }
+        WaitReason { until: last.ended + self.irregular(pause), cause: None }
     }
 
     /// Returns a pause of this `mean`, so that rounds do not keep step with a periodic defect.
@@ -215,20 +215,20 @@ impl<'a> Stage<'a> {
     }
 
     /// Returns the next round, which begins at `time`.
-    pub(super) fn request(&self, load: usize, time: u64) -> Request {
+    pub(super) fn request(&self, load: usize, time: u64) -> RoundRequest {
         self.request_of(load, self.sample(time), self.due().time)
     }
 
     /// Returns the next round on isolated nodes: the reads that lack answers, or else all.
-    pub(super) fn isolated_request(&self, load: usize, due: u64) -> Request {
+    pub(super) fn isolated_request(&self, load: usize, due: u64) -> RoundRequest {
         let gaps = self.last().map_or(&[][..], |it| &it.gaps);
         let sample =
             (!gaps.is_empty()).then(|| self.reads_of(&gaps.iter().map(|it| &it.key).collect()));
-        Request { abandoned: BTreeMap::new(), ..self.request_of(load, sample, due) }
+        RoundRequest { abandoned: BTreeMap::new(), ..self.request_of(load, sample, due) }
     }
 
-    fn request_of(&self, load: usize, sample: Option<Vec<Invocation>>, due: u64) -> Request {
-        let Stage { cx, subject, kind, .. } = *self;
+    fn request_of(&self, load: usize, sample: Option<Vec<Invocation>>, due: u64) -> RoundRequest {
+        let ReadStage { cx, subject, kind, .. } = *self;
         let invocations = sample.unwrap_or_else(|| self.invocations.clone());
         let mut round = Round::default();
         subject.keyspace().clone_into(&mut round.keyspace);
@@ -245,7 +245,7 @@ impl<'a> Stage<'a> {
         let is_first_of_queue = kind == RoundKind::Drain
             && self.last().is_none()
             && subject.awaits(AwaitedData::Messages);
-        Request {
+        RoundRequest {
             load,
             round,
             invocations,
@@ -287,7 +287,7 @@ impl<'a> Stage<'a> {
     /// Returns the nodes that have been silent for `timeouts.final-reads`, unless the stage waits for them.
     /// Each has the error with which its silence began.
     fn abandoned(&self) -> BTreeMap<String, String> {
-        let is_waiting = |last: &Answers<'_>| {
+        let is_waiting = |last: &RoundAnswers<'_>| {
             self.answers_awaited_until().is_some() || self.misses.lacks_data && last.awaits_recovery
         };
         let Some(last) = self.last().filter(|it| !is_waiting(it)) else { return BTreeMap::new() };
@@ -324,7 +324,7 @@ impl<'a> Stage<'a> {
 
     /// Returns the note that makes the latest round not due, if its ordinary reads have missed what the copies
     /// show, and the machine starved the nodes meanwhile. They may then have marked each other down.
-    pub(super) fn postponement(&self, now: Now) -> Option<Limits> {
+    pub(super) fn postponement(&self, now: CurrentTime) -> Option<Limits> {
         let keyspace = self.subject.keyspace();
         let round = self.last()?.round;
         let lost = nanos(now.lost).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));

@@ -14,7 +14,7 @@ use crate::clients::local_reads::{INFERRED, ISOLATED};
 use crate::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::evidence::workload_history::WorkloadHistory;
 
-pub(crate) struct Subject {
+pub(crate) struct CheckedWorkload {
     pub(crate) workload: Arc<dyn Workload>,
     checkers: Vec<Box<dyn Checker>>,
     /// Those of each checker.
@@ -32,14 +32,14 @@ pub(crate) struct Subject {
     placement: Vec<String>,
 }
 
-impl Subject {
-    pub(super) fn new(suite: &Suite, load: &Load) -> Subject {
+impl CheckedWorkload {
+    pub(super) fn new(suite: &Suite, load: &Load) -> CheckedWorkload {
         let workload = load.workload.build();
         let target = suite.cluster.target();
         let replicas = target.replica_count(suite, workload.describe().keyspace);
         let checkers = workload.checkers(replicas, &Budget::default());
         let is_isolated = target.info.isolated_reads.is_some();
-        Subject {
+        CheckedWorkload {
             needs: checkers.iter().map(|it| it.needs()).collect(),
             checkers,
             demands_local_reads: load.workload.demands_local_reads()

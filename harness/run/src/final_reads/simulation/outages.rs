@@ -13,8 +13,8 @@ use super::requests::first_read;
 use super::run::{MS, Outcome, RECOVERY, SILENCE, Scenario, Simulation};
 use super::server::{Node, QUIESCE, Routing};
 use super::{expect, for_each_seed};
-use crate::evidence::silence::{Failure, Responses};
-use crate::final_reads::shell::Reader as _;
+use crate::evidence::silence::{RequestFailure, Responses};
+use crate::final_reads::shell::FinalReader as _;
 
 impl Simulation<'_> {
     /// Records what followers answer before the faults.
@@ -52,7 +52,7 @@ impl Simulation<'_> {
                 let history = self.history().unwrap();
                 let responses = Responses::of(&history, "k0", Duration::from_millis(SILENCE));
                 let request = Unserved { node: format!("n{}", index + 1), ..Unserved::default() };
-                let silence = responses.silence(request, Failure::TimedOut).unwrap();
+                let silence = responses.silence(request, RequestFailure::TimedOut).unwrap();
                 let note = silence.note(self.plan.suite.must_recover);
                 self.events.push(Event { time: self.time * MS, ..note });
             }

@@ -21,8 +21,8 @@ use workloads::{Completion, Invocation};
 use super::requests::{first_read, request_of};
 use super::server::{Data, QUIESCE, Routing, Server};
 use crate::clients::worker::{complete, invoked};
-use crate::final_reads::rule::{Now, Request, Rule, Wait};
-use crate::final_reads::shell::{Reader, execute};
+use crate::final_reads::rule::{CurrentTime, FinalReadRule, RoundRequest, WaitReason};
+use crate::final_reads::shell::{FinalReader, execute};
 use crate::final_reads::{comparison, drain};
 use crate::judge::judge_run;
 
@@ -219,7 +219,7 @@ impl Simulation<'_> {
             let peers = (0..self.servers.len()).map(|it| (format!("k{it}"), facts.members.clone()));
             facts.peers = peers.collect();
         }
-        let rule = Rule::new(self.plan, &History::default());
+        let rule = FinalReadRule::new(self.plan, &History::default());
         let result =
             pin!(execute(&rule, &facts, self)).poll(&mut Context::from_waker(Waker::noop()));
         let Poll::Ready(result) = result else { panic!("nothing waits in simulated time") };
@@ -270,7 +270,7 @@ impl Simulation<'_> {
         self.servers[load].answer(node, read, time)
     }
 
-    fn compare(&mut self, request: &Request) {
+    fn compare(&mut self, request: &RoundRequest) {
         let mut replies = Vec::new();
         for (node, name) in request.nodes.iter().enumerate() {
             let values =
@@ -287,7 +287,7 @@ impl Simulation<'_> {
     }
 
     /// Sends the reads of a round to one node.
-    fn send(&mut self, request: &Request, node: usize) {
+    fn send(&mut self, request: &RoundRequest, node: usize) {
         let name = &request.nodes[node];
         let workload = self.plan.suite.workloads[request.load].workload.build();
         let follow_up = drain::begin_pass(&*workload, self.events.len(), 1);
@@ -316,13 +316,13 @@ impl Simulation<'_> {
     }
 }
 
-impl Reader for Simulation<'_> {
+impl FinalReader for Simulation<'_> {
     fn history(&mut self) -> Result<History> {
         Ok(History::from_events(self.events.iter().cloned())?)
     }
 
-    fn now(&mut self) -> Now {
-        Now { time: self.time * MS, lost: Duration::from_millis(self.lost()) }
+    fn now(&mut self) -> CurrentTime {
+        CurrentTime { time: self.time * MS, lost: Duration::from_millis(self.lost()) }
     }
 
     fn record(&mut self, note: Event) -> Result<()> {
@@ -330,7 +330,7 @@ impl Reader for Simulation<'_> {
         Ok(())
     }
 
-    async fn wait(&mut self, Wait { until, .. }: Wait) -> Result<()> {
+    async fn wait(&mut self, WaitReason { until, .. }: WaitReason) -> Result<()> {
         assert!(until > self.time * MS, "the rule waits for the past");
         self.advance_to(until.div_ceil(MS));
         anyhow::ensure!(self.scenario.interruption.is_none_or(|it| self.time < START + it));
@@ -361,7 +361,7 @@ impl Reader for Simulation<'_> {
         self.scenario.seed.is_multiple_of(2)
     }
 
-    async fn read(&mut self, requests: &[Request]) -> Result<()> {
+    async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         for node in 0..self.scenario.server.nodes.len() {
             for request in requests.iter().filter(|it| node < it.nodes.len()) {
                 assert!(!request.invocations.is_empty(), "a round reads nothing");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use checker::notes::Wan;
-use cluster::Carriage;
+use cluster::LinkStatistics;
 use plan::fault::Impaired;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
@@ -26,8 +26,8 @@ const SURE: f64 = 20.0;
 /// Records what the `impaired` links carried between two readings.
 pub fn measure_links(
     impaired: &Impaired,
-    before: &Carriage,
-    after: &Carriage,
+    before: &LinkStatistics,
+    after: &LinkStatistics,
     evidence: &mut Evidence,
 ) {
     let sum = carried_by(&impaired.links, before, after);
@@ -40,8 +40,8 @@ pub fn measure_links(
 /// Returns what permanently impaired links have carried since the start of the cluster.
 ///
 /// *Errors*: if they were certainly better than the suite demands.
-pub(crate) fn measure_wan(wan: &Impaired, carried: &Carriage) -> Result<Wan> {
-    let sum = carried_by(&wan.links, &Carriage::new(), carried);
+pub(crate) fn measure_wan(wan: &Impaired, carried: &LinkStatistics) -> Result<Wan> {
+    let sum = carried_by(&wan.links, &LinkStatistics::new(), carried);
     let note = Wan(describe(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks(&wan.how, &sum) {
         bail!("the links did not show the impairment {}: {}", wan.how, json!(note));
@@ -65,8 +65,8 @@ fn describe(sum: &Carried) -> Vec<(&'static str, u64)> {
 }
 
 /// Returns what the links of `links` carried between two readings, in total.
-fn carried_by(links: &Grudge, before: &Carriage, after: &Carriage) -> Carried {
-    let read = |reading: &Carriage, link: &(String, String)| {
+fn carried_by(links: &Grudge, before: &LinkStatistics, after: &LinkStatistics) -> Carried {
+    let read = |reading: &LinkStatistics, link: &(String, String)| {
         reading.get(link).copied().unwrap_or_default()
     };
     links.pairs().fold(Carried::default(), |sum, (from, to)| {
@@ -153,9 +153,11 @@ mod tests {
     fn an_impairment_is_credited_with_what_its_own_links_showed_meanwhile() {
         let link = |from: &str, to: &str| (from.to_owned(), to.to_owned());
         let carried = |packets, lost| Carried { packets, lost, ..Carried::default() };
-        let before = Carriage::from([(link("n1", "n2"), carried(10, 3))]);
-        let after =
-            Carriage::from([(link("n1", "n2"), carried(25, 4)), (link("n2", "n1"), carried(9, 9))]);
+        let before = LinkStatistics::from([(link("n1", "n2"), carried(10, 3))]);
+        let after = LinkStatistics::from([
+            (link("n1", "n2"), carried(25, 4)),
+            (link("n2", "n1"), carried(9, 9)),
+        ]);
         let links = Grudge::one_way(&["n1".to_owned()], &["n2".to_owned()]);
         assert_eq!(carried_by(&links, &before, &after), carried(15, 1));
     }
@@ -166,7 +168,7 @@ mod tests {
         let wan = Impaired { links, how: Impairment::slow() };
         let measured = |delay_us| {
             let sum = Carried { packets: 50, delivered: 50, delay_us, ..Carried::default() };
-            measure_wan(&wan, &Carriage::from([(("n1".to_owned(), "n2".to_owned()), sum)]))
+            measure_wan(&wan, &LinkStatistics::from([(("n1".to_owned(), "n2".to_owned()), sum)]))
         };
         let note = measured(50 * 50_000).expect("as slow as it should be");
         assert_eq!(json!(note), json!({ "packets": 50, "mean delay in µs": 50_000 }));

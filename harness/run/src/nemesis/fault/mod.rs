@@ -1,6 +1,6 @@
 //! The interface between the nemesis and an active fault.
 //!
-//! Each act of a plan has a [`FaultAction`]. Its evidence is measured from outside the node, except
+//! Each act of a plan has a [`Nemesis`]. Its evidence is measured from outside the node, except
 //! for disk operations, which only the node's file layer can count.
 
 mod evidence;
@@ -14,13 +14,15 @@ pub use evidence::{Evidence, NOT_RUNNING, millis};
 pub use links::measure_links;
 pub(crate) use links::measure_wan;
 use on_disk::OnDisk;
-use plan::fault::{Act, Fault, FaultKind, Tag};
+use plan::fault::{Act, Fault, FaultKind, FaultTag};
 use plan::registry;
 use plan::scenario::Scenario;
 
-/// A fault that is applied to a cluster. *Order of calls*: `inject poll* heal measure?`.
+/// One injection of a fault while it is applied to a cluster, like Jepsen's `Nemesis`.
+///
+/// *Order of calls*: `inject poll* heal measure?`.
 #[async_trait]
-pub trait FaultAction: Send + 'static {
+pub trait Nemesis: Send + 'static {
     /// Injects the fault.
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()>;
     /// Continues the fault. Called every few dozen milliseconds while it is in force.
@@ -39,12 +41,12 @@ pub trait FaultAction: Send + 'static {
         FaultProgress::Active
     }
 
-    /// Measures the nodes that [`heal`](FaultAction::heal) started, once all of them are back.
+    /// Measures the nodes that [`heal`](Nemesis::heal) started, once all of them are back.
     async fn measure(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
     }
 
-    /// Takes the place of [`FaultAction::measure`] if the nodes are not back in time. They may still
+    /// Takes the place of [`Nemesis::measure`] if the nodes are not back in time. They may still
     /// come back, so the run can be valid.
     fn give_up(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
@@ -63,10 +65,10 @@ pub enum FaultProgress {
 }
 
 /// Returns the entry of `F` for the registry.
-pub const fn kind<F: Fault<Nemesis: FaultAction>>() -> FaultKind {
+pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
     FaultKind::new::<F>(|act| {
         let data = act.data::<F>().expect("the act was looked up by its kind");
-        Box::new(Box::new(F::nemesis(data.clone())) as Box<dyn FaultAction>)
+        Box::new(Box::new(F::nemesis(data.clone())) as Box<dyn Nemesis>)
     })
 }
 
@@ -74,10 +76,10 @@ pub const fn kind<F: Fault<Nemesis: FaultAction>>() -> FaultKind {
 pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
 /// Returns the state that carries out `act`. *Requires* that it is no scenario.
-pub(crate) fn nemesis_of(act: &Act) -> Box<dyn FaultAction> {
+pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
     let kind = registry::fault(act.kind()).expect("every act is of a registered kind");
     let action = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
-    if act.has(Tag::InterceptsDisk) || act.has(Tag::LosesDisk) {
+    if act.has(FaultTag::InterceptsDisk) || act.has(FaultTag::LosesDisk) {
         return Box::new(OnDisk { action, nodes: act.holds().to_vec() });
     }
     action
@@ -99,7 +101,7 @@ pub enum Healed {
     /// These nodes were just started, and are not back yet. The caller follows them in the
     /// background, so that other faults begin on time.
     Started(Vec<String>),
-    /// The cluster goes on with a change that was begun, until [`FaultAction::is_over`].
+    /// The cluster goes on with a change that was begun, until [`Nemesis::is_over`].
     Continues,
 }
 

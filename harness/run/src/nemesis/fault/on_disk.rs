@@ -7,11 +7,11 @@ use cluster::off_disk::{describe_recovery, remedy};
 use cluster::{Cluster, DataLocation};
 use plan::targets::Capability;
 
-use super::{Evidence, FaultAction, FaultContext, FaultProgress, Healed};
+use super::{Evidence, FaultContext, FaultProgress, Healed, Nemesis};
 
 /// A fault of the disks of `nodes`.
 pub(super) struct OnDisk {
-    pub(super) action: Box<dyn FaultAction>,
+    pub(super) action: Box<dyn Nemesis>,
     pub(super) nodes: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
 }
 
 #[async_trait]
-impl FaultAction for OnDisk {
+impl Nemesis for OnDisk {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.finish_restarts(&self.nodes).await?;
         // A server that injects disk faults itself cannot miss its data.

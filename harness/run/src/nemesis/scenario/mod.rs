@@ -17,8 +17,8 @@ use plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct};
 use plan::schedule::PlannedFault;
 use tokio::sync::watch;
 
-use self::round::{Round, RoundState};
-use super::Nemesis;
+use self::round::{RoundState, ScenarioRound};
+use super::FaultScheduler;
 use super::recording::describe;
 use crate::nemesis::fault::Evidence;
 
@@ -36,19 +36,19 @@ pub(super) struct Scenarios {
 /// What a round works on.
 struct RoundContext<'a> {
     cluster: &'a mut Cluster,
-    nemesis: &'a mut Nemesis,
+    nemesis: &'a mut FaultScheduler,
 }
 
 pub(super) struct ActiveScenario {
     fault: PlannedFault,
     act: Arc<ScenarioAct>,
-    round: Round,
+    round: ScenarioRound,
     completed: usize,
     /// Why each of the other rounds ended early.
     abandoned: Vec<String>,
 }
 
-impl Nemesis {
+impl FaultScheduler {
     /// Returns the nodes whose clients must not begin an operation.
     pub(crate) fn paused_clients(&self) -> watch::Receiver<BTreeSet<String>> {
         self.scenarios.paused.subscribe()
@@ -72,7 +72,7 @@ impl Nemesis {
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
         let act = Arc::new(act);
-        let round = Round::new(fault.spec, act.clone(), 0);
+        let round = ScenarioRound::new(fault.spec, act.clone(), 0);
         let scenario = ActiveScenario {
             fault: fault.clone(),
             act,
@@ -139,12 +139,15 @@ impl ActiveScenario {
             RoundState::Abandoned(why) => self.abandoned.push(why),
         }
         self.round.heal(cx).await?;
-        self.round =
-            Round::new(self.fault.spec, self.act.clone(), self.completed + self.abandoned.len());
+        self.round = ScenarioRound::new(
+            self.fault.spec,
+            self.act.clone(),
+            self.completed + self.abandoned.len(),
+        );
         Ok(!self.act.repeat)
     }
 
-    fn record_end(&self, nemesis: &Nemesis) -> Result<()> {
+    fn record_end(&self, nemesis: &FaultScheduler) -> Result<()> {
         let mut evidence = Evidence::default().with(ROUNDS_COMPLETED, self.completed);
         evidence.set_effective(self.completed > 0);
         if let Some(why) = self.abandoned.first() {

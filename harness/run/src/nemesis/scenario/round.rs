@@ -8,7 +8,7 @@ use anyhow::Result;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
 use plan::fault::selector::Bindings;
-use plan::fault::{Act, Tag, TimedAct};
+use plan::fault::{Act, FaultTag, TimedAct};
 use plan::scenario::{FaultStep, ScenarioAct, ScenarioStep, Trigger};
 use plan::schedule::PlannedFault;
 use plan::seed::Seed;
@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use super::RoundContext;
 use super::node_order::{known_leaders, put_leader_first};
 use super::trigger::Listener;
-use crate::nemesis::Nemesis;
+use crate::nemesis::FaultScheduler;
 
 pub(super) enum RoundState {
     Waiting,
@@ -40,7 +40,7 @@ impl From<ValidationError> for ImpossibleStep {
     }
 }
 
-pub(super) struct Round {
+pub(super) struct ScenarioRound {
     /// The index of the scenario among the suite's faults.
     entry: usize,
     number: usize,
@@ -70,12 +70,12 @@ pub(super) struct StepFault {
     pub(super) has_begun: bool,
 }
 
-impl Round {
-    pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> Round {
+impl ScenarioRound {
+    pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> ScenarioRound {
         let mut rng = Seed(act.seed).stream(&format!("round/{}", act.round.unwrap_or(number)));
         let (bindings, leader, listener, faults, stopped) = Default::default();
         let (since, sleep_share) = (Instant::now(), rng.random());
-        Round {
+        ScenarioRound {
             shuffled_nodes: shuffled(&act.nodes, &mut rng),
             entry,
             number,
@@ -144,7 +144,7 @@ impl Round {
     }
 
     /// Describes how far the round has come.
-    pub(super) fn position(&self, nemesis: &Nemesis) -> String {
+    pub(super) fn position(&self, nemesis: &FaultScheduler) -> String {
         let delay = self.faults.iter().find_map(|it| nemesis.delay(it.planned.fault));
         let delay = delay.map_or_default(|why| format!(": {why}"));
         match self.act.steps.get(self.step) {
@@ -389,6 +389,6 @@ impl Round {
 
 /// Whether both faults need control of the same process.
 pub(super) fn conflict(one: &Act, other: &Act) -> bool {
-    let can_share = one.has(Tag::SharesNodes) && other.has(Tag::SharesNodes);
+    let can_share = one.has(FaultTag::SharesNodes) && other.has(FaultTag::SharesNodes);
     !can_share && one.holds().iter().any(|node| other.holds().contains(node))
 }

@@ -4,17 +4,17 @@
 //! one-way partition or a slow disk, a correct protocol may never finish an election.
 
 use cluster::Cluster;
-use plan::fault::{Act, Tag};
+use plan::fault::{Act, FaultTag};
 use plan::targets::NodeGroup;
 
-use crate::nemesis::Nemesis;
+use crate::nemesis::FaultScheduler;
 
 /// Returns the running members of `group` that reach each other and no other member, in the order
 /// of their names, if they are a majority.
 pub(super) fn connected_majority(
     group: &NodeGroup,
     cluster: &mut Cluster,
-    nemesis: &Nemesis,
+    nemesis: &FaultScheduler,
 ) -> Option<Vec<String>> {
     if !nemesis.acts().all(is_clean_outage) {
         return None;
@@ -35,7 +35,7 @@ pub(super) fn connected_majority(
 
 /// Whether `act` only stops processes, or blocks links in both directions and on all ports.
 fn is_clean_outage(act: &Act) -> bool {
-    act.has(Tag::SharesNodes) || act.sides().is_some() && !act.has(Tag::NeedsNamespaces)
+    act.has(FaultTag::SharesNodes) || act.sides().is_some() && !act.has(FaultTag::NeedsNamespaces)
 }
 
 /// Returns those of `running` that reach exactly each other, and include most `voters`.

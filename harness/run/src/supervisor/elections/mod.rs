@@ -19,7 +19,7 @@ use plan::suite::Suite;
 use self::majority::connected_majority;
 use self::suspicion::Suspicion;
 use crate::history::recorder::Recorder;
-use crate::nemesis::Nemesis;
+use crate::nemesis::FaultScheduler;
 
 /// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
 const DEADLINES_MAX: u32 = 4;
@@ -50,7 +50,7 @@ impl ElectionWatch {
     }
 
     /// Does the periodic work, without waiting for any node.
-    pub(crate) fn poll(&mut self, cluster: &mut Cluster, nemesis: &Nemesis) -> Result<()> {
+    pub(crate) fn poll(&mut self, cluster: &mut Cluster, nemesis: &FaultScheduler) -> Result<()> {
         if !cluster.watches_leaders() {
             return Ok(());
         }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use checker::notes::Period;
 use cluster::Cluster;
-use cluster::leadership::{Standings, ask_within};
+use cluster::leadership::{ReportedRoles, ask_within};
 use cluster::probe::Probe;
 use cluster::starvation::LostTime;
 use cluster::tasks::JoinSet;
@@ -43,7 +43,7 @@ pub(super) struct Suspicion {
     lost: Option<LostTime>,
     /// The lost time at the last query. `None`: that query confirmed nothing.
     lost_before: Option<Duration>,
-    query: JoinSet<Standings>,
+    query: JoinSet<ReportedRoles>,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -148,7 +148,7 @@ impl Suspicion {
         }
     }
 
-    fn observe(&mut self, standings: &Standings, now: Instant, lost: Duration) {
+    fn observe(&mut self, standings: &ReportedRoles, now: Instant, lost: Duration) {
         if self.state == State::Verifying {
             self.state = State::Verified;
         }

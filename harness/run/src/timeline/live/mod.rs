@@ -18,19 +18,19 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::timeout;
 
 use crate::nemesis::LiveScenario;
-use crate::nemesis::control::{Call, Request, Session};
+use crate::nemesis::control::{ControlCall, ControlRequest, LiveSession};
 use crate::supervisor::Supervisor;
 
 /// Serves the control socket. Dropping it closes all connections, which ends the commands of `schism exec`.
 pub(crate) struct Controller<'s> {
-    session: &'s Session,
-    calls: UnboundedReceiver<Call>,
+    session: &'s LiveSession,
+    calls: UnboundedReceiver<ControlCall>,
     scenario: LiveScenario,
     tasks: JoinSet<()>,
 }
 
 impl<'s> Controller<'s> {
-    pub(crate) fn start(session: &'s Session, supervisor: &Supervisor<'_>) -> Result<Self> {
+    pub(crate) fn start(session: &'s LiveSession, supervisor: &Supervisor<'_>) -> Result<Self> {
         let mut tasks = JoinSet::default();
         let calls = server::listen(&session.listener, &mut tasks)?;
         supervisor.run.progress.set_hidden(true);
@@ -47,23 +47,24 @@ impl<'s> Controller<'s> {
         self.scenario.advance(&mut supervisor.cluster, &mut supervisor.nemesis).await?;
         while self.tasks.try_join_next().is_some() {}
         let interval = self.scenario.poll_interval(interval);
-        let Ok(Some(Call { request, responder })) = timeout(interval, self.calls.recv()).await
+        let Ok(Some(ControlCall { request, responder })) =
+            timeout(interval, self.calls.recv()).await
         else {
             return Ok(true);
         };
         match request {
-            Request::Attach => responder.send(queries::attachment(self.session, supervisor)),
-            Request::Status => {
+            ControlRequest::Attach => responder.send(queries::attachment(self.session, supervisor)),
+            ControlRequest::Status => {
                 supervisor.record_crashes()?;
                 let status = queries::status(supervisor, self.scenario.faults(&supervisor.nemesis));
                 self.tasks.spawn(async move { responder.send(Ok(status.await)) });
             }
-            Request::Show { key } => {
+            ControlRequest::Show { key } => {
                 let report = queries::show_key(&supervisor.cluster, key);
                 self.tasks.spawn(async move { responder.send(report.await) });
             }
-            Request::Step(request) => self.scenario.submit(&request, responder),
-            Request::Finish { exit_code } => {
+            ControlRequest::Step(request) => self.scenario.submit(&request, responder),
+            ControlRequest::Finish { exit_code } => {
                 self.session.outcome().exit_code = Some(exit_code);
                 let command = self.session.command.clone();
                 supervisor.run.recorder.note(&CommandExit { command, code: exit_code })?;

@@ -14,13 +14,13 @@ use plan::targets::Capability;
 use sandbox::isolation::attach::NetworkAccess;
 use serde_json::json;
 
-use crate::nemesis::control::{Answer, Attachment, CallError, Reply, Session};
+use crate::nemesis::control::{Attachment, CallError, ControlAnswer, ControlReply, LiveSession};
 use crate::supervisor::Supervisor;
 
 /// A paused node uses all of this time.
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Reply {
+pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> ControlReply {
     let describe = || {
         let suite = &supervisor.run.plan.suite;
         let addresses = supervisor.cluster.addresses();
@@ -41,7 +41,7 @@ pub(super) fn attachment(session: &Session, supervisor: &Supervisor<'_>) -> Repl
         })?)
     };
     let json = describe().map_err(|error| CallError::Failed(format!("{error:#}")))?;
-    Ok(Answer { text: String::new(), json })
+    Ok(ControlAnswer { text: String::new(), json })
 }
 
 /// Returns the connection strings of the current members. One with a single address has that of the leader.
@@ -58,8 +58,8 @@ fn connection(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
 
 pub(super) fn status(
     supervisor: &mut Supervisor<'_>,
-    faults: Answer,
-) -> impl Future<Output = Answer> + use<> {
+    faults: ControlAnswer,
+) -> impl Future<Output = ControlAnswer> + use<> {
     let names = supervisor.run.plan.suite.node_names();
     let width = names.iter().map(String::len).max().unwrap_or_default();
     let mut nodes = Vec::new();
@@ -73,7 +73,7 @@ pub(super) fn status(
         let table = nodes.iter().map(|it| it.text.trim_end()).join("\n");
         let active = if faults.text.is_empty() { "no active faults" } else { &faults.text };
         let nodes = nodes.into_iter().map(|it| it.json).collect_vec();
-        Answer {
+        ControlAnswer {
             text: format!("{table}\n\n{active}"),
             json: json!({ "nodes": nodes, "faults": faults.json["faults"] }),
         }
@@ -97,7 +97,7 @@ fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static
     }
 }
 
-async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) -> Answer {
+async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) -> ControlAnswer {
     let is_up = stopped.is_none() && probe.answers(NODE_TIMEOUT).await.is_ok();
     let state = stopped.unwrap_or(if is_up { "up" } else { "unavailable" });
     let is_leader = is_up
@@ -120,7 +120,7 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
     };
     let leader = if is_leader { "leader " } else { "" };
     let peers = view.as_ref().map_or_default(ToString::to_string);
-    Answer {
+    ControlAnswer {
         text: format!("{name:width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
         json: json!({
             "name": name, "address": address, "state": state, "leader": is_leader, "peers": view,
@@ -129,7 +129,10 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
     }
 }
 
-pub(super) fn show_key(cluster: &Cluster, key: String) -> impl Future<Output = Reply> + use<> {
+pub(super) fn show_key(
+    cluster: &Cluster,
+    key: String,
+) -> impl Future<Output = ControlReply> + use<> {
     let suite = &cluster.plan.suite;
     let target = suite.cluster.target();
     let nodes = cluster.contexts(&suite.node_names());
@@ -139,6 +142,6 @@ pub(super) fn show_key(cluster: &Cluster, key: String) -> impl Future<Output = R
         let inspector = target.inspector().ok_or(unsupported)?;
         let report = inspector.show_key(&nodes, &key, NODE_TIMEOUT).await;
         let report = report.map_err(|error| CallError::Failed(format!("{error:#}")))?;
-        Ok(Answer { text: report.to_string(), json: json!(report) })
+        Ok(ControlAnswer { text: report.to_string(), json: json!(report) })
     }
 }

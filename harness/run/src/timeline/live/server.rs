@@ -8,7 +8,9 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
 use crate::GLANCE;
-use crate::nemesis::control::{Call, CallError, PROTOCOL_VERSION, Request, Responder};
+use crate::nemesis::control::{
+    CallError, ControlCall, ControlRequest, PROTOCOL_VERSION, Responder,
+};
 
 const REQUEST_BYTES_MAX: u64 = 1 << 20;
 
@@ -16,7 +18,7 @@ const REQUEST_BYTES_MAX: u64 = 1 << 20;
 pub(super) fn listen(
     listener: &std::os::unix::net::UnixListener,
     tasks: &mut JoinSet<()>,
-) -> Result<UnboundedReceiver<Call>> {
+) -> Result<UnboundedReceiver<ControlCall>> {
     listener.set_nonblocking(true)?;
     let listener = UnixListener::from_std(listener.try_clone()?)?;
     let (sender, calls) = unbounded_channel();
@@ -35,14 +37,14 @@ pub(super) fn listen(
 }
 
 /// Serves one call, and returns when the client disconnects.
-async fn serve(stream: UnixStream, calls: UnboundedSender<Call>) -> Option<()> {
+async fn serve(stream: UnixStream, calls: UnboundedSender<ControlCall>) -> Option<()> {
     let mut stream = BufReader::new(stream);
     let mut line = String::new();
     (&mut stream).take(REQUEST_BYTES_MAX).read_line(&mut line).await.ok()?;
     let (sender, receiver) = oneshot::channel();
     let responder = Responder(sender);
     match parse(&line) {
-        Ok(request) => calls.send(Call { request, responder }).ok()?,
+        Ok(request) => calls.send(ControlCall { request, responder }).ok()?,
         Err(reason) => responder.send(Err(CallError::Refused(reason))),
     }
     let reply = tokio::select! {
@@ -54,7 +56,7 @@ async fn serve(stream: UnixStream, calls: UnboundedSender<Call>) -> Option<()> {
     stream.read_u8().await.ok().map(drop)
 }
 
-fn parse(line: &str) -> Result<Request, String> {
+fn parse(line: &str) -> Result<ControlRequest, String> {
     let Some((PROTOCOL_VERSION, request)) = line.split_once(' ') else {
         return Err("another version of schism has started this cluster".to_owned());
     };

@@ -5,15 +5,15 @@ mod usage;
 use std::time::Duration;
 
 use itertools::Itertools as _;
-use plan::fault::{FaultSpec, Tag};
+use plan::fault::{FaultSpec, FaultTag};
 use plan::suite::Suite;
 use serde_json::{Value, json};
 use settings::{Level, Policy, Sync};
 use workloads::KeyProperty::{Convergence, LostWrites};
 
 use self::usage::add_workloads;
-use super::faults::{self, Offer};
-use super::{Choices, Space, chain, clients, conditions, parsed, scenarios};
+use super::faults::{self, FaultCandidate};
+use super::{Choices, SearchSpace, chain, clients, conditions, parsed, scenarios};
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
@@ -30,7 +30,7 @@ struct Quorums {
     overlap: bool,
 }
 
-pub(super) fn draw(space: &Space, choices: &mut Choices) -> Suite {
+pub(super) fn draw(space: &SearchSpace, choices: &mut Choices) -> Suite {
     let members =
         *choices.one_of("nodes", if space.nodes.is_empty() { &NODES } else { &space.nodes[..] });
     let mut suite = Suite { bug: space.bug, ..idle_cluster(members, choices) };
@@ -94,7 +94,7 @@ fn add_unsynced_power_loss(
     let workload = json!({ "set": { "checkers": [LostWrites, Convergence] } });
     suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
     let mut offers = scenarios::fitting(suite, &[choices.one_of("victim", suite.node_names())]);
-    offers.retain(|it| it.spec.has(Tag::InterceptsDisk));
+    offers.retain(|it| it.spec.has(FaultTag::InterceptsDisk));
     scenarios::add(suite, &offers, choices);
 }
 
@@ -111,13 +111,13 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     (suite.cluster.hint_bytes, suite.cluster.hint_age) = choices.labelled("limit of hints", limits);
 }
 
-fn add_faults(suite: &mut Suite, space: &Space, quorums: Quorums, choices: &mut Choices) {
+fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices: &mut Choices) {
     let healthy = suite.clone();
     let is_allowed = |it: &FaultSpec| space.allows(it) && survives(&healthy, quorums, it);
     let offers = faults::catalogue().into_iter().chain(other_n(suite, quorums));
-    let offers: Vec<Offer> = offers
+    let offers: Vec<FaultCandidate> = offers
         .filter(|it| is_allowed(&it.spec) && faults::fits(suite, &it.spec))
-        .map(|it| Offer { weight: it.weight * emphasis(quorums, &it.spec), ..it })
+        .map(|it| FaultCandidate { weight: it.weight * emphasis(quorums, &it.spec), ..it })
         .collect();
     let members = suite.cluster.nodes - suite.cluster.spares;
     let victim = choices.one_of("victim", suite.node_names().into_iter().take(members));
@@ -138,13 +138,14 @@ fn add_faults(suite: &mut Suite, space: &Space, quorums: Quorums, choices: &mut 
 }
 
 /// Returns the faults that a correct store survives if the run has no others.
-fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<Offer> {
+fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<FaultCandidate> {
     let cluster = &suite.cluster;
     if cluster.spares > 0 || quorums.is_sloppy || quorums.w == Level::from(1) {
         return Vec::new();
     }
     let mut offers = scenarios::fitting(suite, &[]);
-    offers.retain(|it| !it.spec.has(Tag::InterceptsDisk) && survives(suite, quorums, &it.spec));
+    offers
+        .retain(|it| !it.spec.has(FaultTag::InterceptsDisk) && survives(suite, quorums, &it.spec));
     offers
 }
 
@@ -199,14 +200,14 @@ fn two_datacentres(suite: &mut Suite, choices: &mut Choices) -> Quorums {
 }
 
 /// Returns a restart with one replica more or less. Only majorities are sure to overlap across such a change.
-fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<Offer> {
+fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<FaultCandidate> {
     let (majority, cluster) = (|n: usize| Level::from(n / 2 + 1), &suite.cluster);
     let next = if n < cluster.nodes { n + 1 } else { n - 1 };
     let change = json!({ "n": next, "r": majority(next), "w": majority(next) });
     let keyspaces: Value = cluster.keyspaces.keys().map(|name| (name, change.clone())).collect();
     let spec = json!({ "reconfigure": { "keyspaces": keyspaces, "at": "1s", "lasting": "100ms" } });
     let is_safe = next >= 2 && cluster.spares == 0 && [r, w] == [majority(n); 2];
-    is_safe.then(|| Offer {
+    is_safe.then(|| FaultCandidate {
         label: "restart with another N".to_owned(),
         weight: 3,
         spec: parsed(spec),
@@ -215,7 +216,7 @@ fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<Offer> {
 
 /// Returns how much more often than usual `fault` is drawn, because it is what the cluster was configured for.
 fn emphasis(quorums: Quorums, fault: &FaultSpec) -> usize {
-    if quorums.is_sloppy && fault.has(Tag::CausesTimeouts) { 3 } else { 1 }
+    if quorums.is_sloppy && fault.has(FaultTag::CausesTimeouts) { 3 } else { 1 }
 }
 
 /// Whether `fault` can take effect, and a correct store keeps the promises of `suite` under it.
@@ -224,17 +225,17 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));
     // An isolated member answers reads with R=1 from a copy that gets no more writes.
     let reads_stale_copy =
-        fault.has(Tag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
+        fault.has(FaultTag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
     let uses_clocks =
         cluster.keyspaces.iter().any(|(name, it)| it.policy == Policy::Lww || name == "lock");
     let conditions = [
-        (Tag::SkewsClock, !uses_clocks),
-        (Tag::InterceptsDisk, is_synced),
-        (Tag::LosesDisk, has_two_copies),
-        (Tag::CorruptsFiles, cluster.memtable_bytes.is_some()),
-        (Tag::AssumesFixedMembers, cluster.spares == 0),
-        (Tag::ChangesMembers, cluster.spares > 0 && !reads_stale_copy),
-        (Tag::ShrinksCluster, quorums.n < cluster.nodes - cluster.spares),
+        (FaultTag::SkewsClock, !uses_clocks),
+        (FaultTag::InterceptsDisk, is_synced),
+        (FaultTag::LosesDisk, has_two_copies),
+        (FaultTag::CorruptsFiles, cluster.memtable_bytes.is_some()),
+        (FaultTag::AssumesFixedMembers, cluster.spares == 0),
+        (FaultTag::ChangesMembers, cluster.spares > 0 && !reads_stale_copy),
+        (FaultTag::ShrinksCluster, quorums.n < cluster.nodes - cluster.spares),
     ];
     conditions.into_iter().all(|(tag, is_met)| is_met || !fault.has(tag))
 }

@@ -15,7 +15,7 @@ use plan::fault::FaultSpec;
 use plan::suite::Suite;
 
 use super::Choices;
-use super::faults::{self, Offer};
+use super::faults::{self, FaultCandidate};
 
 /// When the first fault begins, so that nodes have data by then.
 const BEGIN: Duration = Duration::from_millis(500);
@@ -25,14 +25,19 @@ const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
 const REPAIR: Duration = Duration::from_millis(150);
 
 /// Whether a chain can be drawn. Changes of members take longer than a whole chain.
-pub(super) fn is_possible(suite: &Suite, offers: &[Offer]) -> bool {
+pub(super) fn is_possible(suite: &Suite, offers: &[FaultCandidate]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
         && offers.iter().any(|it| it.spec.describe().is_outage)
 }
 
 /// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
-pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &mut Choices) {
+pub(super) fn add(
+    suite: &mut Suite,
+    offers: &[FaultCandidate],
+    victim: &str,
+    choices: &mut Choices,
+) {
     suite.phases.faults = BEGIN;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, offers, choices);
@@ -60,7 +65,7 @@ pub(super) fn add(suite: &mut Suite, offers: &[Offer], victim: &str, choices: &m
 /// Draws a fault and its duration.
 fn draw_fault<'o>(
     slot: usize,
-    offers: &'o [Offer],
+    offers: &'o [FaultCandidate],
     choices: &mut Choices,
 ) -> (&'o FaultSpec, Duration) {
     if slot.is_multiple_of(2) {

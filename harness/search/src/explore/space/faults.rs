@@ -17,7 +17,7 @@ use super::{Choices, parsed};
 
 /// A fault that a run may draw.
 #[derive(Clone)]
-pub(super) struct Offer {
+pub(super) struct FaultCandidate {
     pub(super) label: String,
     /// How often it is drawn, relative to the others.
     pub(super) weight: usize,
@@ -25,13 +25,13 @@ pub(super) struct Offer {
 }
 
 /// Returns the faults for runs that take none from a suite.
-pub(super) fn catalogue() -> Vec<Offer> {
-    static OFFERS: LazyLock<Vec<Offer>> = LazyLock::new(|| {
+pub(super) fn catalogue() -> Vec<FaultCandidate> {
+    static OFFERS: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
         let offers = registry::faults().flat_map(|fault| {
             fault.info.offers.iter().map(|&(label, weight, keys)| {
                 let entry = serde_yaml::from_str(&format!("{}: {{ {keys} }}", fault.info.name));
                 let spec = parsed(entry.expect("tests draw every offer"));
-                Offer { label: label.to_owned(), weight, spec }
+                FaultCandidate { label: label.to_owned(), weight, spec }
             })
         });
         offers.collect()
@@ -44,8 +44,8 @@ pub fn kinds() -> Vec<&'static str> {
     catalogue().iter().map(|it| it.spec.kind()).unique().collect()
 }
 
-pub(super) fn of_suite(suite: &Suite) -> Vec<Offer> {
-    let offers = suite.faults.iter().enumerate().map(|(index, spec)| Offer {
+pub(super) fn of_suite(suite: &Suite) -> Vec<FaultCandidate> {
+    let offers = suite.faults.iter().enumerate().map(|(index, spec)| FaultCandidate {
         label: format!("{} (faults[{index}] of {})", spec.kind(), suite.suite),
         weight: 1,
         spec: spec.clone(),
@@ -54,13 +54,13 @@ pub(super) fn of_suite(suite: &Suite) -> Vec<Offer> {
 }
 
 /// Adds up to four of the offers that fit the cluster.
-pub(super) fn add(suite: &mut Suite, mut offers: Vec<Offer>, choices: &mut Choices) {
+pub(super) fn add(suite: &mut Suite, mut offers: Vec<FaultCandidate>, choices: &mut Choices) {
     for slot in 0..choices.one_of("number of faults", [1, 1, 2, 2, 2, 3, 3, 4]) {
         offers.retain(|offer| fits(suite, &offer.spec));
         if offers.is_empty() {
             return;
         }
-        let Offer { label, spec, .. } = choose(slot, &offers, choices).clone();
+        let FaultCandidate { label, spec, .. } = choose(slot, &offers, choices).clone();
         offers.retain(|offer| offer.label != label);
         let spec = at_leader(suite, &spec)
             .filter(|_| choices.one_in(&format!("aims at the leader#{slot}"), 2))
@@ -83,9 +83,9 @@ fn at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
 /// Takes one of the offers by their weights, as the fault number `slot` of the run.
 pub(super) fn choose<'o>(
     slot: usize,
-    offers: impl IntoIterator<Item = &'o Offer>,
+    offers: impl IntoIterator<Item = &'o FaultCandidate>,
     choices: &mut Choices,
-) -> &'o Offer {
+) -> &'o FaultCandidate {
     let weighted = offers.into_iter().flat_map(|it| vec![(&it.label, it); it.weight]);
     choices.labelled(&format!("fault#{slot}"), weighted)
 }

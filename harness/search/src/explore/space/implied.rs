@@ -14,19 +14,19 @@ use plan::scenario::{LIBRARY, Scenario, ScenarioStep};
 use plan::suite::Suite;
 use serde_json::json;
 
-use super::faults::{self, Offer};
-use super::{Choices, Space, clients, parsed};
+use super::faults::{self, FaultCandidate};
+use super::{Choices, SearchSpace, clients, parsed};
 
 /// Returns the faults of `given`, some replaced by one that they imply, and its admin commands.
 /// Adding them instead would take down more nodes at once than `given` does.
 pub(super) fn offers(
-    space: &Space,
+    space: &SearchSpace,
     given: &Suite,
     suite: &Suite,
     choices: &mut Choices,
-) -> Vec<Offer> {
+) -> Vec<FaultCandidate> {
     let mut offers = faults::of_suite(given);
-    for Offer { spec, .. } in offers.iter_mut().filter(|_| clients::is_leaderless(suite)) {
+    for FaultCandidate { spec, .. } in offers.iter_mut().filter(|_| clients::is_leaderless(suite)) {
         // A fault late in a long suite would leave most of the run idle.
         let pace = spec.pace();
         if pace.every.is_none() && pace.at > Some(suite.phases.faults) {
@@ -50,7 +50,7 @@ pub(super) fn offers(
     }
     let spec = parsed(json!({ "command": { "action": "any", "every": "2s", "lasting": "500ms" } }));
     if is_implied(&spec, given) {
-        offers.push(Offer { label: "admin command".to_owned(), weight: 1, spec });
+        offers.push(FaultCandidate { label: "admin command".to_owned(), weight: 1, spec });
     }
     offers
 }

@@ -27,11 +27,11 @@ pub(crate) use choices::{Choices, Recipe};
 pub use faults::kinds as fault_kinds;
 use itertools::Itertools as _;
 use plan::Plan;
-use plan::fault::{FaultSpec, Tag};
+use plan::fault::{FaultSpec, FaultTag};
 use plan::seed::Seed;
 use plan::suite::{PlantedBug, Suite, validate};
 use plan::targets::Capability;
-pub(crate) use scenarios::Opening;
+pub(crate) use scenarios::InitialRuns;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -46,7 +46,7 @@ const DRAWS_MAX: usize = 300;
 
 /// All runs that an exploration may draw.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Space {
+pub struct SearchSpace {
     /// The suites to vary. Empty: the bundled store, in any configuration.
     #[serde(with = "plan::through_yaml")]
     pub suites: Vec<Suite>,
@@ -61,7 +61,7 @@ pub struct Space {
     pub lacks_fuse: bool,
 }
 
-impl Space {
+impl SearchSpace {
     /// Returns what is explored, for reports.
     pub(crate) fn name(&self) -> String {
         let suites = self.suites.iter().map(|it| &it.suite).join(", ");
@@ -92,7 +92,7 @@ impl Space {
             clients::validate(suite)?;
         }
         for kind in &self.faults {
-            let alone = Space { faults: vec![kind.clone()], ..self.clone() };
+            let alone = SearchSpace { faults: vec![kind.clone()], ..self.clone() };
             let plan = alone.draw(&mut Choices::new(Seed(0).stream("validate"), None));
             ensure!(
                 !plan.faults.is_empty(),
@@ -173,7 +173,7 @@ impl Space {
 
     fn lacks_fuse_for(&self, suite: &Suite, fault: &FaultSpec) -> bool {
         self.lacks_fuse
-            && fault.has(Tag::InterceptsDisk)
+            && fault.has(FaultTag::InterceptsDisk)
             && suite.cluster.supports(Capability::FileOperations)
     }
 

@@ -9,8 +9,8 @@ use plan::suite::{Placement, Suite, validate, validate_faults};
 use plan::targets::Capability;
 use serde_json::json;
 
-use super::faults::{self, Offer};
-use super::{Choices, Recipe, Space, clients, implied, parsed};
+use super::faults::{self, FaultCandidate};
+use super::{Choices, Recipe, SearchSpace, clients, implied, parsed};
 
 /// The choice of the rare file operation before which a node crashes.
 const RARE_OPERATION: &str = "rare file operation";
@@ -23,39 +23,44 @@ const OPENING_DEPTH: u64 = 6;
 const RANDOM_OPENING: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
-pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
+pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     let mut offers = all(suite, nodes);
     offers.retain(|it| faults::fits(suite, &it.spec));
     offers
 }
 
-fn all(suite: &Suite, nodes: &[String]) -> Vec<Offer> {
+fn all(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     // Other servers need seconds for an election or a restart.
     let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
     let offers = LIBRARY.keys().map(|name| {
         let keys =
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });
-        Offer { label: name.clone(), weight: 1, spec: parsed(json!({ "scenario": keys })) }
+        FaultCandidate { label: name.clone(), weight: 1, spec: parsed(json!({ "scenario": keys })) }
     });
     offers.collect()
 }
 
 /// Adds one of `offers`, and ends the faults phase with it. *Requires* at least one.
-pub(super) fn add(suite: &mut Suite, offers: &[Offer], choices: &mut Choices) {
+pub(super) fn add(suite: &mut Suite, offers: &[FaultCandidate], choices: &mut Choices) {
     let scenario = choices.labelled("scenario", offers.iter().map(|it| (&it.label, &it.spec)));
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with(suite, scenario.clone());
 }
 
 /// Returns the scenarios that `given` implies, and that can run on its variation `suite`.
-pub(super) fn implied_by(space: &Space, given: &Suite, suite: &Suite) -> Vec<Offer> {
+pub(super) fn implied_by(space: &SearchSpace, given: &Suite, suite: &Suite) -> Vec<FaultCandidate> {
     let mut offers = all(suite, &[]);
     offers.retain(|it| obstacle(space, given, suite, &it.spec).is_none());
     offers
 }
 
 /// Says what is missing for `scenario`.
-fn obstacle(space: &Space, given: &Suite, suite: &Suite, scenario: &FaultSpec) -> Option<String> {
+fn obstacle(
+    space: &SearchSpace,
+    given: &Suite,
+    suite: &Suite,
+    scenario: &FaultSpec,
+) -> Option<String> {
     let missing = implied::missing(scenario, given);
     let obstacles = [
         (!missing.is_empty()).then(|| format!("the suite's faults lack {}", missing.join(" and "))),
@@ -69,10 +74,10 @@ fn obstacle(space: &Space, given: &Suite, suite: &Suite, scenario: &FaultSpec) -
 pub(super) fn add_adapted(
     suite: &mut Suite,
     given: &Suite,
-    offers: &[Offer],
+    offers: &[FaultCandidate],
     choices: &mut Choices,
 ) {
-    let Offer { label, spec, .. } =
+    let FaultCandidate { label, spec, .. } =
         choices.labelled("scenario", offers.iter().map(|it| (&it.label, it)));
     let lasting = spec.pace().lasting.max(time_for_failovers(given));
     let mut steps = LIBRARY[label].clone();
@@ -136,7 +141,7 @@ fn pin_clients(suite: &mut Suite) {
 /// The first runs of an exploration: at least one for each scenario that a suite implies and its target supports.
 /// Without a leader, random faults precede them.
 #[derive(Default)]
-pub(crate) struct Opening {
+pub(crate) struct InitialRuns {
     pub(crate) recipes: Vec<Recipe>,
     /// Lines that say which scenarios these are, and why the others are not.
     pub(crate) notes: Vec<String>,
@@ -144,9 +149,9 @@ pub(crate) struct Opening {
     pub(crate) not_checked: Vec<String>,
 }
 
-impl Opening {
-    pub(crate) fn of(space: &Space) -> Opening {
-        let mut opening = Opening::default();
+impl InitialRuns {
+    pub(crate) fn of(space: &SearchSpace) -> InitialRuns {
+        let mut opening = InitialRuns::default();
         for suite in space.suites.iter().filter(|_| space.faults.is_empty()) {
             let nodes = space.nodes_of(suite).iter().copied().max().unwrap_or(1);
             let base = space.without_faults(suite, nodes);
@@ -157,9 +162,9 @@ impl Opening {
             }
             let mut local = base.clone();
             local.cluster.hosts.clear();
-            let capable = Space { lacks_fuse: false, ..space.clone() };
+            let capable = SearchSpace { lacks_fuse: false, ..space.clone() };
             let mut tried = Vec::new();
-            for Offer { label, spec, .. } in all(&base, &[]) {
+            for FaultCandidate { label, spec, .. } in all(&base, &[]) {
                 match obstacle(space, suite, &base, &spec) {
                     Some(why) => {
                         opening.notes.push(format!("skips   {label}: {why}"));

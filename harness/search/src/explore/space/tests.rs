@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use plan::promises;
 use plan::schedule::PlannedFault;
-use plan::suite::{EMBEDDED, Embedded, OF_TARGETS};
+use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS};
 use serde_json::json;
 
 use super::*;
 
-fn drawn(space: &Space, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
+fn drawn(space: &SearchSpace, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
     let mut choices = Choices::new(Seed(seed).stream("test"), parent);
     let plan = space.draw(&mut choices);
     let text = serde_yaml::to_string(&plan).unwrap();
@@ -17,16 +17,16 @@ fn drawn(space: &Space, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
     (plan, choices.taken)
 }
 
-fn of(name: &str) -> Space {
-    let suite = Suite::parse(name, Embedded::named(name).unwrap().text).unwrap();
-    Space { suites: vec![suite], ..Space::default() }
+fn of(name: &str) -> SearchSpace {
+    let suite = Suite::parse(name, EmbeddedSuite::named(name).unwrap().text).unwrap();
+    SearchSpace { suites: vec![suite], ..SearchSpace::default() }
 }
 
 /// Draws runs, asserts that none of them must lose data, and returns all options that were chosen.
 fn draw_survivable_runs(seeds: std::ops::Range<u64>) -> BTreeSet<String> {
     let mut options = BTreeSet::new();
     for seed in seeds {
-        let (plan, recipe) = drawn(&Space::default(), seed, None);
+        let (plan, recipe) = drawn(&SearchSpace::default(), seed, None);
         let has = |kind| plan.faults.iter().any(|fault| fault.act.kind() == kind);
         let loses_power = has("power-loss") || has("disk") || has("crash-at");
         assert!(!loses_power || recipe["sync"] == "always", "{recipe:?}");
@@ -69,7 +69,7 @@ fn every_fault_of_the_catalogue_is_drawn() {
 #[test]
 fn a_lost_data_centre_is_drawn_for_any_cluster_of_four_or_more() {
     for nodes in 4..=7 {
-        let space = Space { nodes: vec![nodes], ..Space::default() };
+        let space = SearchSpace { nodes: vec![nodes], ..SearchSpace::default() };
         let mut faults = (0..100).flat_map(|seed| drawn(&space, seed, None).0.faults);
         assert!(faults.any(|it| it.act.kind() == "lose-datacentre"), "{nodes} nodes");
     }
@@ -78,7 +78,7 @@ fn a_lost_data_centre_is_drawn_for_any_cluster_of_four_or_more() {
 /// Returns 200 runs of three nodes with these kinds of faults.
 fn runs_with(kinds: &[&str]) -> impl Iterator<Item = (Plan, Recipe)> {
     let faults = kinds.iter().map(ToString::to_string).collect();
-    let space = Space { nodes: vec![3], faults, ..Space::default() };
+    let space = SearchSpace { nodes: vec![3], faults, ..SearchSpace::default() };
     (0..200).map(move |seed| drawn(&space, seed, None))
 }
 
@@ -147,7 +147,7 @@ fn a_condition_lasts_while_the_other_faults_come_and_go() {
 
 #[test]
 fn a_variation_is_more_like_its_parent_than_a_new_run_is() {
-    let space = Space::default();
+    let space = SearchSpace::default();
     let (plan, parent) = drawn(&space, 1, None);
     assert_eq!(drawn(&space, 1, None).0, plan);
     let shared = |from| {
@@ -162,9 +162,9 @@ fn a_variation_is_more_like_its_parent_than_a_new_run_is() {
 fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
-        let space: Space = serde_json::from_str(&saved).unwrap();
+        let space: SearchSpace = serde_json::from_str(&saved).unwrap();
         space.validate().unwrap();
-        let Opening { recipes, .. } = Opening::of(&space);
+        let InitialRuns { recipes, .. } = InitialRuns::of(&space);
         for seed in 0..3 {
             let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
             assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
@@ -183,23 +183,25 @@ fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
 
 #[test]
 fn what_does_not_fit_a_suite_is_refused() {
-    let refusal = |space: Space| space.validate().unwrap_err().to_string();
-    assert!(refusal(Space { nodes: vec![1], ..of("etcd") }).contains("`partition` of etcd"));
-    assert!(refusal(Space { nodes: vec![2], ..of("smoke") }).contains("`nodes: 2`"));
+    let refusal = |space: SearchSpace| space.validate().unwrap_err().to_string();
+    assert!(refusal(SearchSpace { nodes: vec![1], ..of("etcd") }).contains("`partition` of etcd"));
+    assert!(refusal(SearchSpace { nodes: vec![2], ..of("smoke") }).contains("`nodes: 2`"));
     assert!(
-        refusal(Space { faults: vec!["crash-at".into()], ..of("etcd") }).contains("`crash-at`")
+        refusal(SearchSpace { faults: vec!["crash-at".into()], ..of("etcd") })
+            .contains("`crash-at`")
     );
 }
 
 #[test]
 fn a_fault_that_is_asked_for_is_in_every_run_or_refused() {
     for kind in fault_kinds() {
-        let target = if kind == "crash-point" { of("etcd") } else { Space::default() };
-        let space = Space { faults: vec![kind.into()], ..target };
+        let target = if kind == "crash-point" { of("etcd") } else { SearchSpace::default() };
+        let space = SearchSpace { faults: vec![kind.into()], ..target };
         space.validate().unwrap();
         assert!((0..3).all(|seed| drawn(&space, seed, None).0.faults[0].act.kind() == kind));
     }
-    let alone = Space { nodes: vec![1], faults: vec!["partition".into()], ..Space::default() };
+    let alone =
+        SearchSpace { nodes: vec![1], faults: vec!["partition".into()], ..SearchSpace::default() };
     assert!(alone.validate().unwrap_err().to_string().contains("`partition` needs more nodes"));
 }
 
@@ -214,7 +216,7 @@ fn a_suite_that_kills_one_node_at_a_time_never_gets_two_down() {
 }
 
 /// Returns the suite `etcd` with other faults, each as its kind and its keys.
-fn etcd_with(faults: &[(&str, &str)]) -> Space {
+fn etcd_with(faults: &[(&str, &str)]) -> SearchSpace {
     let mut space = of("etcd");
     let entries =
         faults.iter().map(|(kind, keys)| format!("{kind}: {{ every: 2s, lasting: 1s, {keys} }}"));
@@ -237,7 +239,7 @@ fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missin
         (&[partition, ("kill", "")], "returning-leader", "`kill` with `at-once: majority`"),
         (&[partition, ("power-loss", "at-once: all")], "power-loss-before-failover", ""),
     ] {
-        let Opening { recipes, notes, .. } = Opening::of(&etcd_with(faults));
+        let InitialRuns { recipes, notes, .. } = InitialRuns::of(&etcd_with(faults));
         let note = format!("skips   {scenario}: the suite's faults lack {missing}");
         assert_eq!(notes.contains(&note), !missing.is_empty(), "{faults:?}: {notes:?}");
         assert_eq!(recipes.iter().any(|it| it["scenario"] == scenario), missing.is_empty());
@@ -246,9 +248,9 @@ fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missin
 
 #[test]
 fn a_scenario_that_only_the_machines_rule_out_is_not_checked() {
-    let gaps = |space: &Space| Opening::of(space).not_checked.concat();
+    let gaps = |space: &SearchSpace| InitialRuns::of(space).not_checked.concat();
     assert_eq!(gaps(&of("etcd")), "");
-    let without_fuse = Space { lacks_fuse: true, ..of("etcd") };
+    let without_fuse = SearchSpace { lacks_fuse: true, ..of("etcd") };
     assert!(gaps(&without_fuse).contains("crash-during-catch-up: needs access to /dev/fuse"));
     let mut on_hosts = of("etcd");
     let hosts = json!({ "n1": "ssh://a", "n2": "ssh://b", "n3": "ssh://c" });
@@ -269,7 +271,7 @@ fn a_fault_on_the_leader_implies_none_on_other_roles() {
 fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
     for (name, deletes) in [("garage-degraded", true), ("consul", false)] {
         let space = of(name);
-        let recipe = Opening::of(&space).recipes.remove(0);
+        let recipe = InitialRuns::of(&space).recipes.remove(0);
         let suite = space.draw(&mut Choices::following(Seed(1).stream("test"), recipe)).suite;
         let operations = suite.workloads[0].workload.build().describe().operations;
         assert_eq!(operations.contains(&checker::Function::Delete), deletes, "{name}");
@@ -281,7 +283,7 @@ fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
 fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let space = of("etcd");
     let draw = |recipe| space.draw(&mut Choices::following(Seed(1).stream("test"), recipe));
-    let plans = Opening::of(&space).recipes.into_iter().map(draw).collect_vec();
+    let plans = InitialRuns::of(&space).recipes.into_iter().map(draw).collect_vec();
     assert_eq!(plans[0].faults[0].act.to_string(), "deposed-leader");
     assert_eq!(plans[0].clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);
     let steps = |name: &str| {
@@ -299,7 +301,7 @@ fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
 
 #[test]
 fn some_random_runs_aim_at_the_leader_and_some_abandon_requests() {
-    let space = Space { faults: vec!["pause".into()], ..of("consul") };
+    let space = SearchSpace { faults: vec!["pause".into()], ..of("consul") };
     let plans = (0..20).map(|seed| drawn(&space, seed, None).0).collect_vec();
     assert!(!plans.iter().map(|it| it.faults[0].leader.is_some()).all_equal());
     assert!(!plans.iter().map(|it| it.suite.workloads[0].abandon.is_some()).all_equal());

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use batch::luck::{BugRate, Passes};
-use batch::{Outcome, Seeds};
+use batch::luck::{BugRate, ConsecutivePasses};
+use batch::{RunOutcome, Seeds};
 use checker::{Signature, Verdict};
 use clap::Args;
 use cluster::network_mode::NetworkMode;
@@ -224,7 +224,9 @@ fn replay_many(
         let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
         if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
             print_text(
-                style().wrap("", &Passes { count, rate: arguments.rate }.to_string()).trim_end(),
+                style()
+                    .wrap("", &ConsecutivePasses { count, rate: arguments.rate }.to_string())
+                    .trim_end(),
             )?;
         }
         print_text(&format!("\nThe runs are in {}", runs.display()))?;
@@ -238,7 +240,7 @@ fn replay_many(
 
 /// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
 /// which the original run found, are listed even if none of these runs shows them.
-fn format_counts(outcomes: &[Outcome], before: &[Signature]) -> String {
+fn format_counts(outcomes: &[RunOutcome], before: &[Signature]) -> String {
     let times = outcomes.len();
     let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
         (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
@@ -277,7 +279,7 @@ mod tests {
         let outcome = |names: &[&str]| {
             let anomalies = names.iter().map(|name| anomaly(name)).collect();
             let finding = Finding::new("linearizability", "").with_anomalies(anomalies);
-            Outcome {
+            RunOutcome {
                 verdict: finding.verdict(),
                 findings: vec![finding],
                 symptoms: Vec::new(),

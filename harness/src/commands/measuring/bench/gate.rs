@@ -5,9 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
 use batch::Seeds;
-use batch::subject::{Document, Subject};
-use bench::compare::gate::{ROUNDS_MAX, Rounds, Tolerance};
-use bench::compare::{Conditions, FEWEST_RUNS, Round, Turns, conditions, read_rounds};
+use batch::subject::{RunSubject, SubjectFile};
+use bench::compare::gate::{GateRounds, ROUNDS_MAX, Tolerance};
+use bench::compare::{
+    AlternatingRuns, BenchRound, Conditions, FEWEST_RUNS, conditions, read_rounds,
+};
 use bench::definition::{Benchmark, Pace};
 use checker::{Ruling, Undecided};
 use clap::Args;
@@ -80,11 +82,11 @@ impl GateArguments {
     }
 
     /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
-    fn known_gaps(&self, benchmark: &Benchmark, stored: &[Round]) -> Vec<Undecided> {
+    fn known_gaps(&self, benchmark: &Benchmark, stored: &[BenchRound]) -> Vec<Undecided> {
         let rates = benchmark.rates.iter().map(|it| Step::name_of(it.rate()));
         let planned = Conditions::planned(&benchmark.description(), Some(describe_machine()))
             .with_rates(rates);
-        let mut gaps = conditions::gaps(&Round::gated(stored), &[planned], false);
+        let mut gaps = conditions::gaps(&BenchRound::gated(stored), &[planned], false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
         gaps.extend(benchmark.lack_of_samples(percentiles).filter(|_| self.baseline.is_some()));
         gaps
@@ -117,8 +119,11 @@ pub(super) fn run(
         stored
     };
     let candidate = read_rounds(&after).map_err(Failure::harness)?;
-    let rounds =
-        Rounds { baseline: &baseline, candidate: &candidate, are_pairs: turns.before.is_some() };
+    let rounds = GateRounds {
+        baseline: &baseline,
+        candidate: &candidate,
+        are_pairs: turns.before.is_some(),
+    };
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
     let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
@@ -137,7 +142,7 @@ pub(super) fn run(
     Ok(exit_code(gate.ruling.verdict()))
 }
 
-fn execute(turns: &Turns, suite: &str) -> Result<()> {
+fn execute(turns: &AlternatingRuns, suite: &str) -> Result<()> {
     let (mut completed, count) = (0, turns.seeds.count());
     print_error(&format!("bench   {suite}: {count} rounds in {}", turns.runs.display()));
     turns.execute(|| {
@@ -156,7 +161,7 @@ fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> 
 }
 
 /// Reads the rounds of an earlier result, without those of its own baseline.
-fn read_stored(path: &Path) -> Result<Vec<Round>> {
+fn read_stored(path: &Path) -> Result<Vec<BenchRound>> {
     let rounds = read_rounds(path)?;
     ensure!(
         rounds.len() >= FEWEST_RUNS,
@@ -172,11 +177,11 @@ fn turns(
     prepared: &PreparedBenchmark,
     has_stored: bool,
     home: PathBuf,
-) -> Result<Turns, Failure> {
+) -> Result<AlternatingRuns, Failure> {
     let options = &arguments.gate;
     let file = serde_yaml::from_str(&prepared.text).map_err(Failure::usage)?;
-    let document = Document::Benchmark(prepared.benchmark.suite.clone(), file);
-    let subject = Subject::new(&arguments.suite, document)
+    let document = SubjectFile::Benchmark(prepared.benchmark.suite.clone(), file);
+    let subject = RunSubject::new(&arguments.suite, document)
         .with_options(forwarded_options().map_err(Failure::harness)?);
     let with_build =
         |build: &PathBuf, copy| subject.with_build(build, home.join(copy)).map_err(Failure::usage);
@@ -185,7 +190,7 @@ fn turns(
     let after = options.candidate.as_ref().map(|it| with_build(it, "after.yaml"));
     let mut executor = ExecutorOptions::default().executor(arguments.network_mode)?;
     executor.jobs = Some(1);
-    Ok(Turns {
+    Ok(AlternatingRuns {
         before: before.transpose()?,
         after: after.transpose()?.unwrap_or_else(|| subject.clone()),
         seeds: Seeds::counted(prepared.info.seed, options.rounds.unwrap_or(DEFAULT_ROUNDS)),

@@ -8,7 +8,7 @@ use std::sync::{Arc, mpsc};
 
 use anyhow::{Result, ensure};
 use bench::definition::{Benchmark, Options, Threshold};
-use bench::runner::{Conclusion, Servers, Session};
+use bench::runner::{BenchChecks, BenchSession, Servers};
 use checker::{Gap, Reason, Ruling, WaiverSyntax};
 use clap::Args;
 use cluster::network_mode::NetworkMode;
@@ -145,7 +145,7 @@ fn measure(
     let avoids_replicas =
         benchmark.speaks.needs_primary() && (!arguments.skip_load || benchmark.has_writes());
     let (steps, measured) = mpsc::channel();
-    let session = Session {
+    let session = BenchSession {
         benchmark,
         skip_load: arguments.skip_load,
         seed: Seed(plan.seed),
@@ -164,7 +164,7 @@ fn measure(
     let recordings: Vec<Recording> = measured.try_iter().collect();
     let (mut conclusion, error) = match ended {
         Ok(conclusion) => (conclusion, None),
-        Err(error) => (Conclusion { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
+        Err(error) => (BenchChecks { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
     };
     conclusion.gaps.splice(..0, scope);
     let bench = Bench {

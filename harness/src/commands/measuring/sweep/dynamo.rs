@@ -8,12 +8,12 @@ use clap::Args;
 use clap::builder::ArgPredicate;
 use itertools::Itertools as _;
 use plan::registry;
-use plan::suite::Embedded;
+use plan::suite::EmbeddedSuite;
 use results::Style;
 use results::batch::{Run, Scope};
 use results::sweep::dynamo::Tradeoffs;
 use store_cli::Failure;
-use sweep::{DynamoTable, Measurements, Subject};
+use sweep::{DynamoTable, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::options::execution::conclude;
@@ -96,7 +96,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     conclude(verdict.max(completeness), ended)
 }
 
-fn subject(arguments: &DynamoArguments) -> Result<Subject> {
+fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     let file = arguments.subject.as_deref();
     let name = file.map(|it| it.display().to_string()).or(arguments.target.clone());
     let name = name.unwrap_or_else(|| "schism".to_owned());
@@ -104,17 +104,17 @@ fn subject(arguments: &DynamoArguments) -> Result<Subject> {
     let is_target = targets.contains(&name);
     let is_suite = |file: &&Path| {
         file.exists() && !(is_target && file.is_dir())
-            || !is_target && Embedded::named(&name).is_some()
+            || !is_target && EmbeddedSuite::named(&name).is_some()
     };
     if let Some(file) = file.filter(is_suite) {
-        return Ok(Subject::suite(&name, &read_file(file)?));
+        return Ok(SweepSubject::suite(&name, &read_file(file)?));
     }
     ensure!(
         is_target,
         "there is no file or target `{name}`; the targets are {}",
         targets.join(", ")
     );
-    Ok(Subject::target(&name))
+    Ok(SweepSubject::target(&name))
 }
 
 /// Names each check and each unchecked subject once, instead of for each of some thirty keyspaces.

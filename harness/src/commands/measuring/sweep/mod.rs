@@ -11,14 +11,14 @@ use checker::{Reason, Undecided, Verdict, WaiverSyntax};
 use clap::{Args, Subcommand};
 use cluster::network_mode::NetworkMode;
 use itertools::Itertools as _;
-use plan::suite::{Embedded, SuiteError};
+use plan::suite::{EmbeddedSuite, SuiteError};
 use plan::words::duration_or_seconds;
 use results::Style;
 use results::batch::Run;
 use results::gaps::{remedies, remedies_text};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
-use sweep::{Axes, Fault, Faults, Grid, Measurements, Runner, Table, Variation, vary};
+use sweep::{Axes, Fault, Faults, Grid, Measurements, SweepRunner, Table, Variation, vary};
 
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::waive::WaiveOption;
@@ -96,9 +96,9 @@ struct RunnerOptions {
 
 impl RunnerOptions {
     /// Creates the sweep's directory, and starts its time limit.
-    fn prepare(&self, reporter: &mut Reporter) -> Result<Runner, Failure> {
+    fn prepare(&self, reporter: &mut Reporter) -> Result<SweepRunner, Failure> {
         warn_about_measurements();
-        let runner = Runner {
+        let runner = SweepRunner {
             seeds: self.execution.seeds(),
             home: reporter.home(&self.runs)?,
             executor: self.execution.executor(self.network_mode)?.with_waivers(&self.waive.waivers),
@@ -205,7 +205,7 @@ fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
 /// Returns the text of `file`, or else of the embedded suite with its name.
 fn read_file(file: &Path) -> Result<String> {
     let name = file.display().to_string();
-    match Embedded::named(&name) {
+    match EmbeddedSuite::named(&name) {
         Some(suite) if !file.is_file() => Ok(suite.text.to_owned()),
         _ => decoding::read_text(file).with_context(|| format!("failed to read {name}")),
     }

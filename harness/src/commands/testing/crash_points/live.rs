@@ -2,13 +2,13 @@
 
 use std::time::Instant;
 
-use batch::{Outcome, kinds};
+use batch::{RunOutcome, kinds};
 use checker::Verdict;
 use faults::crash_point::{CrashKind, CrashPoint};
 use plan::Plan;
 use plan::suite::Suite;
 use results::batch::{Run, Scope};
-use search::crash_points::live::{Enumeration, NoOperations, Tally, Trial};
+use search::crash_points::live::{CrashTrial, Enumeration, EnumerationTally, NoOperations};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
@@ -25,7 +25,7 @@ pub(super) fn enumerate(
     enumeration: &Enumeration,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let (begun, mut tally) = (Instant::now(), Tally::default());
+    let (begun, mut tally) = (Instant::now(), EnumerationTally::default());
     let mut result = Ok(());
     for seed in arguments.execution.seeds().iter() {
         print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
@@ -76,8 +76,8 @@ pub(super) fn enumerate(
 }
 
 /// Adds a case for each point that failed, and one for the enumeration.
-fn add_cases(tally: &Tally, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
-    for Trial { fault, outcome, .. } in &tally.trials {
+fn add_cases(tally: &EnumerationTally, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
+    for CrashTrial { fault, outcome, .. } in &tally.trials {
         if outcome.conclusion() != Verdict::Valid {
             let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
             case.explain_symptoms(&outcome.unlisted(), &outcome.symptoms);
@@ -98,11 +98,11 @@ fn add_cases(tally: &Tally, suite: &str, mut scope: Scope, reporter: &mut Report
     reporter.add(case);
 }
 
-fn replay_command(outcome: &Outcome) -> String {
+fn replay_command(outcome: &RunOutcome) -> String {
     format!("{} replay {}", command_name(), results::shell_word(&outcome.directory))
 }
 
-fn print_trial(Trial { fault, outcome, .. }: &Trial) -> Result<(), Failure> {
+fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Failure> {
     print_text(&format!("Point   {}", fault.description))?;
     for (name, text) in fault.evidence.iter().filter_map(|(name, it)| Some((name, it.as_str()?))) {
         print_text(&format!("        {name}: {text}"))?;

@@ -1,7 +1,7 @@
 //! Runs a search over a recording, and serves as a worker.
 
 use anyhow::Result;
-use batch::executor::{Executor, Stop};
+use batch::executor::{Cancelled, Executor};
 use checker::Verdict;
 use crash::{Monitor, Options, Search, SubjectSpec};
 use search::crash_points::server;
@@ -51,8 +51,8 @@ pub(super) fn search(
         home.join("report.html").display()
     ))?;
     match (report.conclusion(), executor.stopped()) {
-        (Verdict::Valid | Verdict::Unknown, Some((Stop::Signal, _))) => {
-            Err(Failure::harness(Stop::Signal))
+        (Verdict::Valid | Verdict::Unknown, Some((Cancelled::Signal, _))) => {
+            Err(Failure::harness(Cancelled::Signal))
         }
         (verdict, _) => Ok(Some(exit_code(verdict))),
     }

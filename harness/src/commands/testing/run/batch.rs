@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use batch::runs::{Batch, Event, Keep, Member, Recorder, Selection, Shard, ensure_unused};
+use batch::runs::{
+    Batch, BatchEvent, BatchRecorder, BatchSuite, KeepPolicy, Selection, Shard, ensure_unused,
+};
 use batch::{Seeds, home};
 use clap::Args;
 use results::batch::Run;
@@ -41,7 +43,7 @@ pub(super) struct BatchArguments {
     retries: Option<u8>,
     /// Which run directories to keep [default: failed]
     #[arg(long, value_enum)]
-    keep: Option<Keep>,
+    keep: Option<KeepPolicy>,
 }
 
 /// Runs a batch. Its record decides the exit code.
@@ -62,7 +64,8 @@ pub(super) fn run(
     let mut executor =
         options.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
-    for Member { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty()) {
+    for BatchSuite { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty())
+    {
         setup::announce(suite, suite.may_cut_links(), &Terminal);
         // A host carries one node at a time.
         executor.jobs = Some(1);
@@ -93,7 +96,7 @@ pub(super) fn run(
 }
 
 /// Returns the directory of `--results`, or claims a new one below `runs`.
-fn directory(recorder: &mut Recorder, runs: &Path) -> anyhow::Result<PathBuf> {
+fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBuf> {
     if let Some(requested) = recorder.claimed() {
         return Ok(requested.to_owned());
     }
@@ -104,17 +107,17 @@ fn directory(recorder: &mut Recorder, runs: &Path) -> anyhow::Result<PathBuf> {
 }
 
 /// Prints what the batch will do, and then a line for each run that ends.
-fn print_progress(batch: &Batch, event: &Event<'_>, ended: &Cell<usize>) {
+fn print_progress(batch: &Batch, event: &BatchEvent<'_>, ended: &Cell<usize>) {
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
-        Event::Started(runs) => {
+        BatchEvent::Started(runs) => {
             let shard =
                 if *shard == Shard::WHOLE { String::new() } else { format!(" in shard {shard}") };
             print_error(&format!("suites   {}\nseeds    {seeds}", itertools::join(suites, ", ")));
             print_error(&format!("runs     {runs}{shard}\nresults  {}", batch.directory.display()));
         }
-        Event::RunStarted(_) => {}
-        Event::RunEnded(run) => {
+        BatchEvent::RunStarted(_) => {}
+        BatchEvent::RunEnded(run) => {
             ended.update(|count| count + 1);
             let planned = batch.selection.runs().count().to_string();
             let width = planned.len();
@@ -129,7 +132,7 @@ fn print_progress(batch: &Batch, event: &Event<'_>, ended: &Cell<usize>) {
 fn selection(
     arguments: &RunOptions,
     options: &BatchArguments,
-    suites: &BTreeMap<String, Member>,
+    suites: &BTreeMap<String, BatchSuite>,
 ) -> Result<Selection, Failure> {
     let (seeds, shard) = (options.execution.seeds, options.shard);
     if arguments.plan_only {
@@ -154,8 +157,8 @@ fn selection(
 }
 
 /// Loads all suites. Prints every error but the last, which it returns.
-fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> {
-    let (mut members, mut sources) = (BTreeMap::<String, Member>::new(), BTreeMap::new());
+fn members(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
+    let (mut members, mut sources) = (BTreeMap::<String, BatchSuite>::new(), BTreeMap::new());
     let mut failures = Vec::new();
     for source in &arguments.suites {
         match member(source, arguments) {
@@ -181,7 +184,7 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, Member>, Failure> 
     last.map_or(Ok(members), Err)
 }
 
-fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
+fn member(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
     let suite = arguments.load(source)?;
     preflight::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();
@@ -190,5 +193,5 @@ fn member(source: &str, arguments: &RunOptions) -> Result<Member, Failure> {
     let record = if arguments.record { " --record" } else { "" };
     let command =
         format!("{} run {quoted}{control}{record}{network_mode}{checkers}", command_name());
-    Ok(Member { suite, file: github::suite_file(source), command })
+    Ok(BatchSuite { suite, file: github::suite_file(source), command })
 }

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 use cluster::Cluster;
 use logs::LogReader;
-use plan::fault::Tag;
+use plan::fault::FaultTag;
 use plan::scenario::{ScenarioStep, Trigger, validate_step};
 use regex_lite::Regex;
 use serde_json::json;
 
 use super::{Binding, CallState, LiveScenario, OpenCall};
-use crate::nemesis::control::{Answer, CallError};
+use crate::nemesis::control::{CallError, ControlAnswer};
 use crate::nemesis::scenario::RoundContext;
 use crate::nemesis::scenario::trigger::Listener;
 
@@ -100,8 +100,8 @@ impl LiveScenario {
     ) -> Result<Option<Listener>> {
         let suite = &cx.cluster.plan.suite;
         validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
-        if step.tags().contains(&Tag::InterceptsDisk) {
-            self.require_prepared(Tag::InterceptsDisk)?;
+        if step.tags().contains(&FaultTag::InterceptsDisk) {
+            self.require_prepared(FaultTag::InterceptsDisk)?;
         }
         if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
             bail!(CallError::Refused("only a workload's operations count, and none runs".into()));
@@ -144,6 +144,6 @@ fn log_file(cluster: &Cluster, node: &str) -> PathBuf {
     cluster.nodes()[node].directory.join("node.log")
 }
 
-fn leader_answer(node: &str) -> Answer {
-    Answer { text: node.to_owned(), json: json!({ "leader": node }) }
+fn leader_answer(node: &str) -> ControlAnswer {
+    ControlAnswer { text: node.to_owned(), json: json!({ "leader": node }) }
 }

@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
 use plan::fault::selector::Bindings;
-use plan::fault::{Act, Tag};
+use plan::fault::{Act, FaultTag};
 use plan::scenario::live::validate_together;
 use plan::scenario::{FaultStep, ScenarioStep, Trigger};
 use plan::schedule::PlannedFault;
@@ -12,17 +12,17 @@ use serde_json::json;
 
 use super::{CallState, LiveScenario, OpenCall};
 use crate::nemesis::control::CallError::{Failed, Refused};
-use crate::nemesis::control::{ALL_FAULTS, Answer};
+use crate::nemesis::control::{ALL_FAULTS, ControlAnswer};
 use crate::nemesis::fault::FaultProgress;
 use crate::nemesis::scenario::RoundContext;
 use crate::nemesis::scenario::round::{StepFault, conflict};
-use crate::nemesis::{ActiveFault, Nemesis};
+use crate::nemesis::{ActiveFault, FaultScheduler};
 
 type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
 impl LiveScenario {
     /// Describes the active faults.
-    pub(crate) fn faults(&self, nemesis: &Nemesis) -> Answer {
+    pub(crate) fn faults(&self, nemesis: &FaultScheduler) -> ControlAnswer {
         self.describe("", &|_| true, nemesis)
     }
 
@@ -120,7 +120,7 @@ impl LiveScenario {
         Ok(state)
     }
 
-    fn select(&self, pattern: &str, nemesis: &Nemesis) -> Result<Vec<String>> {
+    fn select(&self, pattern: &str, nemesis: &FaultScheduler) -> Result<Vec<String>> {
         let labels = self.labels(&|fault| {
             let act = injected(fault, nemesis);
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
@@ -195,11 +195,14 @@ impl LiveScenario {
     fn admit(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
         act.validate(&cx.cluster.plan.suite, &[])?;
         cx.cluster.links().check_support(act).map_err(|error| Refused(format!("{error:#}")))?;
-        for tag in [Tag::SkewsClock, Tag::InterceptsDisk].into_iter().filter(|it| act.has(*it)) {
+        for tag in
+            [FaultTag::SkewsClock, FaultTag::InterceptsDisk].into_iter().filter(|it| act.has(*it))
+        {
             self.require_prepared(tag)?;
         }
-        let skews = cx.nemesis.acts().filter(|it| it.has(Tag::SkewsClock));
-        if act.has(Tag::SkewsClock) && skews.filter(|it| it.nodes == act.nodes).count() >= SKEWS_MAX
+        let skews = cx.nemesis.acts().filter(|it| it.has(FaultTag::SkewsClock));
+        if act.has(FaultTag::SkewsClock)
+            && skews.filter(|it| it.nodes == act.nodes).count() >= SKEWS_MAX
         {
             let node = act.nodes.join(" ");
             bail!(Refused(format!("{node} already has {SKEWS_MAX} clock faults; heal one first")));
@@ -234,12 +237,12 @@ impl LiveScenario {
         Ok(())
     }
 
-    pub(super) fn require_prepared(&self, tag: Tag) -> Result<()> {
+    pub(super) fn require_prepared(&self, tag: FaultTag) -> Result<()> {
         if self.round.act.live_tags.as_ref().is_some_and(|it| it.contains(&tag)) {
             return Ok(());
         }
         bail!(Refused(match tag {
-            Tag::SkewsClock => "the cluster was started with `--without clock`".to_owned(),
+            FaultTag::SkewsClock => "the cluster was started with `--without clock`".to_owned(),
             _ => "the cluster was started with `--without disk`, or without /dev/fuse".to_owned(),
         }))
     }
@@ -257,7 +260,12 @@ impl LiveScenario {
         self.round.faults.iter().filter(|it| filter(it)).map(|it| it.planned.fault).collect()
     }
 
-    fn describe(&self, prefix: &str, filter: Filter<'_>, nemesis: &Nemesis) -> Answer {
+    fn describe(
+        &self,
+        prefix: &str,
+        filter: Filter<'_>,
+        nemesis: &FaultScheduler,
+    ) -> ControlAnswer {
         let mut lines = Vec::new();
         let mut faults = Vec::new();
         for fault in self.round.faults.iter().filter(|it| filter(it)) {
@@ -271,16 +279,16 @@ impl LiveScenario {
                 "description": act.to_string(),
             }));
         }
-        Answer { text: lines.join("\n"), json: json!({ "faults": faults }) }
+        ControlAnswer { text: lines.join("\n"), json: json!({ "faults": faults }) }
     }
 }
 
-fn progress(fault: u64, nemesis: &Nemesis) -> Option<FaultProgress> {
+fn progress(fault: u64, nemesis: &FaultScheduler) -> Option<FaultProgress> {
     nemesis.active.get(&fault).map(|it| it.action.progress())
 }
 
 /// Returns the act with the nodes that the nemesis has chosen among its candidates.
-fn injected<'a>(fault: &'a StepFault, nemesis: &'a Nemesis) -> &'a Act {
+fn injected<'a>(fault: &'a StepFault, nemesis: &'a FaultScheduler) -> &'a Act {
     nemesis.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.fault.act)
 }
 

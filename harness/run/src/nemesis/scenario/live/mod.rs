@@ -1,6 +1,6 @@
 //! A scenario whose steps arrive while it runs.
 //!
-//! Calls wait side by side, and each appends its step to one [`Round`] once that step can be taken. The time between
+//! Calls wait side by side, and each appends its step to one [`ScenarioRound`] once that step can be taken. The time between
 //! them becomes `sleep` steps. So the round's steps always repeat the session, with the same random choices, and a call
 //! that is refused or cancelled before its step leaves no trace.
 
@@ -15,19 +15,19 @@ use anyhow::Result;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
 use plan::fault::selector::{Bindings, require_leader};
-use plan::scenario::live::Recording;
+use plan::scenario::live::LiveRecording;
 use plan::scenario::{ScenarioAct, ScenarioStep, Trigger, validate_step};
-use plan::suite::{Step, ValidationError};
+use plan::suite::{PathSegment, ValidationError};
 use plan::targets::Capability;
 use plan::through_yaml::parse_entry;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::RoundContext;
-use super::round::{ImpossibleStep, Round};
+use super::round::{ImpossibleStep, ScenarioRound};
 use super::trigger::Listener;
-use crate::nemesis::Nemesis;
-use crate::nemesis::control::{Answer, CallError, Responder, StepRequest};
+use crate::nemesis::FaultScheduler;
+use crate::nemesis::control::{CallError, ControlAnswer, Responder, StepRequest};
 
 /// The longest recorded pause while no fault is active.
 const IDLE_MAX: Duration = Duration::from_secs(10);
@@ -36,7 +36,7 @@ const BASELINE_TIMEOUT: Duration = Duration::from_millis(500);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
 pub(crate) struct LiveScenario {
-    round: Round,
+    round: ScenarioRound,
     calls: Vec<OpenCall>,
     /// The time up to which the steps account for the session.
     recorded_until: Instant,
@@ -59,7 +59,7 @@ struct OpenCall {
     listener: Option<Listener>,
     /// The faults that the call has started or stopped, once it has.
     faults: Option<Vec<u64>>,
-    answer: Answer,
+    answer: ControlAnswer,
 }
 
 enum CallState {
@@ -78,7 +78,7 @@ enum Binding {
 
 impl LiveScenario {
     pub(crate) fn new(act: ScenarioAct, cluster: &Cluster) -> LiveScenario {
-        let mut round = Round::new(0, Arc::new(act), 0);
+        let mut round = ScenarioRound::new(0, Arc::new(act), 0);
         round.bindings = round.members(&[], cluster);
         LiveScenario {
             round,
@@ -103,7 +103,7 @@ impl LiveScenario {
                 leader: LeaderQuery::default(),
                 listener: None,
                 faults: None,
-                answer: Answer { text: String::new(), json: json!({}) },
+                answer: ControlAnswer { text: String::new(), json: json!({}) },
             }),
         }
     }
@@ -117,7 +117,7 @@ impl LiveScenario {
     pub(crate) async fn advance(
         &mut self,
         cluster: &mut Cluster,
-        nemesis: &mut Nemesis,
+        nemesis: &mut FaultScheduler,
     ) -> Result<()> {
         let cx = &mut RoundContext { cluster, nemesis };
         if !self.round.faults.is_empty() {
@@ -148,7 +148,7 @@ impl LiveScenario {
     pub(crate) async fn finish(
         &mut self,
         cluster: &mut Cluster,
-        nemesis: &mut Nemesis,
+        nemesis: &mut FaultScheduler,
     ) -> Result<()> {
         self.record_pause();
         // A fault with a duration would otherwise run its course in a repetition.
@@ -157,11 +157,11 @@ impl LiveScenario {
         self.round.heal(cx).await
     }
 
-    pub(crate) fn take_recording(&mut self) -> Recording {
+    pub(crate) fn take_recording(&mut self) -> LiveRecording {
         if !self.round.faults.is_empty() {
             self.record_pause();
         }
-        Recording { steps: std::mem::take(self.round.steps_mut()), awaited: self.awaited }
+        LiveRecording { steps: std::mem::take(self.round.steps_mut()), awaited: self.awaited }
     }
 
     async fn work_on(
@@ -259,7 +259,7 @@ impl LiveScenario {
 fn call_error(error: anyhow::Error) -> Result<CallError> {
     if let Some(ValidationError { message, help, path }) = error.downcast_ref() {
         let key = path.iter().rev().find_map(|step| match step {
-            Step::Key(key) if key != "start" => Some(format!("{key}: ")),
+            PathSegment::Key(key) if key != "start" => Some(format!("{key}: ")),
             _ => None,
         });
         let key = key.unwrap_or_default();
