@@ -5,10 +5,10 @@
 //! file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
+mod checkers;
 pub mod configuration;
 pub mod fault;
 pub mod migration;
-mod promises;
 pub mod references;
 pub mod registry;
 pub mod scale;
@@ -36,7 +36,7 @@ pub use sandbox::network::{grudge, impairment};
 pub use sandbox::seed;
 use serde::{Deserialize, Serialize};
 
-pub use self::promises::{checkable_promises, promises};
+pub use self::checkers::{checkable_promises, promises};
 use crate::fault::FaultTag;
 use crate::schedule::PlannedFault;
 use crate::script::ScriptLine;

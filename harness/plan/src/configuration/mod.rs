@@ -4,7 +4,7 @@
 //! A run starts with the configuration of its suite. Each [`Reconfiguration`] then changes the
 //! fields it names and leaves the others as they are. Which nodes hold a key follows from the
 //! configuration in force, so everything that depends on it (partitions around a key, the number of
-//! copies a checker expects) uses this module. The module `in_force` finds the configuration in
+//! copies a checker expects) uses this module. The module `over_time` finds the configuration in
 //! force at a given time.
 //!
 //! ```text
@@ -13,7 +13,7 @@
 //!
 //! *Invariant*: every node accepts a `Configuration` that `Configuration::after` returned.
 
-pub mod in_force;
+pub mod over_time;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -27,7 +27,7 @@ use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
 
-pub use in_force::{at, at_end, sequence};
+pub use over_time::{at, at_end, sequence};
 
 /// Shares of the ring by node. A node that is not named has weight 1.
 pub type Weights = BTreeMap<String, u32>;

@@ -4,7 +4,7 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod configuration;
-mod configuration_in_force;
+mod configuration_over_time;
 mod fault_catalogue;
 mod fault_direction;
 mod fault_leader;

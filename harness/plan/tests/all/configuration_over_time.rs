@@ -1,11 +1,11 @@
-//! Tests of `plan::configuration::in_force`.
+//! Tests of `plan::configuration::over_time`.
 
 use std::time::Duration;
 
 use checker::History;
 use plan::Plan;
 use plan::configuration::Configuration;
-use plan::configuration::in_force::*;
+use plan::configuration::over_time::*;
 use plan::suite::smoke_with;
 
 /// Returns a plan of the smoke suite, whose keyspaces have n = 3, with `faults` instead of its
