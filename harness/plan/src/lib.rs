@@ -137,7 +137,7 @@ impl Plan {
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
-        let clients = clients(&suite, Seed(seed));
+        let clients = place_clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
         Plan {
             format: Format(Plan::FORMAT),
@@ -166,7 +166,7 @@ impl Plan {
     fn parse_resolved(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
-        validate::validate(&plan).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        validate::validate(&plan).map_err(|error| SuiteError::meaning(name, text, error))?;
         references::register_names(&plan.suite);
         Ok(plan)
     }
@@ -202,8 +202,8 @@ impl Plan {
                 .iter()
                 .map(|(kind, count)| {
                     // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
-                    let is_as_it_is = *count == 1 || kind.ends_with('s');
-                    format!("{count} {kind}{}", if is_as_it_is { "" } else { "s" })
+                    let keeps_name = *count == 1 || kind.ends_with('s');
+                    format!("{count} {kind}{}", if keeps_name { "" } else { "s" })
                 })
                 .collect::<Vec<_>>()
                 .join(", "),
@@ -219,9 +219,9 @@ impl Plan {
 }
 
 /// Assigns nodes to every client of every workload.
-fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
+fn place_clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
     let mut rng = seed.stream("placement");
-    let mut seated = Vec::new();
+    let mut clients = Vec::new();
     for (workload, load) in suite.workloads.iter().enumerate() {
         // By chance all clients could be at replicas, where none would write.
         let is_spread = load.placement == Placement::Any
@@ -236,10 +236,10 @@ fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
                     vec![names[number as usize % names.len()].clone()]
                 }
             };
-            seated.push(PlannedClient { client: seated.len() as u32, workload, nodes });
+            clients.push(PlannedClient { client: clients.len() as u32, workload, nodes });
         }
     }
-    seated
+    clients
 }
 
 /// Returns `items` in an order drawn from `rng`.
@@ -250,7 +250,7 @@ pub fn shuffled(items: &[String], rng: &mut ChaCha8Rng) -> Vec<String> {
 }
 
 /// Returns a random duration between half of `mean` and one and a half times `mean`.
-pub(crate) fn around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
+pub(crate) fn random_around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
     let micros = mean.as_micros() as u64;
     Duration::from_micros(rng.random_range(micros / 2..=micros + micros / 2))
 }

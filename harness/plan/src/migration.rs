@@ -24,7 +24,7 @@ const MODELS: &Renames = &[("queue", "fifo-queue")];
 pub(crate) struct Migrated {
     /// The plan as YAML.
     pub(crate) text: String,
-    had_todays_power_losses: bool,
+    has_current_disk_model: bool,
 }
 
 /// Returns `None` unless `text` is a plan of format 1.
@@ -35,14 +35,14 @@ pub(crate) fn migrate(text: &str) -> Option<Migrated> {
     }
     let suite = plan.get_mut("suite")?;
     let cluster = suite.get("cluster")?;
-    let had_todays_power_losses =
+    let has_current_disk_model =
         cluster["disk-model"] == "v2" && cluster["silent-power-loss"] == true;
     migrate_suite(suite);
     for fault in items(plan.get_mut("faults")) {
         fault.get_mut("act").into_iter().for_each(migrate_fault);
     }
     plan.insert("format".into(), Plan::FORMAT.into());
-    Some(Migrated { text: serde_yaml::to_string(&plan).ok()?, had_todays_power_losses })
+    Some(Migrated { text: serde_yaml::to_string(&plan).ok()?, has_current_disk_model })
 }
 
 impl Migrated {
@@ -53,7 +53,7 @@ impl Migrated {
             plan.suite.cluster.settle.get_or_insert(false);
         }
         let loses_power = plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
-        plan.replay_note = (loses_power && !self.had_todays_power_losses).then_some(
+        plan.replay_note = (loses_power && !self.has_current_disk_model).then_some(
             "this plan was recorded with milder power losses (disk model v1, or closed connections), \
              and is replayed with today's, so its result may differ",
         );

@@ -27,9 +27,9 @@ use crate::seed::Seed;
 use crate::suite::Suite;
 
 /// How often the faults of one entry are drawn anew if no nodes are free.
-const DRAWS: usize = 20;
+const DRAW_ATTEMPTS: usize = 20;
 /// Factor by which faults of a swarm come and go faster than the suite says.
-const HASTE: Range<f64> = 1.0..4.0;
+const SWARM_SPEEDUP: Range<f64> = 1.0..4.0;
 
 /// A fault with its time and duration.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -81,15 +81,16 @@ impl PlannedFault {
 /// placed because other faults held their nodes during the whole phase.
 pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let (mut planned, mut unplaced) = (Vec::new(), Vec::new());
-    let mut chosen = chosen(suite, seed);
+    let mut entries = select_entries(suite, seed);
     // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
     // data centres there are.
-    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].has(FaultTag::ChangesPlacement));
-    chosen.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
-    for (spec, haste) in chosen {
+    entries.sort_by_key(|(spec, _)| !suite.faults[*spec].has(FaultTag::ChangesPlacement));
+    entries.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
+    for (spec, speedup) in entries {
         let mut rng = seed.stream(&format!("fault/{spec}"));
         // Draws again only if all nodes were taken.
-        let draws = (0..DRAWS).map(|_| draw_entry(suite, &planned, (spec, haste), &mut rng));
+        let draws =
+            (0..DRAW_ATTEMPTS).map(|_| draw_entry(suite, &planned, (spec, speedup), &mut rng));
         match draws.into_iter().find(|drawn| !drawn.is_empty()) {
             Some(faults) => planned.extend(faults),
             None => unplaced.push(spec),
@@ -107,12 +108,12 @@ pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
 fn draw_entry(
     suite: &Suite,
     planned: &[PlannedFault],
-    (spec, haste): (usize, f64),
+    (spec, speedup): (usize, f64),
     rng: &mut ChaCha8Rng,
 ) -> Vec<PlannedFault> {
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
-    for window in fault.pace().hastened(haste).windows(&suite.phases, rng) {
+    for window in fault.pace().hastened(speedup).windows(&suite.phases, rng) {
         let mut exclusive =
             planned.iter().filter(|it| suite.faults[it.spec].describe().is_exclusive);
         if exclusive.any(|it| {
@@ -124,8 +125,9 @@ fn draw_entry(
         let Ok(bound) = BoundSpec::new(fault, suite, Some(rng), &[]) else { continue };
         let follows_leader = bound.follows_leader;
         let acts = bound.spec.draw(&DrawContext { suite, planned, window, follows_leader }, rng);
-        let leader =
-            bound.leader.or_else(|| acts.first().filter(|_| follows_leader)?.act.foremost());
+        let leader = bound
+            .leader
+            .or_else(|| acts.first().filter(|_| follows_leader)?.act.most_affected_node());
         let place = |TimedAct { after, lasting, act }| {
             let (at, after_operations) = (window.at + after, window.after_operations);
             let (leader, role) = (leader.clone(), bound.role.clone());
@@ -138,15 +140,15 @@ fn draw_entry(
 
 /// Returns the entries that are used, each with the factor by which it is faster than the suite
 /// says.
-fn chosen(suite: &Suite, seed: Seed) -> Vec<(usize, f64)> {
+fn select_entries(suite: &Suite, seed: Seed) -> Vec<(usize, f64)> {
     let all = 0..suite.faults.len();
     if !suite.swarm {
         return all.map(|spec| (spec, 1.0)).collect();
     }
     let mut rng = seed.stream("swarm");
-    let surely = rng.random_range(all.clone());
-    all.map(|spec| (spec, rng.random(), rng.random_range(HASTE)))
-        .filter(|&(spec, is_in, _)| is_in || spec == surely)
-        .map(|(spec, _, haste)| (spec, haste))
+    let always_included = rng.random_range(all.clone());
+    all.map(|spec| (spec, rng.random(), rng.random_range(SWARM_SPEEDUP)))
+        .filter(|&(spec, is_included, _)| is_included || spec == always_included)
+        .map(|(spec, _, speedup)| (spec, speedup))
         .collect()
 }

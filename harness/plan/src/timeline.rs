@@ -111,8 +111,8 @@ impl Timeline {
         if let TimelineStep::Begin(fault) = step {
             self.waiting.retain(|waiting| waiting.fault != fault);
             if let Some(&(end, lasting)) = self.ends.get(&fault) {
-                let least = (now + lasting / 2).min(self.faults.end);
-                self.end_at(fault, end.max(least));
+                let earliest_end = (now + lasting / 2).min(self.faults.end);
+                self.end_at(fault, end.max(earliest_end));
             }
         }
         Some(step)

@@ -17,8 +17,8 @@ const COPIES_MAX: u32 = 1000;
 
 /// Returns the first mistake found, in the order of the file.
 pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
-    validate_with_optional_workloads(&plan.suite).map_err(|mistake| mistake.below("suite"))?;
-    clients(plan)?;
+    validate_with_optional_workloads(&plan.suite).map_err(|error| error.below("suite"))?;
+    validate_clients(plan)?;
     let mut numbers = BTreeSet::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         if !numbers.insert(fault.fault) {
@@ -27,14 +27,14 @@ pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
         }
         fault.validate_leader(&plan.suite, steps!["faults", index])?;
         fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
-        when(plan, index, fault)?;
+        validate_times(plan, index, fault)?;
     }
-    reconfigurations(plan)?;
-    script(plan)
+    validate_reconfigurations(plan)?;
+    validate_script(plan)
 }
 
 /// Checks that each reconfiguration leads to a configuration that nodes accept.
-fn reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults);
     sequence.map(drop).map_err(|(index, why)| {
         why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
@@ -43,7 +43,7 @@ fn reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
 
 /// Checks that each line of the script uses an existing client, and a key of that client's
 /// workload.
-fn script(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
         let message = format!("must be from 1 to {COPIES_MAX}, not {}", plan.copies);
         return Err(ValidationError::at(steps!["copies"], message));
@@ -69,7 +69,7 @@ fn script(plan: &Plan) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn clients(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
     let (workloads, serving) = (plan.suite.workloads.len(), plan.suite.client_nodes());
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
@@ -93,7 +93,7 @@ fn clients(plan: &Plan) -> Result<(), ValidationError> {
 
 /// Checks that each fault begins and ends within the faults phase, so that all are healed
 /// afterwards.
-fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
+fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {

@@ -10,8 +10,9 @@ use serde::de::{self, DeserializeOwned, IntoDeserializer as _, Visitor};
 
 /// Parses a duration such as `500ms`, `30s` or `2m`.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let read = text.parse::<jiff::SignedDuration>().ok();
-    read.and_then(|found| Duration::try_from(found).ok())
+    let parsed = text.parse::<jiff::SignedDuration>().ok();
+    parsed
+        .and_then(|signed| Duration::try_from(signed).ok())
         .ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
 }
 

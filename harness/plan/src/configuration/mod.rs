@@ -144,17 +144,17 @@ impl Configuration {
                 Err(InvalidConfiguration { keyspace: name.clone(), field, message })
             };
             if !(1..=members).contains(&n) {
-                let one = if has_centres { " in one data centre" } else { "" };
+                let scope = if has_centres { " in one data centre" } else { "" };
                 let message = format!(
-                    "n must be from 1 to the number of nodes that hold keys{one} ({members}), not {n}"
+                    "n must be from 1 to the number of nodes that hold keys{scope} ({members}), not {n}"
                 );
                 return refuse("n", message);
             }
             let all = self.replicas(n).iter().sum();
-            let most = if has_centres { "the replicas in all data centres" } else { "n" };
+            let limit_name = if has_centres { "the replicas in all data centres" } else { "n" };
             for (field, value) in [("r", r), ("w", w)] {
                 if value.of(all).is_none() {
-                    return refuse(field, format!("{field} must be from 1 to {most} ({all}), not {value}"));
+                    return refuse(field, format!("{field} must be from 1 to {limit_name} ({all}), not {value}"));
                 }
             }
             Ok(())
@@ -208,8 +208,7 @@ pub fn validate_weights(
 ) -> Result<(), ValidationError> {
     weights.iter().try_for_each(|(node, &weight)| {
         let at = [at, &[node.as_str().into()]].concat();
-        known_nodes(suite, std::slice::from_ref(node), &at)
-            .map_err(|mistake| mistake.up_to(&at))?;
+        known_nodes(suite, std::slice::from_ref(node), &at).map_err(|error| error.up_to(&at))?;
         if weight > WEIGHT_MAX {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
             return Err(ValidationError::at(&at, message));

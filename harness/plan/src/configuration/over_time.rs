@@ -23,8 +23,8 @@ pub fn sequence(
     let mut changes: Vec<(Duration, usize, Reconfiguration)> = Vec::new();
     for (index, fault) in faults.iter().enumerate() {
         let steps = fault.act.scenario().into_iter().flat_map(|it| &it.steps);
-        let of_steps = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
-        let all = of_steps.chain(fault.act.reconfiguration.as_ref().cloned());
+        let step_changes = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
+        let all = step_changes.chain(fault.act.reconfiguration.as_ref().cloned());
         changes.extend(all.map(|change| (fault.at, index, change)));
     }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
@@ -36,7 +36,7 @@ pub fn sequence(
         last = match last.after(&change) {
             Ok(next) => next,
             Err(_) if has_steps => continue,
-            Err(why) => return Err((index, why)),
+            Err(error) => return Err((index, error)),
         };
         sequence.push((at, last.clone()));
     }

@@ -50,7 +50,7 @@ pub trait Fault: 'static {
     /// replaced by names of nodes.
     fn draw(
         options: &Self::Options,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>>;
 

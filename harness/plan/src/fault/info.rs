@@ -111,13 +111,13 @@ pub struct ActInfo {
 impl ActInfo {
     /// Returns the facts about an act that only affects its nodes or links.
     pub fn new(act: &impl Affected, summary: String) -> ActInfo {
-        let of_links = |links: &Grudge| {
+        let linked_nodes = |links: &Grudge| {
             links.nodes().into_iter().filter(|it| *it != CLIENTS).map(str::to_owned).collect()
         };
         ActInfo {
             summary,
             subjects: act.named().to_vec(),
-            nodes: act.links().map_or_else(|| act.named().to_vec(), of_links),
+            nodes: act.links().map_or_else(|| act.named().to_vec(), linked_nodes),
             links: act.links().cloned(),
             ..ActInfo::default()
         }

@@ -29,17 +29,18 @@ impl BoundSpec {
         rng: Option<&mut ChaCha8Rng>,
         at: &[PathSegment],
     ) -> Result<BoundSpec, ValidationError> {
-        let words = entry.selector_words();
-        let mut bindings = Bindings::new(suite.node_names(), &words, suite);
-        if words.iter().all(|it| Selector::parse(it).state().is_none()) {
+        let selectors = entry.selector_words();
+        let mut bindings = Bindings::new(suite.node_names(), &selectors, suite);
+        if selectors.iter().all(|it| Selector::parse(it).state().is_none()) {
             let spec = bindings.bind(entry, suite, at)?;
             return Ok(BoundSpec { spec, follows_leader: false, leader: None, role: None });
         }
-        let (mut spec, role) = (entry.clone(), leader_role(&words).map(str::to_owned));
+        let (mut spec, role) = (entry.clone(), leader_role(&selectors).map(str::to_owned));
         for (key, list) in spec.selectors() {
             let at = &[at, &[key.into()]].concat();
             role.iter().try_for_each(|role| suite.nodes_of_role(role, at).map(drop))?;
-            list.iter().try_for_each(|word| validate_selector(word, key, &bindings, suite, at))?;
+            list.iter()
+                .try_for_each(|selector| validate_selector(selector, key, &bindings, suite, at))?;
         }
         if entry.is_drawn_around_leader() {
             let (_, nodes) = spec.selectors().swap_remove(0);
@@ -57,39 +58,41 @@ impl BoundSpec {
 
 /// Refuses a selector that would not keep its meaning when the leader takes the place of its placeholder.
 fn validate_selector(
-    word: &String,
+    selector: &String,
     key: &str,
     bindings: &Bindings,
     suite: &Suite,
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
-    let why = match Selector::parse(word) {
+    let why = match Selector::parse(selector) {
         Selector::State(NodeState::First | NodeState::Second | NodeState::NewLeader, _) => {
             "has a meaning only in the steps of a scenario".to_owned()
         }
         Selector::State(state, _) if spans_roles && state != NodeState::Leader => {
-            format!("is ambiguous, because each role has its own leader; write `{word}:ROLE`")
+            format!("is ambiguous, because each role has its own leader; write `{selector}:ROLE`")
         }
         Selector::State(..) => return require_leader(suite, at),
         Selector::All if key != "groups" => return Ok(()),
         Selector::All | Selector::Node(_) | Selector::Role(_) => {
-            let nodes = bindings.select(std::slice::from_ref(word), suite, at)?;
+            let nodes = bindings.select(std::slice::from_ref(selector), suite, at)?;
             if !nodes.iter().any(|it| bindings.order.contains(it)) {
                 return Ok(());
             }
             "may include the leader; use `follower`, `followers` or `others`".to_owned()
         }
     };
-    Err(ValidationError::at(at, format!("`{word}` {why}")))
+    Err(ValidationError::at(at, format!("`{selector}` {why}")))
 }
 
 impl FaultSpec {
     /// Whether its only selector is the leader, and further nodes may join that.
     pub fn is_drawn_around_leader(&self) -> bool {
         let ProcessSpec { nodes, at_once, .. } = self.common();
-        let [word] = &nodes[..] else { return false };
-        let Selector::State(NodeState::Leader, role) = Selector::parse(word) else { return false };
+        let [selector] = &nodes[..] else { return false };
+        let Selector::State(NodeState::Leader, role) = Selector::parse(selector) else {
+            return false;
+        };
         (role.is_none() || !at_once.is_one())
             && self.selector_words() == nodes
             && self.draws_around_leader()
@@ -98,7 +101,7 @@ impl FaultSpec {
 
 impl Act {
     /// Returns the node that this fault affects most, to stand for the leader.
-    pub(crate) fn foremost(&self) -> Option<String> {
+    pub(crate) fn most_affected_node(&self) -> Option<String> {
         let Some(grudge) = &self.links else { return self.nodes.first().cloned() };
         super::links::most_affected(grudge).map(str::to_owned)
     }

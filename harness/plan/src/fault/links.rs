@@ -29,7 +29,7 @@ pub fn validate_impairment(how: &Impairment, at: &[PathSegment]) -> Result<(), V
         return Err(ValidationError::at(at, "has no effect on packets"));
     }
     let below = |name: &str| [at, &[name.into()]].concat();
-    how.validate().map_err(|nonsense| ValidationError::at(&below(nonsense.part), nonsense.why))
+    how.validate().map_err(|error| ValidationError::at(&below(error.part), error.why))
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
@@ -58,13 +58,13 @@ pub enum Shape {
 
 impl Shape {
     /// Returns the smallest number of nodes among which this shape cuts anything.
-    pub(crate) fn least_nodes(self) -> usize {
+    pub(crate) fn min_nodes(self) -> usize {
         if matches!(self, Shape::Bridge | Shape::MajorityRing) { 3 } else { 2 }
     }
 }
 
 /// Refuses [`Shape::Datacentre`] in a cluster that has no two data centres.
-fn have_datacentres(
+fn require_datacentres(
     shapes: &[Shape],
     suite: &Suite,
     at: &[PathSegment],
@@ -79,19 +79,19 @@ fn have_datacentres(
 
 /// Returns a cut of this shape between random nodes, or around a random data centre that is not lost at
 /// that time.
-fn cut(shape: Shape, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
-    let all = scene.suite.node_names();
+fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
+    let all = context.suite.node_names();
     if shape != Shape::Datacentre {
-        return grudge(shape, &all, rng);
+        return draw_shape(shape, &all, rng);
     }
     let is_lost = |nodes: &[String]| {
-        scene.planned.iter().any(|other| {
+        context.planned.iter().any(|other| {
             let lost = other.act.changes_members() && other.act.holds() == nodes;
-            lost && scene.meets(other)
+            lost && context.meets(other)
         })
     };
     let mut centres: Vec<(&String, &Vec<String>)> =
-        scene.suite.cluster.datacentres.iter().collect();
+        context.suite.cluster.datacentres.iter().collect();
     if centres.iter().any(|(_, nodes)| !is_lost(nodes)) {
         centres.retain(|(_, nodes)| !is_lost(nodes));
     }
@@ -102,7 +102,7 @@ fn cut(shape: Shape, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
 
 /// Returns a cut of this shape, with `nodes` in a random order. *Requires* a shape other than
 /// [`Shape::Datacentre`].
-pub fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
+pub fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     let nodes = shuffled(nodes, rng);
     let (minority, majority) = nodes.split_at((nodes.len() - 1) / 2);
     match shape {
@@ -121,8 +121,8 @@ pub fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
             let links = nodes.iter().flat_map(|from| nodes.iter().map(move |to| (from, to)));
             let links: Vec<_> = links.filter(|(from, to)| from != to).collect();
             // At least one link is cut, because a fault must have an effect.
-            let surely = rng.random_range(0..links.len());
-            let cut = links.iter().enumerate().filter(|(at, _)| rng.random() || *at == surely);
+            let always_cut = rng.random_range(0..links.len());
+            let cut = links.iter().enumerate().filter(|(at, _)| rng.random() || *at == always_cut);
             cut.fold(Grudge::none(), |all, (_, (from, to))| {
                 all.union(&Grudge::one_way(&[(*from).clone()], &[(*to).clone()]))
             })
@@ -194,7 +194,7 @@ impl<'a> LinkSelection<'a> {
         for (index, shape) in shapes.iter().enumerate() {
             let why = match shape {
                 _ if self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len())
-                    < shape.least_nodes() =>
+                    < shape.min_nodes() =>
                 {
                     "needs at least three nodes"
                 }
@@ -220,8 +220,8 @@ impl<'a> LinkSelection<'a> {
                 why,
             ));
         }
-        have_datacentres(shapes, suite, &below(shapes_key))?;
-        groups_are_apart(suite, groups, &below("groups"))
+        require_datacentres(shapes, suite, &below(shapes_key))?;
+        validate_groups(suite, groups, &below("groups"))
     }
 
     /// Returns the selected nodes if a shape splits them among themselves: all nodes, or several named ones of a
@@ -236,44 +236,44 @@ impl<'a> LinkSelection<'a> {
     pub fn draw(
         &self,
         shape: Option<Shape>,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Grudge {
-        let all = scene.suite.node_names();
+        let all = context.suite.node_names();
         match (shape, &self.common.nodes[..]) {
             _ if self.clients => {
                 let mut common = self.common.clone();
                 if common.nodes.is_empty() {
-                    common.nodes = scene.suite.client_nodes();
+                    common.nodes = context.suite.client_nodes();
                 }
                 self.direction
-                    .between(&common.victims(&scene.unreserved(), rng), &[CLIENTS.to_owned()])
+                    .between(&common.victims(&context.unreserved(), rng), &[CLIENTS.to_owned()])
             }
             _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
             _ if let [first, others @ ..] = self.groups => {
                 self.direction.between(first, &others.concat())
             }
             (None, _) => {
-                self.direction.between(&self.common.victims(&scene.unreserved(), rng), &all)
+                self.direction.between(&self.common.victims(&context.unreserved(), rng), &all)
             }
-            (Some(shape), []) => self.direction.orient(cut(shape, scene, rng), None),
+            (Some(shape), []) => self.direction.orient(draw_partition(shape, context, rng), None),
             (Some(shape), _)
-                if let Some(nodes) = self.subset(scene.suite, scene.follows_leader) =>
+                if let Some(nodes) = self.subset(context.suite, context.follows_leader) =>
             {
-                self.direction.orient(grudge(shape, &nodes, rng), None)
+                self.direction.orient(draw_shape(shape, &nodes, rng), None)
             }
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
                 // A node is in a minority only among its own replicas.
-                let role = scene
+                let role = context
                     .suite
                     .groups()
                     .into_iter()
                     .find(|it| it.contains(node))
                     .map(|it| it.nodes);
                 let role =
-                    role.filter(|it| shape != Shape::Isolate && it.len() >= shape.least_nodes());
-                let links = grudge(shape, &role.unwrap_or(all), rng);
+                    role.filter(|it| shape != Shape::Isolate && it.len() >= shape.min_nodes());
+                let links = draw_shape(shape, &role.unwrap_or(all), rng);
                 let links = links.renamed(swap(most_affected(&links).unwrap_or(node), node));
                 self.direction.orient(links, Some(node))
             }
@@ -315,7 +315,7 @@ pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
     }
 }
 
-fn groups_are_apart(
+fn validate_groups(
     suite: &Suite,
     groups: &[Vec<String>],
     at: &[PathSegment],
@@ -330,10 +330,10 @@ fn groups_are_apart(
             return Err(ValidationError::at(&at, "names no node"));
         }
         known_nodes(suite, group, &at)?;
-        if let Some(twice) = group.iter().find(|node| !seen.insert(node.as_str())) {
+        if let Some(duplicate) = group.iter().find(|node| !seen.insert(node.as_str())) {
             return Err(ValidationError::at(
                 &at,
-                format!("node `{twice}` appears in the groups twice"),
+                format!("node `{duplicate}` appears in the groups twice"),
             ));
         }
     }
@@ -355,7 +355,7 @@ mod tests {
         for shape in [Halves, Isolate, Shatter, OneWay, Bridge, MajorityRing, Random, Swizzle] {
             for seed in 0..50 {
                 let mut rng = Seed(seed).stream("shapes");
-                let cut = grudge(shape, &names(shape.least_nodes()), &mut rng);
+                let cut = draw_shape(shape, &names(shape.min_nodes()), &mut rng);
                 assert!(!cut.is_empty(), "{shape:?} with seed {seed}");
             }
         }

@@ -82,17 +82,18 @@ impl PlannedFault {
             now.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
         let mut act = self.act.clone();
         for spare in now.spares.keys() {
-            let own = if act.changes_members() { act.subjects.to_vec() } else { act.nodes.clone() };
+            let targeted =
+                if act.changes_members() { act.subjects.to_vec() } else { act.nodes.clone() };
             let links = act.links.as_ref();
             let is_member = |node: &str| !now.spares.contains_key(node);
-            let is_idle =
+            let has_no_effect =
                 links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_free = |node: &&&String| {
                 links.is_some()
-                    || !own.contains(node) && !now.busy.contains(**node) && !is_reserved(node)
+                    || !targeted.contains(node) && !now.busy.contains(**node) && !is_reserved(node)
             };
             let free: Vec<&&String> = members.iter().filter(is_free).collect();
-            if own.contains(spare) && is_idle && !free.is_empty() {
+            if targeted.contains(spare) && has_no_effect && !free.is_empty() {
                 act = act.swapped(spare, free[self.fault as usize % free.len()]);
             }
         }

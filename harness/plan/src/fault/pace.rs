@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
 
-use crate::around;
+use crate::random_around;
 use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
 /// The shortest mean time from the begin of one fault to the begin of the next.
-const ROUND_MIN: Duration = Duration::from_millis(10);
+const PERIOD_MIN: Duration = Duration::from_millis(10);
 
 /// Declares the options of a fault: its own keys, and those that select its nodes and times.
 ///
@@ -146,8 +146,8 @@ impl Pace {
         let mut windows = Vec::new();
         let mut now = begin;
         loop {
-            let at = now + around(every, rng);
-            let lasting = around(lasting, rng);
+            let at = now + random_around(every, rng);
+            let lasting = random_around(lasting, rng);
             if at + lasting > end {
                 return windows;
             }
@@ -178,8 +178,8 @@ impl Pace {
             let message = format!("is too short to have an effect: at least {FAULT_MIN:?}");
             return Err(ValidationError::at(&below("lasting"), message));
         }
-        if self.every.is_some_and(|every| every + self.lasting < ROUND_MIN) {
-            let message = format!("repeats more often than every {ROUND_MIN:?}");
+        if self.every.is_some_and(|every| every + self.lasting < PERIOD_MIN) {
+            let message = format!("repeats more often than every {PERIOD_MIN:?}");
             return Err(ValidationError::at(&below("every"), message));
         }
         let begin = self.every.or(self.at);
@@ -192,14 +192,15 @@ impl Pace {
             }
         }
         let phase = suite.phases.faults;
-        let whole = begin.unwrap_or_default() + self.lasting;
+        let total = begin.unwrap_or_default() + self.lasting;
         // Times and durations of repeated faults are drawn up to half as long again as their means.
-        let (words, room) = match self.every {
-            Some(_) => ("1.5 × (every + lasting)", whole.mul_f64(1.5)),
-            None => ("its end", whole),
+        let (label, needed) = match self.every {
+            Some(_) => ("1.5 × (every + lasting)", total.mul_f64(1.5)),
+            None => ("its end", total),
         };
-        if room > phase {
-            let message = format!("{words} is {room:?}: longer than the faults phase ({phase:?})");
+        if needed > phase {
+            let message =
+                format!("{label} is {needed:?}: longer than the faults phase ({phase:?})");
             return Err(ValidationError::at(at, message)
                 .help("raise phases.faults, or lower every or lasting"));
         }

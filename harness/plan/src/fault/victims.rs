@@ -73,34 +73,34 @@ impl ProcessSpec {
     /// Draws an act on several nodes at once.
     pub fn draw_group<A>(
         &self,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
         act: impl FnOnce(Vec<String>) -> A,
     ) -> Vec<TimedAct<A>> {
-        let victims = self.victims(scene, rng);
-        if victims.is_empty() { Vec::new() } else { vec![scene.whole(act(victims))] }
+        let victims = self.victims(context, rng);
+        if victims.is_empty() { Vec::new() } else { vec![context.whole(act(victims))] }
     }
 
     /// Draws an act for each chosen node.
     pub fn draw_each(
         &self,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<String>> {
-        self.victims(scene, rng).into_iter().map(|node| scene.whole(node)).collect()
+        self.victims(context, rng).into_iter().map(|node| context.whole(node)).collect()
     }
 
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
     /// the window, or none if fewer are free.
-    pub fn victims(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
-        let all = scene.suite.node_names();
+    pub fn victims(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
+        let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
         let is_held = |node: &String| {
-            let meets = |other: &PlannedFault| other.may_hold(node) && scene.meets(other);
-            scene.planned.iter().any(meets)
+            let meets = |other: &PlannedFault| other.may_hold(node) && context.meets(other);
+            context.planned.iter().any(meets)
         };
-        if scene.follows_leader && all.iter().any(is_held) {
+        if context.follows_leader && all.iter().any(is_held) {
             // The leader may be one of them.
             return Vec::new();
         }

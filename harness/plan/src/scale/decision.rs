@@ -61,34 +61,34 @@ pub struct Scaler {
     /// Since when all figures have been below their thresholds for shrinking.
     low_since: Option<Duration>,
     /// When a change was last decided, or seen under way.
-    changed: Option<Duration>,
+    last_change: Option<Duration>,
 }
 
 impl Scaler {
     pub fn new(policy: Policy) -> Scaler {
-        Scaler { policy, high_since: None, low_since: None, changed: None }
+        Scaler { policy, high_since: None, low_since: None, last_change: None }
     }
 
     /// Returns what follows from the load `at` this time, which must not be before that of the last call.
     pub fn decide(&mut self, now: &Observation) -> Decision {
         let decision = match &now.load {
-            Ok(load) => self.weigh(now.at, load),
+            Ok(load) => self.evaluate(now.at, load),
             Err(obstacle) => {
                 (self.high_since, self.low_since) = (None, None);
                 if let ScalingObstacle::Changing(_) = obstacle {
-                    self.changed = Some(now.at);
+                    self.last_change = Some(now.at);
                 }
                 Decision::hold(obstacle.to_string())
             }
         };
         if decision.action != ScalingAction::Hold {
             (self.high_since, self.low_since) = (None, None);
-            self.changed = Some(now.at);
+            self.last_change = Some(now.at);
         }
         decision
     }
 
-    fn weigh(&mut self, at: Duration, load: &ClusterLoad) -> Decision {
+    fn evaluate(&mut self, at: Duration, load: &ClusterLoad) -> Decision {
         let gauges = self.policy.gauges(load);
         let is_high = gauges.iter().any(|it| it.value > it.thresholds.grow);
         let is_low = gauges.iter().all(|it| it.value < it.thresholds.shrink);
@@ -110,74 +110,81 @@ impl Scaler {
             return grow(load, format!("{members} members are fewer than min, {min}"));
         }
         if members > max {
-            let why = format!("{members} members are more than max, {max}");
-            return shrink(load, gauges, why);
+            let reason = format!("{members} members are more than max, {max}");
+            return shrink(load, gauges, reason);
         }
         let high = gauges.iter().find(|it| it.value > it.thresholds.grow);
-        let (why, since, limit) = match (high, self.high_since, self.low_since) {
-            (Some(Gauge { figure, value, thresholds, .. }), Some(since), _) => {
-                let threshold = figure.threshold(thresholds.grow);
-                (format!("{}, above {threshold}", figure.describe(*value)), since, max)
+        let (reason, since, limit) = match (high, self.high_since, self.low_since) {
+            (Some(Gauge { metric, value, thresholds, .. }), Some(since), _) => {
+                let threshold = metric.threshold(thresholds.grow);
+                (format!("{}, above {threshold}", metric.describe(*value)), since, max)
             }
-            (_, _, Some(since)) => {
-                (format!("{}, below the thresholds for shrinking", described(gauges)), since, min)
+            (_, _, Some(since)) => (
+                format!("{}, below the thresholds for shrinking", describe_gauges(gauges)),
+                since,
+                min,
+            ),
+            _ => {
+                return Decision::hold(format!(
+                    "{}, between the thresholds",
+                    describe_gauges(gauges)
+                ));
             }
-            _ => return Decision::hold(format!("{}, between the thresholds", described(gauges))),
         };
-        if let Some(so_far) = self.patience_left(at, since) {
-            return Decision::hold(format!("{why}{so_far}"));
+        if let Some(elapsed) = self.describe_wait(at, since) {
+            return Decision::hold(format!("{reason}{elapsed}"));
         }
         if members == limit {
             let end = if high.is_some() { "most" } else { "fewest" };
-            return Decision::hold(format!("{why}, but {limit} members are the {end} allowed"));
+            return Decision::hold(format!("{reason}, but {limit} members are the {end} allowed"));
         }
-        if high.is_some() { grow(load, why) } else { shrink(load, gauges, why) }
+        if high.is_some() { grow(load, reason) } else { shrink(load, gauges, reason) }
     }
 
     /// Returns how much of the pause after the last change is left.
     fn pause_left(&self, at: Duration) -> Option<Duration> {
-        let left = (self.changed? + self.policy.pause).checked_sub(at)?;
+        let left = (self.last_change? + self.policy.pause).checked_sub(at)?;
         (!left.is_zero()).then_some(left)
     }
 
     /// Returns how long a threshold has been crossed, if that is not long enough.
-    fn patience_left(&self, at: Duration, since: Duration) -> Option<String> {
-        let (so_far, wanted) = (at.saturating_sub(since), self.policy.lasting);
-        let (seconds, of) = (so_far.as_secs_f64().floor(), wanted.as_secs_f64());
-        (so_far < wanted).then(|| format!(", for {seconds} s of {of} s"))
+    fn describe_wait(&self, at: Duration, since: Duration) -> Option<String> {
+        let (elapsed, required) = (at.saturating_sub(since), self.policy.lasting);
+        let (seconds, required_seconds) = (elapsed.as_secs_f64().floor(), required.as_secs_f64());
+        (elapsed < required).then(|| format!(", for {seconds} s of {required_seconds} s"))
     }
 }
 
 /// Decides to remove a member, unless the others could not do without it.
-fn shrink(load: &ClusterLoad, gauges: &[Gauge], why: String) -> Decision {
+fn shrink(load: &ClusterLoad, gauges: &[Gauge], reason: String) -> Decision {
     let left = load.members - 1;
     if left < load.largest_n {
         let n = load.largest_n;
-        return Decision::hold(format!("{why}, but a keyspace has {n} replicas of each key"));
+        return Decision::hold(format!("{reason}, but a keyspace has {n} replicas of each key"));
     }
-    if let Some(tight) = gauges.iter().find(|it| it.with_one_less > it.thresholds.grow) {
-        let then = tight.figure.describe(tight.with_one_less);
-        let threshold = tight.figure.threshold(tight.thresholds.grow);
+    if let Some(overloaded) = gauges.iter().find(|it| it.with_one_less > it.thresholds.grow) {
+        let projected = overloaded.metric.describe(overloaded.with_one_less);
+        let threshold = overloaded.metric.threshold(overloaded.thresholds.grow);
         return Decision::hold(format!(
-            "{why}, but {left} members would have {then}, above {threshold}"
+            "{reason}, but {left} members would have {projected}, above {threshold}"
         ));
     }
     if load.removable == 0 {
-        return Decision::hold(format!("{why}, but none of the members may be removed"));
+        return Decision::hold(format!("{reason}, but none of the members may be removed"));
     }
-    Decision { action: ScalingAction::Shrink, reason: why }
+    Decision { action: ScalingAction::Shrink, reason: reason }
 }
 
 /// Decides to add a member, if there is a node for it.
-fn grow(load: &ClusterLoad, why: String) -> Decision {
+fn grow(load: &ClusterLoad, reason: String) -> Decision {
     if load.joinable == 0 {
-        return Decision::hold(format!("{why}, but no node is left that could join"));
+        return Decision::hold(format!("{reason}, but no node is left that could join"));
     }
-    Decision { action: ScalingAction::Grow, reason: why }
+    Decision { action: ScalingAction::Grow, reason: reason }
 }
 
-fn described(gauges: &[Gauge]) -> String {
-    let all = gauges.iter().map(|it| it.figure.describe(it.value));
+fn describe_gauges(gauges: &[Gauge]) -> String {
+    let all = gauges.iter().map(|it| it.metric.describe(it.value));
     all.collect::<Vec<_>>().join(", ")
 }
 

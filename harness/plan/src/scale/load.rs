@@ -83,8 +83,9 @@ impl Meter {
     /// Returns the load since the last call.
     pub fn add(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
         let answered = survey.members.iter();
-        let answered = answered
-            .filter_map(|(node, told)| Some((node.clone(), told.as_ref().ok()?.latencies.clone())));
+        let answered = answered.filter_map(|(node, report)| {
+            Some((node.clone(), report.as_ref().ok()?.latencies.clone()))
+        });
         let before = self.last.replace((at, answered.collect()));
         let load = obstacle(survey).map_or_else(|| self.load(at, survey, before), Err);
         Observation { at, load }
@@ -97,7 +98,8 @@ impl Meter {
         before: Option<(Duration, BTreeMap<String, Histogram>)>,
     ) -> Result<ClusterLoad, ScalingObstacle> {
         let unknown = |why: String| Err(ScalingObstacle::Unknown(why));
-        let Some((then, before)) = before.filter(|(then, _)| *then < at) else {
+        let Some((previous_time, before)) = before.filter(|(previous_time, _)| *previous_time < at)
+        else {
             return unknown("the first poll of the cluster gives no rates yet".to_owned());
         };
         let (mut latencies, mut fullest_bytes, mut largest_n) = (Histogram::default(), 0, 0);
@@ -115,7 +117,8 @@ impl Meter {
         let removable = self.nodes.iter().filter(is_member).count();
         Ok(ClusterLoad {
             members: survey.members.len(),
-            operations_per_second: latencies.count() as f64 / at.saturating_sub(then).as_secs_f64(),
+            operations_per_second: latencies.count() as f64
+                / at.saturating_sub(previous_time).as_secs_f64(),
             p99: latencies.quantile(0.99),
             fullest_bytes,
             largest_n,
@@ -165,11 +168,11 @@ mod tests {
     }
 
     fn survey(members: &[(&str, Result<LoadReport, String>)]) -> LoadSurvey {
-        let members = members.iter().map(|(node, told)| ((*node).to_owned(), told.clone()));
+        let members = members.iter().map(|(node, report)| ((*node).to_owned(), report.clone()));
         LoadSurvey { members: members.collect(), change: None }
     }
 
-    fn told(observation: Observation) -> String {
+    fn obstacle_text(observation: Observation) -> String {
         observation.load.map_or_else(|why| why.to_string(), |load| format!("{load:?}"))
     }
 
@@ -178,12 +181,12 @@ mod tests {
         let mut meter = Meter::new(["n2", "n3"].map(str::to_owned));
         let seconds = Duration::from_secs;
         let at = |one, other| survey(&[("n1", Ok(report(one))), ("n2", Ok(report(other)))]);
-        assert!(told(meter.add(seconds(1), &at(100, 900))).contains("first poll"));
+        assert!(obstacle_text(meter.add(seconds(1), &at(100, 900))).contains("first poll"));
         let load = meter.add(seconds(3), &at(300, 1000)).load.expect("a load");
         assert_eq!((load.members, load.operations_per_second, load.fullest_bytes), (2, 150.0, 10));
         assert_eq!((load.joinable, load.removable, load.largest_n), (1, 1, 3));
         assert_eq!(load.p99, Some(Duration::from_micros(995)));
-        assert!(told(meter.add(seconds(4), &at(300, 5))).contains("n2 has just started"));
+        assert!(obstacle_text(meter.add(seconds(4), &at(300, 5))).contains("n2 has just started"));
         let idle = meter.add(seconds(5), &at(300, 5)).load.expect("a load");
         assert_eq!((idle.operations_per_second, idle.p99), (0.0, None));
     }

@@ -87,7 +87,7 @@ fn five_minutes() -> Duration {
 /// A figure of the cluster beside its thresholds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Gauge {
-    pub(super) figure: ScalingMetric,
+    pub(super) metric: ScalingMetric,
     pub(super) value: f64,
     /// The value that is expected with one member less.
     pub(super) with_one_less: f64,
@@ -130,15 +130,15 @@ impl Policy {
         let members = load.members as f64;
         // What all members share is shared by fewer.
         let rise = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
-        let shared = |figure, value: f64, thresholds: Option<Thresholds>| {
+        let shared = |metric, value: f64, thresholds: Option<Thresholds>| {
             let with_one_less = if value > 0.0 { value * rise } else { 0.0 };
-            thresholds.map(|thresholds| Gauge { figure, value, with_one_less, thresholds })
+            thresholds.map(|thresholds| Gauge { metric, value, with_one_less, thresholds })
         };
         let p99 = self.p99.map(|LatencyThresholds { grow, shrink }| {
             let value = load.p99.unwrap_or_default().as_secs_f64();
             let thresholds = Thresholds { grow: grow.as_secs_f64(), shrink: shrink.as_secs_f64() };
             // How latency depends on the number of members is unknown.
-            Gauge { figure: ScalingMetric::P99, value, with_one_less: value, thresholds }
+            Gauge { metric: ScalingMetric::P99, value, with_one_less: value, thresholds }
         });
         let operations = load.operations_per_second / members;
         let all = [

@@ -84,8 +84,8 @@ impl Histogram {
 
     /// Returns the latency that this part of the requests did not exceed, as far as the buckets tell: as
     /// `histogram_quantile` of Prometheus does, it takes them to be spread evenly within each bucket.
-    pub(super) fn quantile(&self, part: f64) -> Option<Duration> {
-        let rank = part * self.count() as f64;
+    pub(super) fn quantile(&self, fraction: f64) -> Option<Duration> {
+        let rank = fraction * self.count() as f64;
         let above = self.0.iter().position(|(_, count)| *count > 0 && *count as f64 >= rank)?;
         let (low, below) = if above == 0 { (0.0, 0) } else { self.0[above - 1] };
         let (high, count) = self.0[above];
@@ -106,8 +106,8 @@ mod tests {
 
     #[test]
     fn a_quantile_lies_within_the_bucket_of_its_rank() {
-        let millis = |text: &str, part| {
-            let quantile = histogram(text).quantile(part);
+        let millis = |text: &str, fraction| {
+            let quantile = histogram(text).quantile(fraction);
             quantile.map(|time| (time.as_secs_f64() * 1e3 * 100.0).round() / 100.0)
         };
         let latencies = "1000=50,2000=90,5000=100,inf=100";

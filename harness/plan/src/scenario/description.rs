@@ -32,14 +32,16 @@ impl Trigger {
             Trigger::NewLeaderOf(role) => format!("another node to become the leader of `{role}`"),
             Trigger::Recovery => "nodes to answer again and commands to end".to_owned(),
             Trigger::Convergence => "the cluster to converge".to_owned(),
-            Trigger::Exit(nodes) => format!("an exit{}", nodes.place()),
+            Trigger::Exit(nodes) => format!("an exit{}", nodes.describe_location()),
             Trigger::Log { pattern, nodes } => {
-                format!("a log line that matches `{pattern}`{}", nodes.place())
+                format!("a log line that matches `{pattern}`{}", nodes.describe_location())
             }
-            Trigger::File { nodes, .. } => format!("a matching file operation{}", nodes.place()),
+            Trigger::File { nodes, .. } => {
+                format!("a matching file operation{}", nodes.describe_location())
+            }
             Trigger::Operations { count, names, nodes, .. } => {
                 let kind = if names.is_empty() { "any kind" } else { &names.join(" or ") };
-                format!("{count} successful operations ({kind}){}", nodes.place())
+                format!("{count} successful operations ({kind}){}", nodes.describe_location())
             }
         }
     }
@@ -51,7 +53,7 @@ impl Selection {
     }
 
     /// Returns nothing for all nodes.
-    fn place(&self) -> String {
+    fn describe_location(&self) -> String {
         if *self == Selection::default() { String::new() } else { format!(" on {}", self.list()) }
     }
 }

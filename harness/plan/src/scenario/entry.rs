@@ -101,7 +101,7 @@ impl Fault for Scenario {
             .help(format!("there are: {}", LIBRARY.keys().join(", "))));
         }
         let result = Self::validate_act(&spec.act(suite, 0), suite, at);
-        result.map_err(|mistake| if spec.steps.is_empty() { mistake.up_to(at) } else { mistake })
+        result.map_err(|error| if spec.steps.is_empty() { error.up_to(at) } else { error })
     }
 
     fn validate_act(
@@ -122,11 +122,11 @@ impl Fault for Scenario {
 
     fn draw(
         spec: &ScenarioSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let act = spec.act(scene.suite, rng.random::<u32>().into());
-        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All).draw_group(scene, rng, |_| act)
+        let act = spec.act(context.suite, rng.random::<u32>().into());
+        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All).draw_group(context, rng, |_| act)
     }
 
     fn describe_act(act: &ScenarioAct) -> ActInfo {

@@ -31,14 +31,14 @@ pub struct FaultStep {
     pub is_optional: bool,
     pub has_duration: bool,
     /// Plans repeat the step as the user wrote it.
-    written: RawStep,
+    raw: RawStep,
 }
 
 impl TryFrom<RawStep> for FaultStep {
     type Error = String;
 
-    fn try_from(written: RawStep) -> Result<FaultStep, String> {
-        let only = written.clone().pop_first().filter(|_| written.len() == 1);
+    fn try_from(raw: RawStep) -> Result<FaultStep, String> {
+        let only = raw.clone().pop_first().filter(|_| raw.len() == 1);
         let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
         if let Some(key) =
             ["every", "at", "after-operations"].into_iter().find(|it| keys.contains_key(*it))
@@ -55,19 +55,19 @@ impl TryFrom<RawStep> for FaultStep {
         keys.insert("at".to_owned(), json!("0s"));
         keys.entry("lasting".to_owned()).or_insert(json!(NOMINAL_DURATION));
         let spec = Box::new(crate::through_yaml::parse_entry(&json!({ &kind: keys }))?);
-        Ok(FaultStep { spec, label, is_optional, has_duration, written })
+        Ok(FaultStep { spec, label, is_optional, has_duration, raw })
     }
 }
 
 impl Serialize for FaultStep {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.written.serialize(serializer)
+        self.raw.serialize(serializer)
     }
 }
 
 impl FaultStep {
     pub fn set_label(&mut self, label: String) {
-        for keys in self.written.values_mut() {
+        for keys in self.raw.values_mut() {
             keys.insert("as".to_owned(), json!(label));
         }
         self.label = label;
@@ -75,11 +75,11 @@ impl FaultStep {
 
     /// Returns the step with another value for one of its fault's keys.
     pub fn with(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
-        let mut written = self.written.clone();
-        for keys in written.values_mut() {
+        let mut raw = self.raw.clone();
+        for keys in raw.values_mut() {
             keys.insert(key.to_owned(), value.clone());
         }
-        written.try_into()
+        raw.try_into()
     }
 
     /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
@@ -91,17 +91,17 @@ impl FaultStep {
         suite: &Suite,
     ) -> Result<(), ValidationError> {
         // Names, `new-leader` and the positions in the order of the members vary independently of each other.
-        let family =
+        let selector_family =
             |word: &String| Selector::parse(word).state().map(|it| it == NodeState::NewLeader);
         let mut bound = self.bind(bindings, suite)?;
         let mut sides = bound.selectors();
         sides.retain(|(_, nodes)| !nodes.is_empty());
         let may_overlap =
-            sides.len() > 1 && !self.spec.selector_words().iter().map(family).all_equal();
+            sides.len() > 1 && !self.spec.selector_words().iter().map(selector_family).all_equal();
         if !may_overlap && !self.spec.has(FaultTag::KeepsCorruption) {
             return Ok(());
         }
-        let keys = self.written.values_mut().next().expect("a step has one fault");
+        let keys = self.raw.values_mut().next().expect("a step has one fault");
         for (key, lists) in &sides.into_iter().chunk_by(|(key, _)| *key) {
             let lists = lists.map(|(_, nodes)| json!(nodes)).collect_vec();
             keys.insert(

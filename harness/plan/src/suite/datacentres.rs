@@ -97,8 +97,8 @@ pub fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap<&str, 
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
-    places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
-    places(suite, &cluster.racks, steps!["cluster", "racks"])?;
+    validate_places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
+    validate_places(suite, &cluster.racks, steps!["cluster", "racks"])?;
     let is_placed = |node: &String| !suite.site(node).datacentre.is_empty();
     if !cluster.datacentres.is_empty()
         && let Some(node) = suite.node_names().iter().find(|node| !is_placed(node))
@@ -119,7 +119,11 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses names that no node accepts, and nodes that do not exist or are in two places.
-fn places(suite: &Suite, places: &Places, at: &[PathSegment]) -> Result<(), ValidationError> {
+fn validate_places(
+    suite: &Suite,
+    places: &Places,
+    at: &[PathSegment],
+) -> Result<(), ValidationError> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));

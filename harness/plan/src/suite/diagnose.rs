@@ -39,22 +39,22 @@ impl SuiteError {
             text: text.to_owned(),
             line,
             column,
-            message: in_plain_words(&message),
+            message: simplify_message(&message),
             help: help.map(str::to_owned),
         }
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
-    pub fn meaning(file: &str, text: &str, mut mistake: ValidationError) -> SuiteError {
-        mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
-        let (line, column) = nearest(text, &mistake.path);
+    pub fn meaning(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
+        error.path = store_options::as_written(text, &error.path).unwrap_or(error.path);
+        let (line, column) = nearest_position(text, &error.path);
         SuiteError {
             file: file.to_owned(),
             text: text.to_owned(),
             line,
             column,
-            message: mistake.to_string(),
-            help: mistake.help,
+            message: error.to_string(),
+            help: error.help,
         }
     }
 
@@ -85,8 +85,8 @@ fn indented_by_tab(text: &str, line: usize) -> bool {
 }
 
 /// Replaces Rust terms in messages of the parser by terms of YAML, and its long message on durations by a short one.
-fn in_plain_words(message: &str) -> String {
-    const WORDS: [(&str, &str); 7] = [
+fn simplify_message(message: &str) -> String {
+    const REPLACEMENTS: [(&str, &str); 7] = [
         ("expected usize", "expected a whole number"),
         ("expected u32", "expected a whole number"),
         ("expected u64", "expected a whole number"),
@@ -103,11 +103,11 @@ fn in_plain_words(message: &str) -> String {
     {
         return format!("{place}a duration is a number with a unit, such as 500ms, 30s or 2m");
     }
-    WORDS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
+    REPLACEMENTS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
 }
 
 /// Returns the position of the longest prefix of `path` that exists in the text.
-fn nearest(text: &str, path: &[PathSegment]) -> (usize, usize) {
+fn nearest_position(text: &str, path: &[PathSegment]) -> (usize, usize) {
     (0..=path.len()).rev().find_map(|length| locate(text, &path[..length])).unwrap_or((1, 1))
 }
 
@@ -115,9 +115,10 @@ fn nearest(text: &str, path: &[PathSegment]) -> (usize, usize) {
 fn offset(text: &str, line: usize, column: usize) -> usize {
     let start: usize = text.split_inclusive('\n').take(line - 1).map(str::len).sum();
     let rest = text.get(start..).unwrap_or_default();
-    let inside = rest.lines().next().unwrap_or_default();
-    let ahead = inside.char_indices().nth(column - 1).map_or(inside.len(), |(at, _)| at);
-    start + ahead
+    let line_text = rest.lines().next().unwrap_or_default();
+    let column_offset =
+        line_text.char_indices().nth(column - 1).map_or(line_text.len(), |(at, _)| at);
+    start + column_offset
 }
 
 impl fmt::Display for SuiteError {

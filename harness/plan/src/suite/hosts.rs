@@ -176,16 +176,16 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
         validate_host(host, at)?;
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
         if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {
-            let mistake = ValidationError::at(at, format!("is the host of {other} already"));
-            return Err(mistake.help(
+            let error = ValidationError::at(at, format!("is the host of {other} already"));
+            return Err(error.help(
                 "each node needs a host of its own, because partitions separate whole hosts",
             ));
         }
     }
     if let Some(node) = suite.node_names().iter().find(|node| !hosts.contains_key(*node)) {
-        let mistake =
+        let error =
             ValidationError::at(steps!["cluster", "hosts"], format!("names no host for {node}"));
-        return Err(mistake.help("either all nodes run on hosts, or none"));
+        return Err(error.help("either all nodes run on hosts, or none"));
     }
     if let Some((key, _)) = suite.cluster.permanent_impairments().next() {
         return Err(ValidationError::at(

@@ -32,19 +32,19 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let workloads =
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {
-        let mistake = |key: &str, message: String| {
+        let error_at = |key: &str, message: String| {
             ValidationError::at(steps!["known-failures", index, key], message)
         };
         let has_custom_checkers = workloads().any(|it| {
             matches!(it, WorkloadSpec::Registered(_)) || !it.checker_commands().is_empty()
         });
-        entry.validate(has_custom_checkers).map_err(|it| mistake(it.key, it.message))?;
+        entry.validate(has_custom_checkers).map_err(|it| error_at(it.key, it.message))?;
         if suite.known_failures[..index].contains(entry) {
-            return Err(mistake("reason", "this entry is listed twice".to_owned()));
+            return Err(error_at("reason", "this entry is listed twice".to_owned()));
         }
         let require = |key, noun: &str, names: &[String], choices: BTreeSet<&str>| {
             names.iter().find(|it| !choices.contains(it.as_str())).map_or(Ok(()), |name| {
-                Err(mistake(key, format!("no {noun} of this suite is called `{name}`"))
+                Err(error_at(key, format!("no {noun} of this suite is called `{name}`"))
                     .help(format!("there are: {}", choices.iter().join(", "))))
             })
         };
@@ -61,16 +61,16 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 /// Validates the entries of a crash test that consists of commands.
 pub fn validate_without_server(entries: &[KnownFailure]) -> Result<(), ValidationError> {
     for (index, entry) in entries.iter().enumerate() {
-        let mistake = |key: &str, message: &str| {
+        let error_at = |key: &str, message: &str| {
             ValidationError::at(steps!["known-failures", index, key], message)
         };
         if !entry.is_cause() {
-            return Err(mistake(
+            return Err(error_at(
                 "anomaly",
                 "a test without a server has no anomalies; list a `cause`",
             ));
         }
-        entry.validate(false).map_err(|it| mistake(it.key, &it.message))?;
+        entry.validate(false).map_err(|it| error_at(it.key, &it.message))?;
     }
     Ok(())
 }

@@ -32,13 +32,13 @@ impl From<usize> for PathSegment {
 
 /// Returns line and column of the value at `path`, both counted from 1.
 pub fn locate(text: &str, path: &[PathSegment]) -> Option<(usize, usize)> {
-    let refusal = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
-    refusal.location().map(|at| (at.line(), at.column()))
+    let error = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
+    error.location().map(|at| (at.line(), at.column()))
 }
 
 /// Formats a path: `faults[1].kill.nodes[0]`.
 pub(crate) fn display(path: &[PathSegment]) -> String {
-    path.iter().fold(String::new(), |text, step| match step {
+    path.iter().fold(String::new(), |text, segment| match segment {
         PathSegment::Key(key) if text.is_empty() => key.clone(),
         PathSegment::Key(key) => format!("{text}.{key}"),
         PathSegment::Index(index) => format!("{text}[{index}]"),

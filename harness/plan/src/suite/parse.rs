@@ -51,7 +51,7 @@ impl Suite {
             .and_then(|()| known_failures::validate(&suite))
             .and_then(|()| local_reads::validate(&suite))
             .and_then(|()| suite.validate_election_deadline())
-            .map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+            .map_err(|error| SuiteError::meaning(name, text, error))?;
         suite.cluster.unset_defaults_of_target();
         suite.faults = suite.faults.iter().filter(|it| !it.is_skipped(&suite)).cloned().collect();
         references::register_names(&suite);

@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::schema::values::RateRamp;
 
 /// The lowest rate. Fewer operations give the checkers nothing to judge.
-const LOWEST: f64 = 0.001;
+const RATE_MIN: f64 = 0.001;
 
 /// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
 pub const HIGHEST_OPEN: f64 = 1e6;
@@ -30,7 +30,7 @@ pub const HIGHEST_OPEN: f64 = 1e6;
 #[serde(untagged)]
 pub enum Rate {
     /// A rate that never changes.
-    Constant(#[schemars(range(min = LOWEST))] f64),
+    Constant(#[schemars(range(min = RATE_MIN))] f64),
     /// Rates at given times, between which the rate changes linearly.
     Ramp(#[schemars(with = "RateRamp")] BTreeMap<Moment, f64>),
 }
@@ -41,7 +41,7 @@ pub struct Moment(#[serde(with = "duration")] pub Duration);
 
 impl Rate {
     /// Returns why these rates are impossible.
-    pub(super) fn mistake(&self) -> Option<String> {
+    pub(super) fn validation_message(&self) -> Option<String> {
         let (rates, is_empty) = match self {
             Rate::Constant(rate) => (vec![*rate], false),
             Rate::Ramp(ramp) => (ramp.values().copied().collect(), ramp.is_empty()),
@@ -49,8 +49,8 @@ impl Rate {
         if is_empty {
             return Some("names no rate: { 0s: 60, 20s: 600 }".to_owned());
         }
-        let wrong = rates.into_iter().find(|rate| !(rate.is_finite() && *rate >= LOWEST))?;
-        Some(format!("must be at least {LOWEST} operations per second, not {wrong}"))
+        let invalid = rates.into_iter().find(|rate| !(rate.is_finite() && *rate >= RATE_MIN))?;
+        Some(format!("must be at least {RATE_MIN} operations per second, not {invalid}"))
     }
 
     /// Returns the lowest rate of all times.
@@ -71,7 +71,10 @@ impl Rate {
 
     /// Returns the highest rate from `start` on.
     pub fn highest_since(&self, start: Duration) -> f64 {
-        self.turns().filter(|it| *it > start).map(|it| self.at(it)).fold(self.at(start), f64::max)
+        self.ramp_times()
+            .filter(|it| *it > start)
+            .map(|it| self.at(it))
+            .fold(self.at(start), f64::max)
     }
 
     /// Returns when the rate since `last` adds up to this number of operations, which may be a fraction.
@@ -79,13 +82,13 @@ impl Rate {
     /// *Requires* a valid rate.
     pub fn after(&self, last: Duration, operations: f64) -> Duration {
         let (mut now, mut left) = (last, operations);
-        for end in self.turns().filter(|end| *end > last) {
-            let (rate, then) = (self.at(now), self.at(end));
+        for end in self.ramp_times().filter(|end| *end > last) {
+            let (rate, end_rate) = (self.at(now), self.at(end));
             let seconds = end.saturating_sub(now).as_secs_f64();
-            let operations = f64::midpoint(rate, then) * seconds;
+            let operations = f64::midpoint(rate, end_rate) * seconds;
             if operations >= left {
                 // Solves `rate * x + slope / 2 * x * x = left` in a form that allows a slope of zero.
-                let slope = (then - rate) / seconds;
+                let slope = (end_rate - rate) / seconds;
                 let root = (rate * rate + 2.0 * slope * left).max(0.0).sqrt();
                 return now + Duration::from_secs_f64(2.0 * left / (rate + root));
             }
@@ -95,7 +98,7 @@ impl Rate {
     }
 
     /// Returns the times at which the rate begins to change in another way.
-    fn turns(&self) -> impl Iterator<Item = Duration> {
+    fn ramp_times(&self) -> impl Iterator<Item = Duration> {
         let ramp = if let Rate::Ramp(ramp) = self { Some(ramp) } else { None };
         ramp.into_iter().flat_map(|ramp| ramp.keys().map(|Moment(time)| *time))
     }
@@ -193,9 +196,9 @@ mod tests {
 
     #[test]
     fn impossible_rates_are_refused() {
-        assert_eq!(rate("{ 0s: 1, 9s: 0.001 }").mistake(), None);
+        assert_eq!(rate("{ 0s: 1, 9s: 0.001 }").validation_message(), None);
         for text in ["0", "-1", ".inf", "{ 0s: 1, 9s: 0 }", "{}"] {
-            assert!(rate(text).mistake().is_some(), "{text} is accepted");
+            assert!(rate(text).validation_message().is_some(), "{text} is accepted");
         }
         for (text, told) in [("fast", "a number, or a map"), ("{ 10: 5 }", "duration")] {
             let error = serde_yaml::from_str::<Rate>(text).expect_err("a mistake").to_string();

@@ -116,7 +116,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
 pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), super::ValidationError> {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
-    let mistake = keys.find_map(|key| {
+    let error = keys.find_map(|key| {
         let path = steps!["cluster", key.as_str()];
         locate(text, path)?;
         let needed = if key == "spares" { Capability::Membership } else { Capability::Placement };
@@ -130,7 +130,7 @@ pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), super::Va
                 .help("remove it"),
         )
     });
-    mistake.map_or(Ok(()), Err)
+    error.map_or(Ok(()), Err)
 }
 
 /// Returns a suite as YAML, without the defaults of store options that [`refuse_ignored`] would refuse.

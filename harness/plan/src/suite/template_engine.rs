@@ -22,7 +22,8 @@ pub fn environment() -> Environment<'static> {
     environment.set_syntax(syntax.expect("the default delimiters are valid"));
     environment.set_fuel(Some(FUEL));
     environment.add_filter("quote", quote);
-    environment.set_formatter(|out, state, value| escape_formatter(out, state, &spell(value)));
+    environment
+        .set_formatter(|out, state, value| escape_formatter(out, state, &lowercase_boolean(value)));
     environment
 }
 
@@ -56,7 +57,7 @@ pub fn render(template: &Template<'_, '_>, values: impl Into<Value>) -> Result<S
     Ok(text)
 }
 
-fn spell(value: &Value) -> Value {
+fn lowercase_boolean(value: &Value) -> Value {
     if value.kind() == ValueKind::Bool { value.is_true().to_string().into() } else { value.clone() }
 }
 
@@ -73,8 +74,9 @@ pub fn is_beyond_limits(error: &Error) -> bool {
 /// Returns `text` as one word for a shell.
 #[expect(clippy::needless_pass_by_value, reason = "the engine converts numbers only for this type")]
 fn quote(text: Cow<'_, str>) -> Result<String, Error> {
-    let refused = |why: shlex::QuoteError| Error::new(ErrorKind::InvalidOperation, why.to_string());
-    shlex::try_quote(&text).map(String::from).map_err(refused)
+    let to_error =
+        |why: shlex::QuoteError| Error::new(ErrorKind::InvalidOperation, why.to_string());
+    shlex::try_quote(&text).map(String::from).map_err(to_error)
 }
 
 struct Output(Vec<u8>);

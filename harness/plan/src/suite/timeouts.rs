@@ -55,18 +55,18 @@ pub struct Timeouts {
 impl Suite {
     /// Returns the timeout of the clients that the harness opens for itself.
     pub fn connect_timeout(&self) -> Duration {
-        let of_workloads = self.workloads.iter().map(|load| load.timeout);
-        self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
+        let workload_timeouts = self.workloads.iter().map(|load| load.timeout);
+        self.timeouts.connect.unwrap_or_else(|| workload_timeouts.fold(one_second(), Duration::max))
     }
 
     /// Returns `must-elect-within`, if a run can observe its leaders.
     pub fn election_deadline(&self) -> Option<Duration> {
-        self.must_elect_within.filter(|_| self.obstacle_to_elections().is_none())
+        self.must_elect_within.filter(|_| self.why_elections_are_unobservable().is_none())
     }
 
     /// Refuses a deadline for elections that no run could check.
     pub(super) fn validate_election_deadline(&self) -> Result<(), ValidationError> {
-        match self.must_elect_within.and(self.obstacle_to_elections()) {
+        match self.must_elect_within.and(self.why_elections_are_unobservable()) {
             Some(why) => Err(ValidationError::at(
                 steps!["must-elect-within"],
                 format!("cannot be checked {why}"),
@@ -76,7 +76,7 @@ impl Suite {
         }
     }
 
-    fn obstacle_to_elections(&self) -> Option<&'static str> {
+    fn why_elections_are_unobservable(&self) -> Option<&'static str> {
         if !self.cluster.supports(Capability::Leader) {
             Some("without a `leader` check in the target")
         } else if self.cluster.nodes < 2 {
@@ -93,7 +93,7 @@ impl Suite {
     }
 
     pub fn recovery_timeout(&self) -> Duration {
-        self.timeouts.recovery.unwrap_or(self.timeouts.until_serving().max(self.phases.quiesce))
+        self.timeouts.recovery.unwrap_or(self.timeouts.serving_timeout().max(self.phases.quiesce))
     }
 }
 
@@ -111,11 +111,11 @@ impl Timeouts {
     }
 
     pub fn warm_up(&self) -> Duration {
-        self.warm_up.unwrap_or(self.until_serving())
+        self.warm_up.unwrap_or(self.serving_timeout())
     }
 
     /// Returns how long a server that looks ready may refuse requests by default.
-    fn until_serving(&self) -> Duration {
+    fn serving_timeout(&self) -> Duration {
         self.startup().max(Duration::from_mins(1))
     }
 
@@ -134,11 +134,11 @@ impl Timeouts {
 
     /// Unsets each timeout that has its default. `quiesce` is the length of that phase.
     pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
-        let (default, until_serving) = (Timeouts::default(), self.until_serving());
+        let (default, serving_timeout) = (Timeouts::default(), self.serving_timeout());
         self.setup.take_if(|it| *it == default.setup());
         self.command.take_if(|it| *it == default.command());
-        self.warm_up.take_if(|it| *it == until_serving);
-        self.recovery.take_if(|it| *it == until_serving.max(quiesce));
+        self.warm_up.take_if(|it| *it == serving_timeout);
+        self.recovery.take_if(|it| *it == serving_timeout.max(quiesce));
     }
 
     pub(super) fn is_default(&self) -> bool {

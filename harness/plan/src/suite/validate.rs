@@ -44,9 +44,9 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationE
         return Err(ValidationError::at(steps!["workloads"], message));
     }
     validate_cluster(suite)?;
-    workloads(suite)?;
+    validate_workloads(suite)?;
     quorums::validate(suite)?;
-    phases(suite)?;
+    validate_phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
         return Err(ValidationError::at(
@@ -58,28 +58,28 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationE
         return Err(ValidationError::at(steps!["background-work"], "must be at most 7 days"));
     }
     if suite.must_recover && !suite.expects_recovery() {
-        let mistake =
+        let error =
             ValidationError::at(steps!["expect-recovery"], "contradicts `must-recover: true`");
-        return Err(mistake.help("remove one of the two"));
+        return Err(error.help("remove one of the two"));
     }
-    scale(suite)?;
-    faults(suite)?;
-    explore_workloads(suite)?;
-    found_by(suite)
+    validate_scale(suite)?;
+    validate_fault_entries(suite)?;
+    validate_explore_workloads(suite)?;
+    validate_found_by(suite)
 }
 
 /// Checks a valid suite whose faults or phases have changed.
 pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
     // Only a target of another crate may refuse faults here. The templates of the others take long to check.
     if suite.cluster.target().info.protocol.is_none() {
-        cluster(suite)?;
+        validate_nodes(suite)?;
     }
-    phases(suite)?;
-    scale(suite)?;
-    faults(suite)
+    validate_phases(suite)?;
+    validate_scale(suite)?;
+    validate_fault_entries(suite)
 }
 
-fn explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
     suite.explore_workloads.iter().enumerate().try_for_each(|(index, load)| {
         let (workloads, explore_workloads) = (vec![load.clone()], Vec::new());
         let result =
@@ -93,15 +93,15 @@ fn explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
 
 /// Checks all that is needed to start the cluster.
 pub fn validate_cluster(suite: &Suite) -> Result<(), ValidationError> {
-    name(&suite.suite)?;
-    target(suite)?;
-    cluster(suite)
+    validate_name(&suite.suite)?;
+    validate_target(suite)?;
+    validate_nodes(suite)
 }
 
 /// Checks the name, because it becomes the name of a directory.
-fn name(name: &str) -> Result<(), ValidationError> {
-    let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    if name.is_empty() || !name.chars().all(plain) {
+fn validate_name(name: &str) -> Result<(), ValidationError> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    if name.is_empty() || !name.chars().all(is_allowed) {
         let message = format!("`{name}` cannot name a run directory");
         return Err(
             ValidationError::at(steps!["suite"], message).help("use letters, digits, `-` and `_`")
@@ -111,7 +111,7 @@ fn name(name: &str) -> Result<(), ValidationError> {
 }
 
 /// Checks the target, and that everything else in the suite can be had with it.
-fn target(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.try_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
     let name = &target.info.name;
@@ -131,11 +131,11 @@ fn target(suite: &Suite) -> Result<(), ValidationError> {
     for (index, load) in suite.workloads.iter().enumerate() {
         if let Err(error) = workloads::connector(&*load.workload.build(), &*target.info.driver, &[])
         {
-            let mistake = ValidationError::at(
+            let error = ValidationError::at(
                 steps!["workloads", index, "workload"],
                 format!("{name}: {error}"),
             );
-            return Err(mistake.help(if suite.cluster.own_target().operations.is_empty() {
+            return Err(error.help(if suite.cluster.own_target().operations.is_empty() {
                 "`schism targets --support` shows which workloads run on which target"
             } else {
                 "`cluster.target.operations` must list each of them under its datatype"
@@ -145,7 +145,7 @@ fn target(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn cluster(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_nodes(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.nodes == 0 || cluster.nodes > NODES_MAX {
         let message = format!("a cluster has 1 to {NODES_MAX} nodes, not {}", cluster.nodes);
@@ -167,7 +167,7 @@ fn cluster(suite: &Suite) -> Result<(), ValidationError> {
     cluster.target().validate(suite)
 }
 
-fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
+fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
     match workload.without_command() {
         _ if !(0.0..=1.0).contains(&share) => Some("must be from 0 to 1"),
         WorkloadSpec::Lock(_) => Some("does not work with locks, which may end with a connection"),
@@ -178,8 +178,8 @@ fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> 
     }
 }
 
-fn workloads(suite: &Suite) -> Result<(), ValidationError> {
-    let mut taken = BTreeSet::new();
+fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
+    let mut used_keyspaces = BTreeSet::new();
     for (index, load) in suite.workloads.iter().enumerate() {
         let spec = &load.workload;
         let keyspace = spec.keyspace();
@@ -189,7 +189,7 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
         if has_keyspace && suite.cluster.supports(Capability::Placement) {
             known_keyspace(suite, keyspace, at)?;
         }
-        if !taken.insert(keyspace) {
+        if !used_keyspaces.insert(keyspace) {
             let message = format!("keyspace `{keyspace}` already has a workload");
             return Err(
                 ValidationError::at(at, message).help("give each workload a keyspace of its own")
@@ -209,14 +209,14 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
             return Err(ValidationError::at(steps!["workloads", index, "clients"], message));
         }
-        if let Some(message) = load.abandon.and_then(|share| abandon_mistake(spec, share)) {
+        if let Some(message) = load.abandon.and_then(|share| abandon_error(spec, share)) {
             return Err(ValidationError::at(steps!["workloads", index, "abandon"], message));
         }
         if load.timeout.is_zero() {
             let message = "must be greater than zero";
             return Err(ValidationError::at(steps!["workloads", index, "timeout"], message));
         }
-        if let Some(message) = load.rate.as_ref().and_then(Rate::mistake) {
+        if let Some(message) = load.rate.as_ref().and_then(Rate::validation_message) {
             return Err(ValidationError::at(steps!["workloads", index, "rate"], message));
         }
         if load.arrival_process() != ArrivalProcess::ClosedLoop {
@@ -246,7 +246,7 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn phases(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_phases(suite: &Suite) -> Result<(), ValidationError> {
     let phases = &suite.phases;
     for (name, lasting) in [
         ("warm-up", phases.warm_up),
@@ -276,9 +276,9 @@ fn phases(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Checks that the policy of scaling is one that this cluster can follow.
-fn scale(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
     let Some(policy) = &suite.cluster.scale else { return Ok(()) };
-    policy.validate().map_err(|mistake| mistake.below("scale").below("cluster"))?;
+    policy.validate().map_err(|error| error.below("scale").below("cluster"))?;
     let (nodes, members) = (suite.cluster.nodes, suite.member_names().len());
     if policy.max > nodes {
         let message = format!("the cluster has only {nodes} nodes, spares included");
@@ -297,7 +297,7 @@ fn scale(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn faults(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
     if suite.swarm && suite.faults.is_empty() {
         return Err(ValidationError::at(steps!["swarm"], "a swarm needs faults to choose from"));
     }
@@ -309,13 +309,13 @@ fn faults(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Checks that the expected checker is one that judges this suite.
-fn found_by(suite: &Suite) -> Result<(), ValidationError> {
-    let judges = crate::promises(suite, &Budget::default());
-    let judges: BTreeSet<&str> = judges.iter().map(|judge| judge.name()).collect();
+fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
+    let checkers = crate::promises(suite, &Budget::default());
+    let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
     match &suite.found_by {
-        Some(name) if !judges.contains(name.as_str()) => {
+        Some(name) if !checkers.contains(name.as_str()) => {
             let message = format!("no checker of this suite is called `{name}`");
-            let help = format!("there are: {}", Vec::from_iter(judges).join(", "));
+            let help = format!("there are: {}", Vec::from_iter(checkers).join(", "));
             Err(ValidationError::at(steps!["found-by"], message).help(help))
         }
         _ => Ok(()),

@@ -100,14 +100,14 @@ pub(super) fn expand(
         (replaced != scalar).then(|| to_scalar(&replaced))
     });
     let expanded = expanded.map_err(syntax)?;
-    if let Some(mistake) = failure {
-        return Err(SuiteError::meaning(file, text, mistake));
+    if let Some(error) = failure {
+        return Err(SuiteError::meaning(file, text, error));
     }
     let Some(&name) = unused.first() else { return Ok(expanded) };
-    let mistake = ValidationError::at(steps!["variables", name], "the suite does not use this variable").help(format!(
+    let error = ValidationError::at(steps!["variables", name], "the suite does not use this variable").help(format!(
         "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite`, `about` and templates with a syntax error do not count"
     ));
-    Err(SuiteError::meaning(file, text, mistake))
+    Err(SuiteError::meaning(file, text, error))
 }
 
 /// A value of the suite with expressions that use variables.

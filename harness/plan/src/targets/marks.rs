@@ -33,7 +33,7 @@ impl Description {
     pub fn validate_marks(&self) -> Result<(), String> {
         let url = self.metrics.as_deref().unwrap_or_default();
         let has_metrics = url.starts_with("http://") || url.starts_with("https://");
-        self.marks.iter().try_for_each(|(name, sign)| match sign {
+        self.marks.iter().try_for_each(|(name, source)| match source {
             MarkSource::Log(pattern) => Regex::new(pattern).map(drop).map_err(|error| {
                 format!("the pattern of `{name}` is not a regular expression: {error}")
             }),
