@@ -1,10 +1,10 @@
-//! Selects the checkers that judge a suite.
+//! Selects the checkers that apply to a suite.
 
 use checker::{Budget, Checker, ReplicaReads};
 
 use super::suite::Suite;
 
-/// Returns the checkers for what `suite` promises. Only these may report a violation.
+/// Returns the checkers of the properties that `suite` claims. Only these may report a violation.
 pub fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
     checkable_promises(suite, budget, &[])
 }

@@ -1,8 +1,8 @@
-//! The plan of a run: every random choice, made before any process starts.
+//! Parses and validates suites, draws plans from them, and defines the traits of targets and faults.
 //!
-//! A plan follows from a suite and a seed. It lists the nodes that each client uses, and each fault
-//! with its nodes, time and duration. It is written to `plan.yaml` before anything else, and that
-//! file is enough to repeat the run. The operations of clients are not listed, but are determined
+//! A [`Plan`] holds every random choice of a run, made from a suite and a seed before any process starts: the
+//! nodes that each client uses, and each fault with its nodes, time and duration. It is written to `plan.yaml`
+//! first, and that file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
 mod checkers;
@@ -51,7 +51,7 @@ pub struct Plan {
     pub format: Format,
     /// Random seed; with the suite it determines the whole plan.
     pub seed: u64,
-    /// The suite that was asked for.
+    /// The suite from which the plan was drawn.
     pub suite: Suite,
     /// The clients of all workloads, ordered by number.
     pub clients: Vec<PlannedClient>,

@@ -131,6 +131,7 @@ pub fn add_fault(kind: FaultKind) {
     }
 }
 
+/// Returns the faults that the program submitted, without custom ones.
 pub fn built_in_faults() -> &'static [FaultKind] {
     read().faults
 }
@@ -146,6 +147,7 @@ pub fn fault(name: &str) -> Option<&'static FaultKind> {
     faults().find(|it| it.info.name == name)
 }
 
+/// Returns the bugs that suites can plant.
 pub fn bugs() -> Vec<PlantedBug> {
     read().bugs.clone()
 }

@@ -49,7 +49,7 @@ pub struct PlannedFault {
     /// How long the fault lasts.
     #[serde(with = "duration")]
     pub lasting: Duration,
-    /// The node in `act` that stands for whoever leads when the fault begins.
+    /// The node in `act` that is replaced by the leader when the fault begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
     /// The role whose leader that is. `None`: any.
@@ -71,7 +71,7 @@ impl PlannedFault {
             || self.act.scenario().is_some_and(|it| it.steps.iter().any(ScenarioStep::needs_leader))
     }
 
-    /// Returns whether this fault may be in force at some time of `period`.
+    /// Returns whether this fault may be active at some time of `period`.
     pub(crate) fn may_overlap(&self, period: Range<Duration>) -> bool {
         self.after_operations.is_some() || self.at < period.end && period.start < self.end()
     }

@@ -22,6 +22,7 @@ pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     result.map_err(|error| super::suite::parser_error::split(&error).0)
 }
 
+/// For `#[serde(with)]`: writes the structure of the value's YAML, with references in place of secrets.
 pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
     super::references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))
@@ -29,6 +30,7 @@ pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result
         .serialize(serializer)
 }
 
+/// For `#[serde(with)]`: reads a value with [`convert`].
 pub fn deserialize<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     deserializer: D,
 ) -> Result<T, D::Error> {

@@ -100,6 +100,7 @@ impl Timeline {
         self.steps.first().map(|(at, _)| *at)
     }
 
+    /// Returns the next step without removing it.
     pub fn next_step(&self) -> Option<TimelineStep> {
         self.steps.first().map(|(_, step)| *step)
     }

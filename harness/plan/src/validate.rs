@@ -1,6 +1,6 @@
 //! Validates a plan, which may have been edited by hand.
 //!
-//! A drawn plan is valid by construction. A mistake made while editing one, such as leaving out
+//! A drawn plan is valid by construction. An error made while editing one, such as leaving out
 //! faults or moving them, is reported with line and column before anything starts.
 
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use crate::suite::{ValidationError, known_nodes, roles, steps};
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
 
-/// Returns the first mistake found, in the order of the file.
+/// Returns the first error found, in the order of the file.
 pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
     validate_with_optional_workloads(&plan.suite).map_err(|error| error.below("suite"))?;
     validate_clients(plan)?;

@@ -3,9 +3,9 @@
 //!
 //! A run starts with the configuration of its suite. Each [`Reconfiguration`] then changes the
 //! fields it names and leaves the others as they are. Which nodes hold a key follows from the
-//! configuration in force, so everything that depends on it (partitions around a key, the number of
-//! copies a checker expects) uses this module. The module `over_time` finds the configuration in
-//! force at a given time.
+//! active configuration, so everything that depends on it (partitions around a key, the number of
+//! copies a checker expects) uses this module. [`at`] finds the active configuration at a
+//! given time.
 //!
 //! ```text
 //! Suite -initial-> Configuration -after(Reconfiguration)-> Configuration -after(…)-> …
@@ -13,7 +13,7 @@
 //!
 //! *Invariant*: every node accepts a `Configuration` that `Configuration::after` returned.
 
-pub mod over_time;
+mod over_time;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,12 +22,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
+pub use self::over_time::{at, at_end, sequence};
 use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
 
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
-
-pub use over_time::{at, at_end, sequence};
 
 /// Shares of the ring by node. A node that is not named has weight 1.
 pub type Weights = BTreeMap<String, u32>;
@@ -78,6 +77,7 @@ impl fmt::Display for Reconfiguration {
 /// The configuration of all nodes at one time of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Configuration {
+    /// The settings of each keyspace, by name.
     pub keyspaces: BTreeMap<String, Keyspace>,
     /// Share of the ring of every node.
     pub weights: Weights,
@@ -90,7 +90,9 @@ pub struct Configuration {
 /// Where a node is. Names that the suite does not give are empty.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Site {
+    /// The name of its data centre.
     pub datacentre: String,
+    /// The name of its rack.
     pub rack: String,
 }
 
@@ -105,7 +107,7 @@ pub struct InvalidConfiguration {
 }
 
 impl InvalidConfiguration {
-    /// Returns the mistake for a document in which the keyspaces are at this path.
+    /// Returns the error for a document in which the keyspaces are at this path.
     pub fn below(self, keyspaces: &[PathSegment]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
         ValidationError::at(&[keyspaces, &field].concat(), self.message)

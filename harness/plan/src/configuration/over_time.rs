@@ -1,4 +1,4 @@
-//! Finds the configuration in force at a given time, as planned or as recorded in a history.
+//! Finds the active configuration at a given time, as planned or as recorded in a history.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::schedule::PlannedFault;
 use crate::suite::Suite;
 
 /// Returns every configuration of a run of `suite` with these faults, with the time from which it
-/// is in force. The first is the initial one.
+/// is active. The first is the initial one.
 ///
 /// A reconfiguration that waits for operations is placed at its latest possible time, and those of a scenario at
 /// its start.
@@ -43,7 +43,7 @@ pub fn sequence(
     Ok(sequence)
 }
 
-/// Returns the configuration in force at `time` of a run of `suite` with these faults.
+/// Returns the active configuration at `time` of a run of `suite` with these faults.
 pub fn at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Configuration {
     let before = faults.iter().filter(|fault| fault.at <= time).cloned().collect::<Vec<_>>();
     let last = sequence(suite, &before).ok().and_then(|mut sequence| sequence.pop());

@@ -60,6 +60,7 @@ impl Act {
         self.tags.contains(&tag)
     }
 
+    /// Whether it has [`FaultTag::ChangesMembers`].
     pub fn changes_members(&self) -> bool {
         self.has(FaultTag::ChangesMembers)
     }
@@ -78,6 +79,7 @@ impl Act {
         if self.has(FaultTag::HoldsNodes) { &self.subjects } else { &[] }
     }
 
+    /// Returns the data, if this is a scenario.
     pub fn scenario(&self) -> Option<&ScenarioAct> {
         self.data::<Scenario>()
     }
@@ -110,6 +112,7 @@ impl Act {
             || self.changes_members()
     }
 
+    /// Whether it has [`FaultTag::InterceptsDisk`].
     pub fn orders_disk(&self) -> bool {
         self.has(FaultTag::InterceptsDisk)
     }

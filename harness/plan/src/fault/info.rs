@@ -140,9 +140,11 @@ pub enum NodeSelection {
 }
 
 impl NodeSelection {
+    /// For faults that destroy a disk.
     pub const ONE_DISK: NodeSelection = NodeSelection::One(
         "affects one node at a time, because two lost disks may hold all copies of a write",
     );
+    /// For membership changes.
     pub const ONE_MEMBER: NodeSelection = NodeSelection::One(Self::ONE_CHANGE);
     const ONE_CHANGE: &str =
         "affects one node at a time, because members carry out one change at a time";

@@ -22,6 +22,7 @@ pub struct FaultKind {
     /// Returns the nemesis of an act. Its type belongs to the layer of runs, which the planner does not know.
     pub nemesis: fn(&Act) -> Box<dyn Any>,
     pub(crate) type_id: TypeId,
+    /// Returns the JSON schema of its options.
     pub schema: fn(&mut SchemaGenerator) -> Schema,
     pub(super) parse_options: Parse<FaultSpec>,
     pub(super) parse_act: Parse<Act>,
@@ -45,6 +46,7 @@ impl FaultKind {
         !matches!(self.info.selects, NodeSelection::Together(_))
     }
 
+    /// Whether suites can give it the key `key`.
     pub fn has_option(&self, key: &str) -> bool {
         let schema = (self.schema)(&mut SchemaGenerator::default());
         schema.get("properties").is_some_and(|it| it.get(key).is_some())

@@ -1,4 +1,4 @@
-//! Plans faults whose nodes depend on who leads.
+//! Plans faults whose nodes depend on which node is the leader.
 //!
 //! A plan is made before any node runs. So such a fault is drawn with one node as a placeholder for the leader. At
 //! the injection, the placeholder and the real leader change places, which leaves all other nodes as followers.
@@ -13,7 +13,9 @@ use crate::suite::{PathSegment, Suite, ValidationError};
 
 /// An entry of a suite with names of nodes in place of its selectors.
 pub struct BoundSpec {
+    /// The entry after binding.
     pub spec: FaultSpec,
+    /// Whether its nodes depend on which node is the leader.
     pub follows_leader: bool,
     /// The placeholder, unless the fault is drawn around the leader.
     pub(crate) leader: Option<String>,
@@ -134,7 +136,7 @@ impl PlannedFault {
         require_leader(suite, at)
     }
 
-    /// Returns this fault as one of `leader`, who leads now.
+    /// Returns this fault with the current `leader` in place of its placeholder.
     pub fn aimed_at(&self, leader: &str) -> PlannedFault {
         let act = match &self.leader {
             Some(placeholder) => self.act.swapped(placeholder, leader),

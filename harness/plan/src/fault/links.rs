@@ -77,7 +77,7 @@ fn require_datacentres(
         .help("add to the cluster: datacentres: { east: [n1, n2], west: [n3, n4] }"))
 }
 
-/// Returns a cut of this shape between random nodes, or around a random data centre that is not lost at
+/// Returns a partition of this shape between random nodes, or around a random data centre that is not lost at
 /// that time.
 fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
     let all = context.suite.node_names();
@@ -100,9 +100,9 @@ fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng)
     Grudge::split(&[inside, outside])
 }
 
-/// Returns a cut of this shape, with `nodes` in a random order. *Requires* a shape other than
+/// Returns a partition of this shape, with `nodes` in a random order. *Requires* a shape other than
 /// [`Shape::Datacentre`].
-pub fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
+fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     let nodes = shuffled(nodes, rng);
     let (minority, majority) = nodes.split_at((nodes.len() - 1) / 2);
     match shape {
@@ -132,9 +132,13 @@ pub fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudg
 
 /// The keys by which a network fault selects its links.
 pub struct LinkSelection<'a> {
+    /// The keys `nodes` and `at-once`, and the times.
     pub common: ProcessSpec,
+    /// The shapes to draw from.
     pub shapes: &'a [Shape],
+    /// Fixed sides of the partition, in place of shapes.
     pub groups: &'a [Vec<String>],
+    /// Which packets on these links are affected.
     pub direction: Direction,
     /// Whether the links are those between the clients and the chosen nodes.
     pub clients: bool,
@@ -152,7 +156,7 @@ impl<'a> LinkSelection<'a> {
         self.direction.is_both() || !self.common.at_once.is_one()
     }
 
-    /// `shapes_key` is the fault's name for `shapes`.
+    /// Refuses keys that contradict each other or the cluster. `shapes_key` is the fault's name for `shapes`.
     pub fn validate(
         &self,
         shapes_key: &str,

@@ -3,10 +3,10 @@
 //! A plan cannot know the members at the time of such a fault, because a change takes as long as it
 //! has to move data, and waits for nodes that other faults hold. So an act lists its candidates
 //! in an order drawn from the seed, and when the fault begins, the first of them is chosen for which
-//! the change is possible (`Act::chosen`). If there is none, the fault waits, and is called off at
+//! the change is possible (`Act::chosen`). If there is none, the fault waits, and is cancelled at
 //! its planned end.
 //!
-//! These faults hold no process: others may kill, stop or cut off any node during a change.
+//! These faults hold no process: others may kill, pause or partition any node during a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,6 +47,7 @@ impl MembershipSnapshot {
         others + usize::from(weight > 0) >= self.replicas
     }
 
+    /// Returns those of `nodes` that are members and not busy.
     pub fn free_members<'a>(&'a self, nodes: &'a [String]) -> impl Iterator<Item = &'a String> {
         nodes.iter().filter(|node| self.weights.contains_key(*node) && !self.busy.contains(*node))
     }
@@ -56,6 +57,7 @@ impl MembershipSnapshot {
         self.free_members(nodes).find(|node| self.suffices_with(node, 0))
     }
 
+    /// Returns the first spare node among `nodes`.
     pub fn spare(&self, nodes: &[String]) -> Result<String, String> {
         let spare = nodes.iter().find(|node| self.spares.contains_key(*node));
         spare.cloned().ok_or_else(|| "there is no spare node".to_owned())

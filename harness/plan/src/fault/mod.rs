@@ -45,6 +45,7 @@ pub use crate::{affects, fault_options};
 
 /// The context in which a fault is drawn.
 pub struct DrawContext<'a> {
+    /// The suite that is being planned.
     pub suite: &'a Suite,
     /// Faults planned before.
     pub planned: &'a [PlannedFault],
@@ -56,7 +57,10 @@ pub struct DrawContext<'a> {
 
 /// An act with its time within the window it was drawn for.
 pub struct TimedAct<A = Act> {
+    /// The offset from the start of the window.
     pub after: Duration,
+    /// How long the act stays active.
     pub lasting: Duration,
+    /// The injection.
     pub act: A,
 }

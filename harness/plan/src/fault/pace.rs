@@ -123,12 +123,14 @@ pub struct Pace {
     pub lasting: Duration,
 }
 
-/// A period in which a fault is in force.
+/// A period in which a fault is active.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultPeriod {
     /// Begin, since the start of the run. With `after_operations`, the latest begin.
     pub at: Duration,
+    /// The length of the period.
     pub lasting: Duration,
+    /// The number of client operations after which it begins early.
     pub after_operations: Option<u64>,
 }
 

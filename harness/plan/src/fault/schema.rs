@@ -30,7 +30,7 @@ impl JsonSchema for FaultSpec {
     }
 }
 
-pub fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
+pub(crate) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Value {
     let FaultInfo { about, example, .. } = fault.info;
     let mut schema = (fault.schema)(generator).to_value();
     schema["description"] = if example.is_empty() {

@@ -12,8 +12,11 @@ use crate::targets::Capability;
 /// One word in a list of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Selector<'a> {
+    /// A node by its name.
     Node(&'a str),
+    /// `role:NAME`: all nodes of a role.
     Role(&'a str),
+    /// `all`: every node.
     All,
     /// `leader`, or with a role, `leader:shard1`.
     State(NodeState, Option<&'a str>),
@@ -22,17 +25,24 @@ pub enum Selector<'a> {
 /// Nodes that are known only during the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
+    /// The current leader.
     Leader,
+    /// One node that does not lead.
     Follower,
+    /// All nodes that do not lead.
     Followers,
     /// All but `leader` and `follower`, or all but `first` and `second`.
     Others,
+    /// The first node in a scenario's order, whether or not it leads.
     First,
+    /// The second node in that order.
     Second,
+    /// The node that won the last `await: new-leader`.
     NewLeader,
 }
 
 impl<'a> Selector<'a> {
+    /// Parses `word`. Any word that is not a keyword is a node's name.
     pub fn parse(word: &'a str) -> Selector<'a> {
         let (head, role) =
             word.split_once(':').map_or((word, None), |(head, role)| (head, Some(role)));
@@ -65,7 +75,7 @@ pub(crate) fn refers_to_leader(word: &str) -> bool {
 }
 
 /// Returns the first role that `words` name as in `leader:ROLE`.
-pub fn leader_role(words: &[String]) -> Option<&str> {
+pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
     words.iter().find_map(|word| match Selector::parse(word) {
         Selector::State(_, role) => role,
         _ => None,
@@ -84,11 +94,13 @@ pub fn require_leader(suite: &Suite, at: &[PathSegment]) -> Result<(), Validatio
 /// The nodes that selectors stand for.
 #[derive(Clone, Debug, Default)]
 pub struct Bindings {
+    /// The nodes that `all` selects.
     pub all: Vec<String>,
     /// The nodes that states select from. If any selector refers to the leader, that is the first.
     pub order: Vec<String>,
     /// How many nodes at the end of `order` are in roles that have another leader.
     pub led_by_others: usize,
+    /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
     /// All nodes that led at the last `await: leader`. A sharded cluster has several.
     pub leaders: Vec<String>,

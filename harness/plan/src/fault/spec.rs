@@ -45,10 +45,12 @@ impl FaultSpec {
         tags
     }
 
+    /// Whether it has `tag`. A scenario also has the tags of its steps.
     pub fn has(&self, tag: FaultTag) -> bool {
         self.tags().contains(&tag)
     }
 
+    /// Whether it has [`FaultTag::ChangesMembers`].
     pub fn changes_members(&self) -> bool {
         self.has(FaultTag::ChangesMembers)
     }
@@ -76,10 +78,12 @@ impl FaultSpec {
         self.0.keys().process()
     }
 
+    /// Returns when it begins, and how long it lasts.
     pub fn pace(&self) -> Pace {
         self.0.keys().pace()
     }
 
+    /// Sets the times, and keeps `after-operations`.
     pub fn set_pace(&mut self, pace: Pace) {
         self.0.keys_mut().set_pace(pace);
     }

@@ -36,12 +36,13 @@ pub enum AtOnce {
 }
 
 impl AtOnce {
+    /// Whether this is the default, which files omit.
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
     pub fn is_one(&self) -> bool {
         *self == AtOnce::One
     }
 
-    /// Returns how many of `nodes` nodes that are.
+    /// Returns the number of affected nodes among this many candidates.
     pub fn of(self, nodes: usize) -> usize {
         match self {
             AtOnce::One => 1,
@@ -53,7 +54,7 @@ impl AtOnce {
 }
 
 impl ProcessSpec {
-    /// The fault of `nodes`, or of any if none is named, that comes at this pace.
+    /// Returns the options of a fault with this schedule. Empty `nodes` select any node.
     pub fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
         let Pace { every, at, after_operations, lasting } = pace;
         ProcessSpec { nodes, at_once, every, at, after_operations, lasting }
@@ -112,7 +113,7 @@ impl ProcessSpec {
 }
 
 impl DrawContext<'_> {
-    /// Returns this scene for a fault that may affect nodes which other faults hold.
+    /// Returns this context for a fault that may affect nodes which other faults hold.
     pub fn unreserved(&self) -> DrawContext<'_> {
         DrawContext { planned: &[], ..*self }
     }
@@ -122,7 +123,7 @@ impl DrawContext<'_> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 
-    /// Returns whether `other` may be in force during this window. Always true if either waits for
+    /// Returns whether `other` may be active during this window. Always true if either waits for
     /// operations, because its time is not known in advance.
     pub fn meets(&self, other: &PlannedFault) -> bool {
         let FaultPeriod { at, lasting, after_operations } = self.window;

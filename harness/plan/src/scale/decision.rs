@@ -2,7 +2,7 @@
 //!
 //! Members are changed one at a time, and only if
 //!
-//! - a threshold has been crossed for as long as the policy asks for, at every look in that time,
+//! - a threshold has been crossed for as long as the policy asks for, at every poll in that time,
 //! - the last change ended, or was decided, at least one `pause` ago,
 //! - all members answer, and none is down or has yet to finish the last change,
 //! - the members that are left hold enough replicas, and would not exceed a threshold for growing.
@@ -42,7 +42,9 @@ impl fmt::Display for ScalingAction {
 /// An action with the reason for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
+    /// The change to make.
     pub action: ScalingAction,
+    /// The explanation for users.
     pub reason: String,
 }
 
@@ -56,20 +58,21 @@ impl Decision {
 #[derive(Clone, Debug)]
 pub struct Scaler {
     policy: Policy,
-    /// Since when a figure has been above its threshold for growing.
+    /// Since when a metric has been above its threshold for growing.
     high_since: Option<Duration>,
-    /// Since when all figures have been below their thresholds for shrinking.
+    /// Since when all metrics have been below their thresholds for shrinking.
     low_since: Option<Duration>,
     /// When a change was last decided, or seen under way.
     last_change: Option<Duration>,
 }
 
 impl Scaler {
+    /// Returns a scaler that has seen no load yet.
     pub fn new(policy: Policy) -> Scaler {
         Scaler { policy, high_since: None, low_since: None, last_change: None }
     }
 
-    /// Returns what follows from the load `at` this time, which must not be before that of the last call.
+    /// Decides on an observation. *Requires* that observations arrive in the order of their times.
     pub fn decide(&mut self, now: &Observation) -> Decision {
         let decision = match &now.load {
             Ok(load) => self.evaluate(now.at, load),
@@ -147,7 +150,7 @@ impl Scaler {
         (!left.is_zero()).then_some(left)
     }
 
-    /// Returns how long a threshold has been crossed, if that is not long enough.
+    /// Describes how long a threshold has been crossed, if that is not long enough.
     fn describe_wait(&self, at: Duration, since: Duration) -> Option<String> {
         let (elapsed, required) = (at.saturating_sub(since), self.policy.lasting);
         let (seconds, required_seconds) = (elapsed.as_secs_f64().floor(), required.as_secs_f64());

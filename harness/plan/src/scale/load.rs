@@ -1,4 +1,4 @@
-//! The load of a cluster between two looks at it, computed from the counters of its members.
+//! The load of a cluster between two polls, computed from the counters of its members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,8 +11,9 @@ use super::report::{Histogram, LoadReport};
 /// What the members reported at one time, by name. `Err` says why a report is missing.
 #[derive(Clone, Debug, Default)]
 pub struct LoadSurvey {
+    /// The report of each member.
     pub members: BTreeMap<String, Result<LoadReport, String>>,
-    /// The change of members that is under way.
+    /// The membership change in progress.
     pub change: Option<String>,
 }
 
@@ -42,10 +43,10 @@ fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok,
     time.map(|time| (time.as_secs_f64() * 1e5).round() / 1e2).serialize(to)
 }
 
-/// Why the load says nothing now about the number of members that is needed.
+/// Why no scaling decision is possible now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ScalingObstacle {
-    /// A change of members is not complete.
+    /// A membership change is not complete.
     Changing(String),
     /// Members are down or silent, or have not been watched long enough.
     Unknown(String),
@@ -63,10 +64,11 @@ impl fmt::Display for ScalingObstacle {
 pub struct Observation {
     /// Time since any fixed moment.
     pub(crate) at: Duration,
+    /// The load, or why it is unknown.
     pub load: Result<ClusterLoad, ScalingObstacle>,
 }
 
-/// Turns counters into rates: remembers those of the last look.
+/// Turns counters into rates: remembers those of the last poll.
 #[derive(Debug)]
 pub struct Meter {
     /// The nodes that may be added and removed.

@@ -1,7 +1,7 @@
 //! Automatic scaling: from the load of a cluster to the decision to add or remove a member.
 //!
 //! ```text
-//! INFO of each member -parse-> Report -Meter::add-> Observation -Scaler::decide-> Decision
+//! INFO of each member -parse-> LoadReport -Meter::add-> Observation -Scaler::decide-> Decision
 //! ```
 //!
 //! These are plain values without clock and I/O. `schism scale` and runs of a suite use the same ones:

@@ -1,6 +1,6 @@
 //! The policy of automatic scaling: limits, thresholds and times.
 //!
-//! Each figure has two thresholds. The cluster grows above one and shrinks below the other, and nothing
+//! Each metric has two thresholds. The cluster grows above one and shrinks below the other, and nothing
 //! changes in between (hysteresis).
 
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::load::ClusterLoad;
 use crate::schema::values::DurationText;
 use crate::suite::{DURATION_MAX, ValidationError, steps};
 
-/// The shortest interval between two looks at the cluster. Rates over shorter times are noise.
+/// The shortest interval between two polls of the cluster. Rates over shorter times are noise.
 const EVERY_MIN: Duration = Duration::from_millis(100);
 
 /// When a cluster grows and shrinks.
@@ -84,7 +84,7 @@ fn five_minutes() -> Duration {
     Duration::from_mins(5)
 }
 
-/// A figure of the cluster beside its thresholds.
+/// The current value of a metric, with its thresholds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Gauge {
     pub(super) metric: ScalingMetric,
@@ -94,7 +94,7 @@ pub(super) struct Gauge {
     pub(super) thresholds: Thresholds,
 }
 
-/// What a policy can watch.
+/// A metric that a policy can watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ScalingMetric {
     Operations,
@@ -103,7 +103,7 @@ pub(super) enum ScalingMetric {
 }
 
 impl ScalingMetric {
-    /// Describes a value of this figure, such as `120 operations/s for each member`.
+    /// Describes a value of this metric, such as `120 operations/s for each member`.
     pub(super) fn describe(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value:.0} operations/s for each member"),
@@ -113,7 +113,7 @@ impl ScalingMetric {
         }
     }
 
-    /// Describes a threshold of this figure, without saying again what it is about.
+    /// Formats a threshold of this metric, without the metric's name.
     pub(super) fn threshold(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value}"),
@@ -125,10 +125,10 @@ impl ScalingMetric {
 }
 
 impl Policy {
-    /// Returns each figure that this policy watches.
+    /// Returns each metric that this policy watches.
     pub(super) fn gauges(&self, load: &ClusterLoad) -> Vec<Gauge> {
         let members = load.members as f64;
-        // What all members share is shared by fewer.
+        // The factor by which each member's share of the load rises if one member leaves.
         let rise = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
         let shared = |metric, value: f64, thresholds: Option<Thresholds>| {
             let with_one_less = if value > 0.0 { value * rise } else { 0.0 };

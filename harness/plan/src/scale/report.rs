@@ -1,4 +1,4 @@
-//! What a member says of itself in `INFO`, as far as scaling depends on it.
+//! The fields of a member's `INFO` reply that scaling depends on.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ pub struct LoadReport {
     pub(super) disk_bytes: u64,
     /// Whether it has yet to fetch or hand over keys.
     pub(super) unsettled: bool,
-    /// The members that it believes to be down.
+    /// The members that it has marked down.
     pub(super) down: Vec<String>,
     /// The largest `n` of all keyspaces.
     pub(super) largest_n: usize,
@@ -82,7 +82,7 @@ impl Histogram {
         self.0.last().map_or(0, |(_, count)| *count)
     }
 
-    /// Returns the latency that this part of the requests did not exceed, as far as the buckets tell: as
+    /// Returns the latency that this fraction of the requests did not exceed, as far as the buckets tell: as
     /// `histogram_quantile` of Prometheus does, it takes them to be spread evenly within each bucket.
     pub(super) fn quantile(&self, fraction: f64) -> Option<Duration> {
         let rank = fraction * self.count() as f64;

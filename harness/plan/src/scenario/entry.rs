@@ -68,6 +68,7 @@ impl ScenarioSpec {
     }
 }
 
+/// The fault `scenario`, whose steps start and stop other faults.
 pub struct Scenario;
 
 impl Fault for Scenario {

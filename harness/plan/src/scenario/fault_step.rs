@@ -24,11 +24,13 @@ pub(super) type RawStep = BTreeMap<String, BTreeMap<String, Value>>;
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "RawStep")]
 pub struct FaultStep {
+    /// The fault, with placeholders for its times.
     pub spec: Box<FaultSpec>,
     /// The name by which a later step stops the fault.
     pub label: String,
     /// Whether it need not take effect in every round.
     pub is_optional: bool,
+    /// Whether the step has `lasting`. Otherwise the fault lasts until it is stopped.
     pub has_duration: bool,
     /// Plans repeat the step as the user wrote it.
     raw: RawStep,
@@ -66,6 +68,7 @@ impl Serialize for FaultStep {
 }
 
 impl FaultStep {
+    /// Sets the label, also in the form that plans record.
     pub fn set_label(&mut self, label: String) {
         for keys in self.raw.values_mut() {
             keys.insert("as".to_owned(), json!(label));

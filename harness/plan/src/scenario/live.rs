@@ -14,6 +14,7 @@ use crate::through_yaml::parse_entry;
 /// The steps that a session has taken.
 #[derive(Default)]
 pub struct LiveRecording {
+    /// The steps in the order in which they arrived.
     pub steps: Vec<ScenarioStep>,
     /// The time that the `await` steps took.
     pub awaited: Duration,
@@ -74,6 +75,7 @@ impl Plan {
         plan
     }
 
+    /// Returns the empty scenario, if this plan comes from [`Plan::live`].
     pub fn live_scenario(&self) -> Option<&ScenarioAct> {
         self.faults.first()?.act.scenario().filter(|it| it.live_tags.is_some())
     }

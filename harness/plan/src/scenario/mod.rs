@@ -42,20 +42,27 @@ pub static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::ne
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ScenarioAct {
+    /// The name in histories and reports.
     pub name: String,
     /// The nodes that it reserves, which are all, because any step may target any node.
     pub reserved: Vec<String>,
+    /// The nodes that its selectors choose from.
     pub nodes: Vec<String>,
+    /// The seed of its random choices.
     pub seed: u64,
+    /// Whether another round begins after each one.
     #[serde(default)]
     pub repeat: bool,
+    /// How long one `await` may take before its round is abandoned.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Duration>,
+    /// How long the schedule waits for a first complete round after the planned end.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub overtime: Option<Duration>,
     /// Every round repeats the random choices of the round with this number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<usize>,
+    /// The steps of one round.
     pub steps: Vec<ScenarioStep>,
     /// If the steps arrive during the run: the tags of the faults for which the cluster is prepared.
     #[serde(skip)]
@@ -93,6 +100,7 @@ pub enum ScenarioStep {
 /// An event that a scenario waits for.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
+#[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Trigger {
     /// There is a leader. `leader`, `follower` and `others` are bound again.
     Leader,
@@ -145,6 +153,7 @@ pub struct Selection(
 );
 
 impl Selection {
+    /// Returns the selected nodes. An empty selection is an error.
     pub fn nodes(
         &self,
         bindings: &Bindings,
@@ -187,6 +196,7 @@ impl ScenarioStep {
         if let ScenarioStep::Start(fault) = self { Some(fault) } else { None }
     }
 
+    /// Whether this is an `await` or a sleep.
     pub fn is_wait(&self) -> bool {
         matches!(self, ScenarioStep::Await(_) | ScenarioStep::Sleep(_) | ScenarioStep::SleepUpTo(_))
     }

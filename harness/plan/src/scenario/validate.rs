@@ -8,7 +8,7 @@ use crate::fault::selector::{Bindings, require_leader};
 use crate::suite::{DURATION_MAX, Suite, ValidationError, steps};
 use crate::targets::Capability;
 
-/// Checks `steps` for a round among `nodes`. The path of a mistake begins at the key `steps`.
+/// Checks `steps` for a round among `nodes`. The path of an error begins at the key `steps`.
 pub fn validate(
     steps: &[ScenarioStep],
     nodes: Vec<String>,

@@ -1,4 +1,4 @@
-//! The JSON schema of suites, with which editors complete keys and mark mistakes.
+//! The JSON schema of suites, with which editors complete keys and mark errors.
 //!
 //! It is derived from the types that parse a suite, and their doc comments are its descriptions. What
 //! depends on other values, such as `w` being at most `n`, is left to validation.

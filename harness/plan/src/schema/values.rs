@@ -7,9 +7,11 @@ pub use sandbox::schema::DurationText;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
 use crate::configuration::WEIGHT_MAX;
+use crate::registry;
 
 macro_rules! schemas {
     (|$generator:ident| $($name:ident = $schema:tt)*) => {$(
+        #[doc = concat!("The schema that is published as `", stringify!($name), "`.")]
         pub struct $name;
 
         impl JsonSchema for $name {
@@ -75,5 +77,5 @@ schemas! { |generator|
             "reason": { "description": "Why the gap is acceptable.", "type": "string" },
         },
     }
-    TargetName = { "enum": crate::registry::target_names() }
+    TargetName = { "enum": registry::target_names() }
 }

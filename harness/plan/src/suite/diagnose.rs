@@ -68,12 +68,12 @@ impl SuiteError {
         &self.file
     }
 
-    /// Returns the line of the mistake, counted from 1.
+    /// Returns the line of the error, counted from 1.
     pub fn line(&self) -> usize {
         self.line
     }
 
-    /// Returns the column of the mistake, counted from 1.
+    /// Returns the column of the error, counted from 1.
     pub fn column(&self) -> usize {
         self.column
     }

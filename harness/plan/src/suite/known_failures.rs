@@ -28,7 +28,7 @@ pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
     }
 }
 
-pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let workloads =
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {

@@ -9,7 +9,7 @@ use std::fmt;
 
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess};
 
-/// One step of a path into a document.
+/// One segment of a path into a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PathSegment {
     /// A key of a map.

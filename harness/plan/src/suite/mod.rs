@@ -1,8 +1,8 @@
 //! A suite: the cluster, the operations of its clients, and the faults injected meanwhile.
 //!
-//! A suite is a YAML file without random choices: which node is cut off at what time is decided by
-//! the [`Plan`](crate::Plan) from a seed. Every mistake is reported with file, line, column
-//! and what was expected. Unknown keys are mistakes.
+//! A suite is a YAML file without random choices: which node is partitioned at what time is decided by
+//! the [`Plan`](crate::Plan) from a seed. Every error is reported with file, line, column
+//! and what was expected. Unknown keys are errors.
 //!
 //! ```yaml
 //! suite: example
@@ -376,7 +376,7 @@ fn one_second() -> Duration {
     Duration::from_secs(1)
 }
 
-pub fn half_a_second() -> Duration {
+fn half_a_second() -> Duration {
     Duration::from_millis(500)
 }
 
@@ -402,6 +402,7 @@ impl Suite {
         names
     }
 
+    /// Returns `expect-recovery`, or its default.
     pub fn expects_recovery(&self) -> bool {
         self.expect_recovery.unwrap_or(true)
     }

@@ -19,7 +19,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::schema::values::RateRamp;
 
-/// The lowest rate. Fewer operations give the checkers nothing to judge.
+/// The lowest rate. Fewer operations give the checkers nothing to check.
 const RATE_MIN: f64 = 0.001;
 
 /// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
@@ -97,7 +97,7 @@ impl Rate {
         now + Duration::from_secs_f64(left / self.at(now))
     }
 
-    /// Returns the times at which the rate begins to change in another way.
+    /// Returns the times at which the slope of the rate changes.
     fn ramp_times(&self) -> impl Iterator<Item = Duration> {
         let ramp = if let Rate::Ramp(ramp) = self { Some(ramp) } else { None };
         ramp.into_iter().flat_map(|ramp| ramp.keys().map(|Moment(time)| *time))

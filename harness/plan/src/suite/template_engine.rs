@@ -15,6 +15,7 @@ use minijinja::{
 const FUEL: u64 = 2_000_000;
 const OUTPUT_BYTES_MAX: usize = 16 << 20;
 
+/// Returns an engine that refuses undefined names, and has the filter `quote`.
 pub fn environment() -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
@@ -27,7 +28,10 @@ pub fn environment() -> Environment<'static> {
     environment
 }
 
-pub fn render(template: &Template<'_, '_>, values: impl Into<Value>) -> Result<String, Error> {
+pub(crate) fn render(
+    template: &Template<'_, '_>,
+    values: impl Into<Value>,
+) -> Result<String, Error> {
     let (mut output, values) = (Output(Vec::new()), values.into());
     template.render_captured_to(values.clone(), &mut output).map_err(|error| {
         match error.kind() {
@@ -67,7 +71,7 @@ fn has_text(values: &Value, word: &str) -> bool {
 }
 
 /// Whether `error` comes from a limit, and so would occur with any other values too.
-pub fn is_beyond_limits(error: &Error) -> bool {
+pub(crate) fn is_beyond_limits(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::OutOfFuel | ErrorKind::WriteFailure)
 }
 

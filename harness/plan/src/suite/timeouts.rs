@@ -92,24 +92,29 @@ impl Suite {
         self.timeouts.final_reads.unwrap_or(self.phases.quiesce.min(Duration::from_secs(15)))
     }
 
+    /// Returns how long the cluster may take to serve again after the faults.
     pub fn recovery_timeout(&self) -> Duration {
         self.timeouts.recovery.unwrap_or(self.timeouts.serving_timeout().max(self.phases.quiesce))
     }
 }
 
 impl Timeouts {
+    /// Returns the timeout of each step of starting a node.
     pub fn startup(&self) -> Duration {
         self.startup.unwrap_or(Duration::from_secs(20))
     }
 
+    /// Returns the timeout of a `setup` command.
     pub fn setup(&self) -> Duration {
         self.setup.unwrap_or(Duration::from_secs(20))
     }
 
+    /// Returns the timeout of a check or an admin command.
     pub fn command(&self) -> Duration {
         self.command.unwrap_or(Duration::from_secs(5))
     }
 
+    /// Returns by how much the warm-up may be extended.
     pub fn warm_up(&self) -> Duration {
         self.warm_up.unwrap_or(self.serving_timeout())
     }
@@ -145,6 +150,7 @@ impl Timeouts {
         *self == Timeouts::default()
     }
 
+    /// Refuses a timeout of zero, or one that is longer than any run.
     pub fn validate(&self) -> Result<(), ValidationError> {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =

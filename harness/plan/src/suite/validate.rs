@@ -24,7 +24,7 @@ const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
-/// Returns the first mistake found, in the order of the file.
+/// Returns the first error found, in the order of the file.
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
@@ -110,7 +110,7 @@ fn validate_name(name: &str) -> Result<(), ValidationError> {
     Ok(())
 }
 
-/// Checks the target, and that everything else in the suite can be had with it.
+/// Checks the target, and that it supports the rest of the suite.
 fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.try_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
@@ -308,7 +308,7 @@ fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
         .try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
 }
 
-/// Checks that the expected checker is one that judges this suite.
+/// Checks that the expected checker applies to this suite.
 fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
     let checkers = crate::promises(suite, &Budget::default());
     let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();

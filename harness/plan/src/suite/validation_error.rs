@@ -7,8 +7,11 @@ use super::locate::{PathSegment, display};
 /// A value that a suite may not have, with its path.
 #[derive(Debug)]
 pub struct ValidationError {
+    /// The location of the value in its document.
     pub path: Vec<PathSegment>,
+    /// What is wrong with the value.
     pub message: String,
+    /// How to fix it.
     pub help: Option<String>,
 }
 
@@ -26,6 +29,7 @@ impl ValidationError {
         ValidationError::at(&path.split('.').map(PathSegment::from).collect::<Vec<_>>(), message)
     }
 
+    /// Returns an error for the value at `path`.
     pub fn at(path: &[PathSegment], message: impl Into<String>) -> ValidationError {
         ValidationError { path: path.to_vec(), message: message.into(), help: None }
     }
@@ -42,12 +46,14 @@ impl ValidationError {
         self
     }
 
+    /// Adds advice on how to fix the error.
     pub fn help(mut self, help: impl Into<String>) -> ValidationError {
         self.help = Some(help.into());
         self
     }
 }
 
+/// Builds a path into a document from keys and indices: `steps!["faults", 0, "kill"]`.
 #[macro_export]
 macro_rules! steps {
     ($($step:expr),*) => { &[$($crate::suite::PathSegment::from($step)),*] };

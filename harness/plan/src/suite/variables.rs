@@ -132,7 +132,7 @@ impl<'a> Template<'a> {
         (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
     }
 
-    /// Returns a text that no longer depends on the variables. The target reports any other mistake than a limit.
+    /// Returns a text that no longer depends on the variables. The target reports any error other than a limit.
     fn bind(&self, values: &VariableValues) -> Result<String, String> {
         if let Some(name) = self.variables.keys().find(|it| is_ambiguous(&values[**it])) {
             return Err(format!(

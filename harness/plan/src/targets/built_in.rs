@@ -8,15 +8,18 @@ use crate::targets::Description;
 /// A description that is part of schism.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ReadyMadeTarget {
+    /// The name in suites.
     pub name: &'static str,
     /// How to install its program.
     pub install: &'static str,
     /// The Python package that its client imports, if any.
     pub driver: Option<&'static str>,
+    /// The description as YAML.
     pub text: &'static str,
 }
 
 impl ReadyMadeTarget {
+    /// Returns a target whose client needs no Python package.
     pub const fn new(
         name: &'static str,
         install: &'static str,
@@ -25,10 +28,12 @@ impl ReadyMadeTarget {
         ReadyMadeTarget { name, install, driver: None, text }
     }
 
+    /// Names the Python package that its client imports.
     pub const fn with_driver(self, package: &'static str) -> ReadyMadeTarget {
         ReadyMadeTarget { driver: Some(package), ..self }
     }
 
+    /// Returns the parsed YAML.
     pub fn description(&self) -> Description {
         // Sweeps and explorations parse many suites.
         static PARSED: Mutex<BTreeMap<&str, Description>> = Mutex::new(BTreeMap::new());

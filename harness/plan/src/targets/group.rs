@@ -72,6 +72,7 @@ impl NodeGroup {
         }
     }
 
+    /// Whether these nodes are under test, unlike jobs and support nodes.
     pub fn receives_faults(&self) -> bool {
         self.kind == NodeKind::Tested
     }
@@ -86,6 +87,7 @@ impl NodeGroup {
         self.name == other.name || self.ready_made.is_none() && other.ready_made.is_none()
     }
 
+    /// Whether `node` is in this group.
     pub fn contains(&self, node: &str) -> bool {
         self.nodes.iter().any(|it| it == node)
     }

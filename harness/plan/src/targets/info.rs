@@ -49,7 +49,7 @@ pub struct TargetInfo {
     pub is_own_program: bool,
     /// Whether a node exits with code 254 or 255 on a data directory that it must not use.
     pub refuses_foreign_data: bool,
-    /// Whether [`Status::catching_up`](super::ProcessStatus::catching_up) is always 0.
+    /// Whether [`Status::catching_up`](super::Status::catching_up) is always 0.
     pub is_always_caught_up: bool,
     /// How many nodes hold each key, if the user has said so.
     pub declared_replicas: Option<usize>,

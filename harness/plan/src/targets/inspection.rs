@@ -21,7 +21,7 @@ pub trait Inspector: Send + Sync {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<KeyReport>>;
 
-    /// Returns what `node` believes of the others.
+    /// Returns the state of the failure detector of `node`.
     fn peer_view<'a>(
         &'a self,
         node: &'a NodeContext,
@@ -40,8 +40,10 @@ pub trait Inspector: Send + Sync {
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
 pub struct KeyReport {
+    /// The report for a terminal.
     #[serde(skip)]
     pub text: String,
+    /// The report for programs.
     pub json: serde_json::Value,
 }
 
@@ -51,7 +53,7 @@ impl fmt::Display for KeyReport {
     }
 }
 
-/// What one node believes of the others. It prints as one line, which is empty if all is well.
+/// One node's view of its peers. It prints as one line, which is empty if all is well.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct PeerView {
     /// The nodes that it has marked down.

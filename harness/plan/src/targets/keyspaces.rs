@@ -36,6 +36,7 @@ pub trait Keyspaces: Sync {
 
 /// A change of a node's configuration file.
 #[derive(Clone, Copy)]
+#[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum ConfigEdit<'a> {
     /// Sets quorums and weights.
     Apply(&'a Configuration),

@@ -50,6 +50,7 @@ pub enum MayExit {
 const CRASH_CODES: [i32; 5] = [132, 134, 135, 136, 139];
 
 impl MayExit {
+    /// Whether an exit with `code` is no violation.
     pub fn allows(&self, code: i32) -> bool {
         match self {
             MayExit::Any(is_allowed) => *is_allowed && !CRASH_CODES.contains(&code),

@@ -33,6 +33,7 @@ enum LoginValue {
 }
 
 impl LoginSpec {
+    /// Whether the key `password` is set.
     pub fn has_password(&self) -> bool {
         self.password.is_some()
     }

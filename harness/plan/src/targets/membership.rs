@@ -33,7 +33,7 @@ pub trait MembershipApi: Send + Sync {
 /// The members of a cluster as one node sees them.
 #[derive(Clone, Debug, Default)]
 pub struct View {
-    /// Rises with each change or step of one. The harness believes the view with the highest.
+    /// Rises with each change or step of one. The harness trusts the view with the highest.
     pub epoch: u64,
     /// All members by name, also those that are joining or leaving.
     pub members: BTreeMap<String, Member>,
@@ -54,10 +54,12 @@ impl View {
         View { epoch, members, ..View::default() }
     }
 
+    /// Whether both views list the same names, in whatever state.
     pub fn has_same_members(&self, other: &View) -> bool {
         self.members.keys().eq(other.members.keys())
     }
 
+    /// Whether `name` is listed, even as joining or leaving.
     pub fn has_member(&self, name: &str) -> bool {
         self.members.contains_key(name)
     }
@@ -66,7 +68,7 @@ impl View {
 /// One member in a [`View`].
 #[derive(Clone, Debug, Default)]
 pub struct Member {
-    /// Whether the change in progress takes it out.
+    /// Whether the change in progress removes it.
     pub is_leaving: bool,
     /// Whether its removal was accepted, although that may wait for another change.
     pub is_dead: bool,
@@ -95,6 +97,7 @@ pub enum Change {
 }
 
 impl Change {
+    /// Returns the member that changes.
     pub fn node(&self) -> &str {
         let (Change::Join { node, .. }
         | Change::Leave { node }

@@ -36,8 +36,11 @@ pub struct NodeContext {
     pub schism: PathBuf,
     /// The groups of all nodes.
     pub groups: Arc<[NodeGroup]>,
+    /// The nodes of each data centre.
     pub datacentres: Places,
+    /// The suite's `timeouts`.
     pub timeouts: Timeouts,
+    /// Runs commands on the node's machine.
     pub machine: Arc<dyn Shell>,
 }
 
@@ -89,6 +92,7 @@ impl NodeContext {
 
 /// Runs commands on the machine of a node, and returns their standard output.
 pub trait Shell: Send + Sync {
+    /// Returns an error unless `command` exits with 0 within `timeout`.
     fn run<'a>(&'a self, command: &'a [String], timeout: Duration)
     -> BoxFuture<'a, Result<String>>;
 }
@@ -162,12 +166,15 @@ pub struct Launch {
 /// How a node runs its image.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ContainerOptions {
+    /// The host name inside the container.
     pub hostname: String,
     /// The lines of its `/etc/hosts`.
     pub hosts: String,
+    /// The settings that `docker run` would take.
     pub options: RunOptions,
     /// Commands that run in it once, after its first start.
     pub post_start: Vec<Vec<String>>,
+    /// The container's health check, if it has one.
     pub health_check: Option<HealthCheck>,
     /// Whether another node waits for that check. Otherwise [`StartCondition::Healthy`] means the target's `ready`.
     pub is_health_awaited: bool,

@@ -13,7 +13,7 @@ use super::{Capability, NodeGroup, Replicas, Target, TargetInfo, TargetSpec};
 use crate::registry;
 use crate::suite::{Suite, ValidationError};
 
-/// A target, and what it has said of a cluster. It dereferences to the target.
+/// A target with its [`TargetInfo`] for one cluster. It dereferences to the target.
 pub struct ResolvedTarget {
     /// The facts. Every group has a port, and there is at least one group.
     pub info: TargetInfo,
@@ -47,10 +47,12 @@ impl ResolvedTarget {
         }
     }
 
+    /// Returns the means to show a key's copies, if the target has them.
     pub fn inspector(&self) -> Option<&dyn Inspector> {
         self.replicas()?.inspector()
     }
 
+    /// Returns the placement of keys, if the suite decides it.
     pub fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         self.replicas()?.keyspaces()
     }

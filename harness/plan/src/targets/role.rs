@@ -127,10 +127,12 @@ impl NodeRole {
         }
     }
 
+    /// Returns the key `clients`, or its default.
     pub fn serves_clients(&self) -> bool {
         self.clients.unwrap_or(self.kind() == NodeKind::Tested && self.like.is_none())
     }
 
+    /// Returns the kind that follows from the keys `job` and `faults`.
     pub fn kind(&self) -> NodeKind {
         match (self.job, self.faults) {
             (Some(true), _) => NodeKind::Job,

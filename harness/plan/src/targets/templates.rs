@@ -44,10 +44,12 @@ pub struct TemplateVariables {
     pub datacentres: Places,
 }
 
-/// One of all nodes.
+/// An entry of `members` or `spares` in templates.
 #[derive(Clone, Debug, Serialize)]
 pub struct TemplateNode {
+    /// The node's name.
     pub node: String,
+    /// The node's address.
     pub ip: IpAddr,
     /// Where clients and other nodes reach it, if it is a member of a cluster that works already.
     #[serde(flatten)]
@@ -57,7 +59,9 @@ pub struct TemplateNode {
 /// Where a member of a cluster of the bundled store is reached.
 #[derive(Clone, Debug, Serialize)]
 pub struct Addresses {
+    /// The address for clients, with its port.
     pub client: String,
+    /// The address for other members, with its port.
     pub peer: String,
 }
 
@@ -87,7 +91,7 @@ impl From<&NodeContext> for TemplateVariables {
     }
 }
 
-/// The templates of a target, with the variables of one node. A mistake's path begins at `target`.
+/// The templates of a target, with the variables of one node. An error's path begins at `target`.
 pub struct Templates {
     environment: Environment<'static>,
     variables: Value,
@@ -124,7 +128,7 @@ impl TemplateVariables {
         self
     }
 
-    /// Returns made-up values for `node`, to find mistakes before anything is started.
+    /// Returns made-up values for `node`, to find errors before anything is started.
     pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> TemplateVariables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
@@ -149,6 +153,7 @@ impl TemplateVariables {
 }
 
 impl Templates {
+    /// Returns the templates of the node that `variables` describe. *Requires* at least one group.
     pub fn new(groups: &[NodeGroup], variables: TemplateVariables) -> Templates {
         let members_of = |group: &NodeGroup| {
             let members = group.nodes.iter().filter_map(|node| {
@@ -192,10 +197,12 @@ impl Templates {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
+    /// Renders each word of the command in `field`.
     pub fn command(&self, field: &str, words: &[String]) -> Result<Vec<String>, ValidationError> {
         words.iter().map(|word| self.text(field, word)).collect()
     }
 
+    /// Renders `text`. An error points at `field`.
     pub fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
         let template = self.environment.template_from_str(text);
         template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {

@@ -1,4 +1,4 @@
-//! Tests of `plan::configuration`.
+//! Tests how changes of quorums and weights apply to a configuration, and which are refused.
 
 use std::collections::BTreeMap;
 

@@ -1,11 +1,11 @@
-//! Tests of `plan::configuration::over_time`.
+//! Tests which configuration is active at each time of a plan, and at the end of a history.
 
 use std::time::Duration;
 
 use checker::History;
 use plan::Plan;
 use plan::configuration::Configuration;
-use plan::configuration::over_time::*;
+use plan::configuration::{at, at_end, sequence};
 use plan::suite::smoke_with;
 
 /// Returns a plan of the smoke suite, whose keyspaces have n = 3, with `faults` instead of its

@@ -1,4 +1,4 @@
-//! Tests of `plan::fault::catalogue`.
+//! Tests that each fault's example parses and can be drawn, and that unsupported faults are refused.
 
 use plan::Plan;
 use plan::fault::catalogue::catalogue;

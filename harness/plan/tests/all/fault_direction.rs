@@ -1,4 +1,4 @@
-//! Tests of `plan::fault::direction`.
+//! Tests which links a network fault affects with `direction` or `clients`.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Tests of `plan::fault::leader`.
+//! Tests faults that target the leader: its placeholder in the plan, and the nodes that they reserve.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Tests of `plan::fault::members`.
+//! Tests how membership changes choose their nodes, and how faults avoid spare nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

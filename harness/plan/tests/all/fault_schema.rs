@@ -1,4 +1,4 @@
-//! Tests of `plan::fault::schema`.
+//! Tests that the catalogue documents exactly the keys that each fault parses.
 
 use std::collections::BTreeSet;
 

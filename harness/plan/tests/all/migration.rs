@@ -1,4 +1,4 @@
-//! Tests of `plan::migration`.
+//! Tests that plans of format 1 are read with their current names and their former meaning.
 
 use checker::migration::FAULTS;
 use plan::Plan;

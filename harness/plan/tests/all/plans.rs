@@ -1,4 +1,4 @@
-//! Tests of `plan`.
+//! Tests that a seed determines a plan, that a plan survives its file, and where clients are placed.
 
 use plan::fault::FaultSpec;
 use plan::schedule::PlannedFault;

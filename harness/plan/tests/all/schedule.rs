@@ -1,4 +1,4 @@
-//! Tests of `plan::schedule`.
+//! Tests the subsets of faults that a swarm draws, and entries that find no free nodes.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Tests of `plan::script`.
+//! Tests how the lines of a script are divided among workers and copies.
 
 use plan::script::*;
 use plan::suite::{EMBEDDED, Suite};

@@ -1,4 +1,4 @@
-//! Tests of `plan::suite::datacentres`.
+//! Tests the data centres of a suite, and the permanent impairments of its links.
 
 use plan::configuration::Site;
 use plan::suite::{Suite, smoke_with};

@@ -1,4 +1,4 @@
-//! Tests of `plan::suite::hosts`.
+//! Tests how the remote hosts of a suite are parsed, validated and written to plans.
 
 use plan::suite::hosts::*;
 use plan::suite::{EmbeddedSuite, Suite};

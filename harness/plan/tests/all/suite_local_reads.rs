@@ -1,4 +1,4 @@
-//! Tests of `plan::suite::local_reads`.
+//! Tests that a suite which names `convergence` needs a client with local reads.
 
 use plan::Plan;
 use plan::suite::Suite;

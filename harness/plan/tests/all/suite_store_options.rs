@@ -1,4 +1,4 @@
-//! Tests of `plan::suite::store_options`.
+//! Tests both spellings of the bundled store's options, and the paths in their errors.
 
 use plan::suite::Suite;
 use plan::suite::store_options::*;

@@ -1,4 +1,4 @@
-//! Tests of `plan::suite::variables`.
+//! Tests how a suite's variables are expanded, and which names, values and templates are refused.
 
 use plan::Plan;
 use plan::suite::template_engine::environment;

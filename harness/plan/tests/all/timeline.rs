@@ -1,4 +1,4 @@
-//! Tests of `plan::timeline`.
+//! Tests when faults begin and end, also if they wait for operations or begin late.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Tests of `plan::validate`.
+//! Tests which edits of a plan are accepted, and which are refused.
 
 use std::time::Duration;
 
