@@ -28,6 +28,7 @@ extern crate self as plan;
 
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -156,7 +157,7 @@ impl Plan {
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let text = &*references::resolve(text, Plan::BYTES_MAX);
         Plan::parse_resolved(name, text).or_else(|error| {
-            let migrated = crate::migration::migrate(text).ok_or(error)?;
+            let migrated = migration::migrate(text).ok_or(error)?;
             let mut plan = Plan::parse_resolved(name, &migrated.text)?;
             migrated.complete(&mut plan);
             Ok(plan)
@@ -192,22 +193,13 @@ impl Plan {
 
     /// Returns a one-line summary: numbers of nodes and clients, working time, faults by kind.
     pub fn headline(&self) -> String {
-        let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
-        for fault in &self.faults {
-            *kinds.entry(fault.act.kind()).or_default() += 1;
-        }
-        let faults = match kinds.len() {
-            0 => "no faults".to_owned(),
-            _ => kinds
-                .iter()
-                .map(|(kind, count)| {
-                    // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
-                    let keeps_name = *count == 1 || kind.ends_with('s');
-                    format!("{count} {kind}{}", if keeps_name { "" } else { "s" })
-                })
-                .collect::<Vec<_>>()
-                .join(", "),
-        };
+        let kinds = self.faults.iter().map(|it| it.act.kind()).sorted().dedup_with_count();
+        let mut counts = kinds.map(|(count, kind)| {
+            // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
+            format!("{count} {kind}{}", if count == 1 || kind.ends_with('s') { "" } else { "s" })
+        });
+        let faults =
+            if self.faults.is_empty() { "no faults".to_owned() } else { counts.join(", ") };
         let nodes = self.suite.cluster.nodes;
         format!(
             "{nodes} node{}, {} clients, {:?} of work, {faults}",

@@ -7,6 +7,9 @@ use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
+use crate::references;
+use crate::suite::parser_error;
+
 /// Parses a value whose type spells its enums itself, as a whole suite does.
 pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     // JSON in printable ASCII is YAML already, and is much faster to write.
@@ -16,15 +19,15 @@ pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     } else {
         serde_yaml::to_string(value)
     };
-    let result = text
-        .and_then(|text| serde_yaml::from_str(&super::references::resolve(&text, yaml::BYTES_MAX)));
+    let result =
+        text.and_then(|text| serde_yaml::from_str(&references::resolve(&text, yaml::BYTES_MAX)));
     // The position is one in a text that the user has never seen.
-    result.map_err(|error| super::suite::parser_error::split(&error).0)
+    result.map_err(|error| parser_error::split(&error).0)
 }
 
 /// For `#[serde(with)]`: writes the structure of the value's YAML, with references in place of secrets.
 pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
-    super::references::to_yaml(value)
+    references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))
         .map_err(S::Error::custom)?
         .serialize(serializer)

@@ -4,13 +4,10 @@
 //! faults or moving them, is reported with line and column before anything starts.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use super::Plan;
-use crate::configuration;
 use crate::schedule::PlannedFault;
-use crate::suite::validate::validate_with_optional_workloads;
-use crate::suite::{ValidationError, known_nodes, roles, steps};
+use crate::suite::{ValidationError, known_nodes, roles, steps, validate_with_optional_workloads};
+use crate::{Plan, configuration};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
@@ -100,7 +97,7 @@ fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(),
         let message = "must be greater than zero";
         return Err(ValidationError::at(steps!["faults", index, "lasting"], message));
     }
-    let ends: Option<Duration> = fault.at.checked_add(fault.lasting);
+    let ends = fault.at.checked_add(fault.lasting);
     if fault.at < begin || ends.is_none_or(|ends| ends > end) {
         let message = format!("is not within the faults phase, which is from {begin:?} to {end:?}");
         return Err(ValidationError::at(steps!["faults", index, "at"], message));

@@ -118,8 +118,7 @@ impl Configuration {
     /// Returns the configuration that the members of `suite` are first started with.
     pub fn initial(suite: &Suite) -> Configuration {
         let members = suite.member_names().into_iter();
-        let weights = members.map(|node| (suite.weight(&node), node));
-        let weights = weights.map(|(weight, node)| (node, weight)).collect();
+        let weights = members.map(|node| (node.clone(), suite.weight(&node))).collect();
         let (keyspaces, sites) = (suite.cluster.keyspaces.clone(), suite.sites());
         Configuration { keyspaces, weights, sites, seeds: BTreeMap::new() }
     }
@@ -172,10 +171,8 @@ impl Configuration {
     pub(crate) fn centres(&self) -> BTreeMap<&str, Vec<&String>> {
         let mut centres = BTreeMap::<_, Vec<_>>::new();
         for (node, _) in self.weights.iter().filter(|(_, weight)| **weight > 0) {
-            centres
-                .entry(self.sites.get(node).map_or("", |it| &it.datacentre))
-                .or_default()
-                .push(node);
+            let centre = self.sites.get(node).map_or("", |it| &it.datacentre);
+            centres.entry(centre).or_default().push(node);
         }
         centres
     }

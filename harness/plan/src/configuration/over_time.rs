@@ -24,7 +24,7 @@ pub fn sequence(
     for (index, fault) in faults.iter().enumerate() {
         let steps = fault.act.scenario().into_iter().flat_map(|it| &it.steps);
         let step_changes = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
-        let all = step_changes.chain(fault.act.reconfiguration.as_ref().cloned());
+        let all = step_changes.chain(fault.act.reconfiguration.clone());
         changes.extend(all.map(|change| (fault.at, index, change)));
     }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
@@ -61,7 +61,7 @@ pub fn at_end(plan: &Plan, history: &History) -> Configuration {
     let changes = windows.iter().filter_map(|window| {
         if let Some(planned) = plan.faults.iter().find(|it| it.fault == window.fault) {
             scenario = planned.act.scenario().or(scenario);
-            return planned.act.reconfiguration.as_ref().cloned();
+            return planned.act.reconfiguration.clone();
         }
         let index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
         scenario?.steps.get(index as usize)?.fault()?.reconfiguration(&plan.suite)

@@ -63,13 +63,8 @@ impl FaultKind {
             means: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
         });
         let FaultInfo { name: kind, about: what, evidence, example, .. } = self.info;
-        CatalogueEntry {
-            kind,
-            what,
-            parameters: parameters.collect_vec().leak(),
-            evidence,
-            example,
-        }
+        let parameters = parameters.collect_vec().leak();
+        CatalogueEntry { kind, what, parameters, evidence, example }
     }
 }
 

@@ -21,7 +21,6 @@ pub enum Direction {
 
 impl Direction {
     /// Whether this is the default, which files omit.
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
     pub fn is_both(&self) -> bool {
         *self == Direction::Both
     }

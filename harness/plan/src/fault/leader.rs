@@ -6,6 +6,7 @@
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
+use super::links::most_affected;
 use super::selector::{Bindings, NodeState, Selector, leader_role, require_leader};
 use super::{Act, FaultSpec, ProcessSpec};
 use crate::schedule::PlannedFault;
@@ -105,7 +106,7 @@ impl Act {
     /// Returns the node that this fault affects most, to stand for the leader.
     pub(crate) fn most_affected_node(&self) -> Option<String> {
         let Some(grudge) = &self.links else { return self.nodes.first().cloned() };
-        super::links::most_affected(grudge).map(str::to_owned)
+        most_affected(grudge).map(str::to_owned)
     }
 }
 
@@ -137,6 +138,7 @@ impl PlannedFault {
     }
 
     /// Returns this fault with the current `leader` in place of its placeholder.
+    #[must_use]
     pub fn aimed_at(&self, leader: &str) -> PlannedFault {
         let act = match &self.leader {
             Some(placeholder) => self.act.swapped(placeholder, leader),

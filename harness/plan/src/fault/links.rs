@@ -1,5 +1,7 @@
 //! Selects the links that a network fault affects.
 
+use std::collections::BTreeSet;
+
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use sandbox::network::fabric::CLIENTS;
@@ -195,13 +197,10 @@ impl<'a> LinkSelection<'a> {
                 "has no effect, because the shape or the groups decide the sides",
             ));
         }
+        let node_count = self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len());
         for (index, shape) in shapes.iter().enumerate() {
             let why = match shape {
-                _ if self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len())
-                    < shape.min_nodes() =>
-                {
-                    "needs at least three nodes"
-                }
+                _ if node_count < shape.min_nodes() => "needs at least three nodes",
                 Shape::Shatter
                 | Shape::Bridge
                 | Shape::MajorityRing
@@ -269,12 +268,8 @@ impl<'a> LinkSelection<'a> {
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
                 // A node is in a minority only among its own replicas.
-                let role = context
-                    .suite
-                    .groups()
-                    .into_iter()
-                    .find(|it| it.contains(node))
-                    .map(|it| it.nodes);
+                let groups = context.suite.groups();
+                let role = groups.into_iter().find(|it| it.contains(node)).map(|it| it.nodes);
                 let role =
                     role.filter(|it| shape != Shape::Isolate && it.len() >= shape.min_nodes());
                 let links = draw_shape(shape, &role.unwrap_or(all), rng);
@@ -327,7 +322,7 @@ fn validate_groups(
     if groups.len() == 1 {
         return Err(ValidationError::at(at, "a partition needs at least two groups"));
     }
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     for (number, group) in groups.iter().enumerate() {
         let at = [at, &[number.into()]].concat();
         if group.is_empty() {

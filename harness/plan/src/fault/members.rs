@@ -70,6 +70,7 @@ impl PlannedFault {
     ///
     /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
     /// restart it before this one has ended.
+    #[must_use]
     pub fn among_members(
         &self,
         now: &MembershipSnapshot,
@@ -85,7 +86,7 @@ impl PlannedFault {
         let mut act = self.act.clone();
         for spare in now.spares.keys() {
             let targeted =
-                if act.changes_members() { act.subjects.to_vec() } else { act.nodes.clone() };
+                if act.changes_members() { act.subjects.clone() } else { act.nodes.clone() };
             let links = act.links.as_ref();
             let is_member = |node: &str| !now.spares.contains_key(node);
             let has_no_effect =

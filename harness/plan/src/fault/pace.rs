@@ -159,6 +159,7 @@ impl Pace {
     }
 
     /// Returns this pace `times` as fast, if the fault comes repeatedly.
+    #[must_use]
     pub fn hastened(self, times: f64) -> Pace {
         let Some(every) = self.every else { return self };
         let lasting = self.lasting.div_f64(times).max(FAULT_MIN);

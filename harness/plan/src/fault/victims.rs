@@ -37,7 +37,6 @@ pub enum AtOnce {
 
 impl AtOnce {
     /// Whether this is the default, which files omit.
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
     pub fn is_one(&self) -> bool {
         *self == AtOnce::One
     }

@@ -175,7 +175,7 @@ fn shrink(load: &ClusterLoad, gauges: &[Gauge], reason: String) -> Decision {
     if load.removable == 0 {
         return Decision::hold(format!("{reason}, but none of the members may be removed"));
     }
-    Decision { action: ScalingAction::Shrink, reason: reason }
+    Decision { action: ScalingAction::Shrink, reason }
 }
 
 /// Decides to add a member, if there is a node for it.
@@ -183,7 +183,7 @@ fn grow(load: &ClusterLoad, reason: String) -> Decision {
     if load.joinable == 0 {
         return Decision::hold(format!("{reason}, but no node is left that could join"));
     }
-    Decision { action: ScalingAction::Grow, reason: reason }
+    Decision { action: ScalingAction::Grow, reason }
 }
 
 fn describe_gauges(gauges: &[Gauge]) -> String {

@@ -1,7 +1,6 @@
 //! The load of a cluster between two polls, computed from the counters of its members.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -44,19 +43,13 @@ fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok,
 }
 
 /// Why no scaling decision is possible now.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub enum ScalingObstacle {
     /// A membership change is not complete.
     Changing(String),
     /// Members are down or silent, or have not been watched long enough.
     Unknown(String),
-}
-
-impl fmt::Display for ScalingObstacle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (ScalingObstacle::Changing(why) | ScalingObstacle::Unknown(why)) = self;
-        f.write_str(why)
-    }
 }
 
 /// The load at one time.

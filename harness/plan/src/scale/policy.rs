@@ -35,15 +35,15 @@ pub struct Policy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_bytes: Option<Thresholds>,
     /// How often the cluster is polled.
-    #[serde(default = "ten_seconds", with = "duration")]
+    #[serde(default = "seconds::<10>", with = "duration")]
     #[schemars(with = "DurationText")]
     pub every: Duration,
     /// How long a threshold must be crossed without interruption before members change.
-    #[serde(default = "one_minute", rename = "for", with = "duration")]
+    #[serde(default = "seconds::<60>", rename = "for", with = "duration")]
     #[schemars(with = "DurationText")]
     pub lasting: Duration,
     /// Cooldown after a membership change.
-    #[serde(default = "five_minutes", with = "duration")]
+    #[serde(default = "seconds::<300>", with = "duration")]
     #[schemars(with = "DurationText")]
     pub pause: Duration,
 }
@@ -72,16 +72,14 @@ pub struct LatencyThresholds {
     pub shrink: Duration,
 }
 
-fn ten_seconds() -> Duration {
-    Duration::from_secs(10)
+impl LatencyThresholds {
+    fn in_seconds(self) -> Thresholds {
+        Thresholds { grow: self.grow.as_secs_f64(), shrink: self.shrink.as_secs_f64() }
+    }
 }
 
-fn one_minute() -> Duration {
-    Duration::from_mins(1)
-}
-
-fn five_minutes() -> Duration {
-    Duration::from_mins(5)
+fn seconds<const N: u64>() -> Duration {
+    Duration::from_secs(N)
 }
 
 /// The current value of a metric, with its thresholds.
@@ -134,9 +132,8 @@ impl Policy {
             let with_one_less = if value > 0.0 { value * rise } else { 0.0 };
             thresholds.map(|thresholds| Gauge { metric, value, with_one_less, thresholds })
         };
-        let p99 = self.p99.map(|LatencyThresholds { grow, shrink }| {
+        let p99 = self.p99.map(LatencyThresholds::in_seconds).map(|thresholds| {
             let value = load.p99.unwrap_or_default().as_secs_f64();
-            let thresholds = Thresholds { grow: grow.as_secs_f64(), shrink: shrink.as_secs_f64() };
             // How latency depends on the number of members is unknown.
             Gauge { metric: ScalingMetric::P99, value, with_one_less: value, thresholds }
         });
@@ -161,10 +158,7 @@ impl Policy {
             let message = format!("is above max: {} > {}", self.min, self.max);
             return Err(ValidationError::at(steps!["min"], message));
         }
-        let p99 = self.p99.map(|LatencyThresholds { grow, shrink }| Thresholds {
-            grow: grow.as_secs_f64(),
-            shrink: shrink.as_secs_f64(),
-        });
+        let p99 = self.p99.map(LatencyThresholds::in_seconds);
         let all = [("operations", self.operations), ("p99", p99), ("disk-bytes", self.disk_bytes)];
         if all.iter().all(|(_, thresholds)| thresholds.is_none()) {
             return Err(ValidationError::at(&[], "has no thresholds")
@@ -199,7 +193,7 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suite::display;
+    use crate::suite::locate::display;
 
     const SOUND: &str = "{ min: 3, max: 5, operations: { grow: 100, shrink: 40 }, for: 5s }";
 
@@ -214,7 +208,7 @@ mod tests {
     fn a_policy_that_contradicts_itself_is_refused() {
         let policy: Policy = serde_yaml::from_str(SOUND).expect("a policy");
         assert!(policy.validate().is_ok());
-        assert_eq!((policy.lasting, policy.pause), (Duration::from_secs(5), five_minutes()));
+        assert_eq!((policy.lasting, policy.pause), (Duration::from_secs(5), seconds::<300>()));
         for (from, to, told) in [
             ("min: 3", "min: 6", "min: is above max: 6 > 5"),
             ("min: 3", "min: 0", "min: a cluster has at least 1 member"),

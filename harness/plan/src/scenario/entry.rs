@@ -131,15 +131,9 @@ impl Fault for Scenario {
     }
 
     fn describe_act(act: &ScenarioAct) -> ActInfo {
-        ActInfo {
-            tags: act
-                .steps
-                .iter()
-                .flat_map(ScenarioStep::tags)
-                .chain(act.live_tags.iter().flatten().copied())
-                .collect(),
-            ..ActInfo::new(act, act.name.clone())
-        }
+        let step_tags = act.steps.iter().flat_map(ScenarioStep::tags);
+        let tags = step_tags.chain(act.live_tags.iter().flatten().copied()).collect();
+        ActInfo { tags, ..ActInfo::new(act, act.name.clone()) }
     }
 
     fn describe_options(spec: &ScenarioSpec) -> OptionsInfo {

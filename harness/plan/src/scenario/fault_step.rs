@@ -9,10 +9,12 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::configuration::Reconfiguration;
+use crate::fault::schema::TRIGGERS;
 use crate::fault::selector::{Bindings, NodeState, Selector, refers_to_leader};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
 use crate::suite::{Suite, ValidationError};
+use crate::through_yaml::parse_entry;
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
 const NOMINAL_DURATION: &str = "2m";
@@ -42,9 +44,7 @@ impl TryFrom<RawStep> for FaultStep {
     fn try_from(raw: RawStep) -> Result<FaultStep, String> {
         let only = raw.clone().pop_first().filter(|_| raw.len() == 1);
         let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
-        if let Some(key) =
-            ["every", "at", "after-operations"].into_iter().find(|it| keys.contains_key(*it))
-        {
+        if let Some(key) = TRIGGERS.into_iter().find(|it| keys.contains_key(*it)) {
             return Err(format!("a step has no `{key}`: it begins after the previous step"));
         }
         let label = keys.remove("as").unwrap_or(json!(kind));
@@ -56,7 +56,7 @@ impl TryFrom<RawStep> for FaultStep {
         let has_duration = keys.contains_key("lasting");
         keys.insert("at".to_owned(), json!("0s"));
         keys.entry("lasting".to_owned()).or_insert(json!(NOMINAL_DURATION));
-        let spec = Box::new(crate::through_yaml::parse_entry(&json!({ &kind: keys }))?);
+        let spec = Box::new(parse_entry(&json!({ &kind: keys }))?);
         Ok(FaultStep { spec, label, is_optional, has_duration, raw })
     }
 }
@@ -107,10 +107,8 @@ impl FaultStep {
         let keys = self.raw.values_mut().next().expect("a step has one fault");
         for (key, lists) in &sides.into_iter().chunk_by(|(key, _)| *key) {
             let lists = lists.map(|(_, nodes)| json!(nodes)).collect_vec();
-            keys.insert(
-                key.to_owned(),
-                if key == "groups" { json!(lists) } else { json!(lists[0]) },
-            );
+            let value = if key == "groups" { json!(lists) } else { json!(lists[0]) };
+            keys.insert(key.to_owned(), value);
         }
         *self.spec = bound;
         Ok(())
@@ -128,7 +126,7 @@ impl FaultStep {
             return None;
         }
         let acts = self.draw_bound(&self.spec, suite, &mut Seed(0).stream("reconfiguration"));
-        acts.first()?.act.reconfiguration.as_ref().cloned()
+        acts.first()?.act.reconfiguration.clone()
     }
 
     /// Draws the acts with the nodes of one round.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{ScenarioAct, ScenarioStep};
+use super::{Scenario, ScenarioAct, ScenarioStep};
 use crate::Plan;
 use crate::fault::FaultTag;
 use crate::fault::selector::Bindings;
@@ -71,7 +71,7 @@ impl Plan {
     /// fault, an empty scenario, which gets the same seed as that of [`LiveRecording::to_suite`].
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
-        plan.faults[0].act.edit::<super::Scenario>(|it| it.live_tags = Some(tags));
+        plan.faults[0].act.edit::<Scenario>(|it| it.live_tags = Some(tags));
         plan
     }
 

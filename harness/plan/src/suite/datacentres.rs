@@ -63,9 +63,8 @@ impl Suite {
 impl ClusterSpec {
     /// Returns the impairments that last for the whole run, with their keys.
     pub fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
-        [("wan", self.wan), ("lan", self.lan)]
-            .into_iter()
-            .filter_map(|(key, how)| Some((key, how?)))
+        let all = [("wan", self.wan), ("lan", self.lan)];
+        all.into_iter().filter_map(|(key, how)| Some((key, how?)))
     }
 
     /// Removes the last node, and its data centre if it was the last one there.

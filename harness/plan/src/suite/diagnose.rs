@@ -6,7 +6,7 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use results::UPGRADE_HELP;
 
 use super::locate::{PathSegment, locate};
-use super::{ValidationError, store_options};
+use super::{ValidationError, parser_error, store_options};
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;
@@ -27,38 +27,27 @@ impl std::error::Error for SuiteError {}
 impl SuiteError {
     /// Returns the error for invalid YAML, or for a value of the wrong type.
     pub fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
-        let (message, position) = super::parser_error::split(error);
+        let (message, position) = parser_error::split(error);
         let (line, column) = position.unwrap_or((1, 1));
         let help = if indented_by_tab(text, line) {
             Some("indent with spaces: YAML does not allow tabs")
         } else {
             message.contains("unknown ").then_some(UPGRADE_HELP)
         };
-        SuiteError {
-            file: file.to_owned(),
-            text: text.to_owned(),
-            line,
-            column,
-            message: simplify_message(&message),
-            help: help.map(str::to_owned),
-        }
+        let (message, help) = (simplify_message(&message), help.map(str::to_owned));
+        SuiteError { file: file.to_owned(), text: text.to_owned(), line, column, message, help }
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
     pub fn meaning(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
         error.path = store_options::as_written(text, &error.path).unwrap_or(error.path);
         let (line, column) = nearest_position(text, &error.path);
-        SuiteError {
-            file: file.to_owned(),
-            text: text.to_owned(),
-            line,
-            column,
-            message: error.to_string(),
-            help: error.help,
-        }
+        let (message, help) = (error.to_string(), error.help);
+        SuiteError { file: file.to_owned(), text: text.to_owned(), line, column, message, help }
     }
 
     /// Returns the error with `context` before its message.
+    #[must_use]
     pub fn with_context(self, context: &str) -> SuiteError {
         SuiteError { message: format!("{context}: {}", self.message), ..self }
     }
@@ -124,12 +113,8 @@ fn offset(text: &str, line: usize, column: usize) -> usize {
 impl fmt::Display for SuiteError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let SuiteError { file, text, line, column, message, .. } = self;
-        if text.len() > yaml::BYTES_MAX
-            || text
-                .lines()
-                .nth(line.saturating_sub(1))
-                .is_some_and(|it| it.len() > QUOTED_BYTES_MAX)
-        {
+        let line_bytes = text.lines().nth(line.saturating_sub(1)).map_or(0, str::len);
+        if text.len() > yaml::BYTES_MAX || line_bytes > QUOTED_BYTES_MAX {
             write!(f, "error: {message:.QUOTED_BYTES_MAX$}\n --> {file}:{line}:{column}")?;
             return self.help.iter().try_for_each(|help| write!(f, "\n  = help: {help}"));
         }

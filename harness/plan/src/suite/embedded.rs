@@ -1,5 +1,7 @@
 //! Suites embedded in the binary, so that the first run needs no file.
 
+use super::Suite;
+
 /// A suite embedded in the binary.
 #[derive(Debug)]
 pub struct EmbeddedSuite {
@@ -221,10 +223,10 @@ impl EmbeddedSuite {
 
 /// For tests: parses the suite `smoke` with additional lines in `cluster`, and `faults` instead of its own.
 /// Returns the error message if it is refused.
-pub fn smoke_with(cluster_lines: &str, faults: &[&str]) -> Result<super::Suite, String> {
+pub fn smoke_with(cluster_lines: &str, faults: &[&str]) -> Result<Suite, String> {
     let text = EMBEDDED[0].text.replacen("cluster:\n", &format!("cluster:\n{cluster_lines}"), 1);
     let (above, _) = text.split_once("faults:\n").expect("it has faults");
     let faults: Vec<String> = faults.iter().map(|fault| format!("  - {fault}\n")).collect();
     let text = format!("{above}faults:\n{}", faults.concat());
-    super::Suite::parse("smoke.yaml", &text).map_err(|error| error.to_string())
+    Suite::parse("smoke.yaml", &text).map_err(|error| error.to_string())
 }

@@ -1,13 +1,13 @@
 //! Finds the line and column of a path in a YAML document, for errors found after parsing.
 //!
 //! The parser knows the position of every scalar, but reveals it only in its own errors. So we walk
-//! the document along the path, and at its end deserialize a type that accepts no value: the
+//! the document along the path, and at its end use a visitor that accepts no value: the
 //! resulting error has the position. For a path that ends at a map or list, it is that of its first
 //! entry.
 
 use std::fmt;
 
-use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess};
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
 /// One segment of a path into a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,13 +53,13 @@ impl<'de> DeserializeSeed<'de> for Walk<'_> {
     type Value = ();
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
         match self.path {
-            [] => Nothing::deserialize(deserializer).map(|Nothing| ()),
+            [] => deserializer.deserialize_any(RejectAny),
             _ => deserializer.deserialize_any(self),
         }
     }
 }
 
-impl<'de> serde::de::Visitor<'de> for Walk<'_> {
+impl<'de> Visitor<'de> for Walk<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -93,18 +93,13 @@ impl<'de> serde::de::Visitor<'de> for Walk<'_> {
     }
 }
 
-/// A type that accepts no value.
-struct Nothing;
+/// A visitor that accepts no value.
+struct RejectAny;
 
-impl<'de> Deserialize<'de> for Nothing {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Nothing, D::Error> {
-        struct Refuse;
-        impl serde::de::Visitor<'_> for Refuse {
-            type Value = Nothing;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("nothing")
-            }
-        }
-        deserializer.deserialize_any(Refuse)
+impl Visitor<'_> for RejectAny {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("nothing")
     }
 }

@@ -54,14 +54,13 @@ pub use hosts::{Host, Via};
 pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 pub use locate::PathSegment;
-#[cfg(test)]
-pub(crate) use locate::display;
 pub use placement::Placement;
 pub use planted_bug::PlantedBug;
 pub use rate::{HIGHEST_OPEN, Moment, Rate};
 use results::known::KnownFailure;
 pub use sandbox::network::NODES_MAX;
 use schemars::JsonSchema;
+use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use settings::{Keyspace, Sync};
@@ -269,13 +268,10 @@ impl<'de> Deserialize<'de> for ClusterSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ClusterSpec, D::Error> {
         let mut cluster = ClusterSpec::deserialize(deserializer)?;
         if is_unspecified(&cluster.nodes) {
-            cluster.nodes = cluster
-                .project()
-                .ok_or_else(|| serde::de::Error::missing_field("nodes"))?
-                .nodes()
-                .len();
+            let project = cluster.project().ok_or_else(|| D::Error::missing_field("nodes"))?;
+            cluster.nodes = project.nodes().len();
         }
-        store_options::apply(&mut cluster).map_err(serde::de::Error::custom)?;
+        store_options::apply(&mut cluster).map_err(D::Error::custom)?;
         Ok(cluster)
     }
 }

@@ -19,9 +19,9 @@ pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
             }
             let replicas = target.replica_count(suite, workload.describe().keyspace);
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
-            quorums
-                .refuse(level, replicas)
-                .map_or(Ok(()), |why| Err(ValidationError::at(at, why)))?;
+            if let Some(why) = quorums.refuse(level, replicas) {
+                return Err(ValidationError::at(at, why));
+            }
         }
     }
     Ok(())

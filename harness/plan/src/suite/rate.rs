@@ -42,11 +42,11 @@ pub struct Moment(#[serde(with = "duration")] pub Duration);
 impl Rate {
     /// Returns why these rates are impossible.
     pub(super) fn validation_message(&self) -> Option<String> {
-        let (rates, is_empty) = match self {
-            Rate::Constant(rate) => (vec![*rate], false),
-            Rate::Ramp(ramp) => (ramp.values().copied().collect(), ramp.is_empty()),
+        let rates = match self {
+            Rate::Constant(rate) => vec![*rate],
+            Rate::Ramp(ramp) => ramp.values().copied().collect(),
         };
-        if is_empty {
+        if rates.is_empty() {
             return Some("names no rate: { 0s: 60, 20s: 600 }".to_owned());
         }
         let invalid = rates.into_iter().find(|rate| !(rate.is_finite() && *rate >= RATE_MIN))?;

@@ -10,8 +10,11 @@ use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Sync};
 
 use super::locate::locate;
-use super::{ClusterSpec, PathSegment, Places, half_a_second, maybe_duration, steps};
+use super::{
+    ClusterSpec, PathSegment, Places, Suite, ValidationError, half_a_second, maybe_duration, steps,
+};
 use crate::configuration::Weights;
+use crate::references;
 use crate::scale::Policy;
 use crate::schema::values::{DurationText, NodeGroups, NodeWeights};
 use crate::targets::{Capability, Description, TargetSpec};
@@ -113,7 +116,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
 }
 
 /// Refuses a `cluster.KEY` in `text` that has no effect. `cluster` is its parsed form.
-pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), super::ValidationError> {
+pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), ValidationError> {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let error = keys.find_map(|key| {
@@ -126,7 +129,7 @@ pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), super::Va
             format!("it is an option of the bundled store, not of {}", target.info.name)
         };
         Some(
-            super::ValidationError::at(path, format!("would have no effect, because {reason}"))
+            ValidationError::at(path, format!("would have no effect, because {reason}"))
                 .help("remove it"),
         )
     });
@@ -134,8 +137,8 @@ pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), super::Va
 }
 
 /// Returns a suite as YAML, without the defaults of store options that [`refuse_ignored`] would refuse.
-pub fn to_yaml_without_ignored(suite: &super::Suite) -> serde_yaml::Result<String> {
-    let text = crate::references::to_yaml(suite)?;
+pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
+    let text = references::to_yaml(suite)?;
     if suite.cluster.supports(Capability::Placement) {
         return Ok(text);
     }

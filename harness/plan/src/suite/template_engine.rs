@@ -34,16 +34,11 @@ pub(crate) fn render(
 ) -> Result<String, Error> {
     let (mut output, values) = (Output(Vec::new()), values.into());
     template.render_captured_to(values.clone(), &mut output).map_err(|error| {
-        match error.kind() {
-            ErrorKind::WriteFailure => {
-                let limit = OUTPUT_BYTES_MAX >> 20;
-                Error::new(
-                    ErrorKind::WriteFailure,
-                    format!("the result exceeds the limit of {limit} MiB"),
-                )
-            }
-            _ => error,
+        if error.kind() != ErrorKind::WriteFailure {
+            return error;
         }
+        let limit = OUTPUT_BYTES_MAX >> 20;
+        Error::new(ErrorKind::WriteFailure, format!("the result exceeds the limit of {limit} MiB"))
     })?;
     let mut text = String::from_utf8_lossy(&output.0).into_owned();
     // `~` and filters such as `join` bypass the formatter. A word that no input has can only be their Boolean.

@@ -66,14 +66,10 @@ impl Suite {
 
     /// Refuses a deadline for elections that no run could check.
     pub(super) fn validate_election_deadline(&self) -> Result<(), ValidationError> {
-        match self.must_elect_within.and(self.why_elections_are_unobservable()) {
-            Some(why) => Err(ValidationError::at(
-                steps!["must-elect-within"],
-                format!("cannot be checked {why}"),
-            )
-            .help("change that, or remove this key")),
-            None => Ok(()),
-        }
+        let why = self.must_elect_within.and(self.why_elections_are_unobservable());
+        let Some(why) = why else { return Ok(()) };
+        Err(ValidationError::at(steps!["must-elect-within"], format!("cannot be checked {why}"))
+            .help("change that, or remove this key"))
     }
 
     fn why_elections_are_unobservable(&self) -> Option<&'static str> {
@@ -125,6 +121,7 @@ impl Timeouts {
     }
 
     /// Returns the longer of each timeout that both set, and the others as they are set.
+    #[must_use]
     pub fn longest(self, other: Timeouts) -> Timeouts {
         Timeouts {
             startup: self.startup.max(other.startup),
@@ -155,15 +152,8 @@ impl Timeouts {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];
-        for (name, timeout) in names.into_iter().zip([
-            startup,
-            setup,
-            command,
-            connect,
-            final_reads,
-            warm_up,
-            recovery,
-        ]) {
+        let timeouts = [startup, setup, command, connect, final_reads, warm_up, recovery];
+        for (name, timeout) in names.into_iter().zip(timeouts) {
             if timeout.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
                 return Err(ValidationError::at(
                     steps!["timeouts", name],

@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use checker::Budget;
+use itertools::Itertools as _;
 use workloads::WorkloadSpec;
 
-use super::locate::PathSegment;
-use super::rate::HIGHEST_OPEN;
 use super::{
-    ArrivalProcess, Placement, Rate, Suite, ValidationError, datacentres, hosts, quorums, roles,
-    steps,
+    ArrivalProcess, HIGHEST_OPEN, NODES_MAX, PathSegment, Placement, Rate, Suite, ValidationError,
+    datacentres, hosts, known_datacentre, quorums, roles, steps,
 };
-use crate::suite::{NODES_MAX, known_datacentre};
+use crate::promises;
 use crate::targets::{Capability, fatal_patterns};
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
@@ -301,16 +300,13 @@ fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
     if suite.swarm && suite.faults.is_empty() {
         return Err(ValidationError::at(steps!["swarm"], "a swarm needs faults to choose from"));
     }
-    suite
-        .faults
-        .iter()
-        .enumerate()
-        .try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
+    let mut faults = suite.faults.iter().enumerate();
+    faults.try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
 }
 
 /// Checks that the expected checker applies to this suite.
 fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
-    let checkers = crate::promises(suite, &Budget::default());
+    let checkers = promises(suite, &Budget::default());
     let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
     match &suite.found_by {
         Some(name) if !checkers.contains(name.as_str()) => {
@@ -329,16 +325,10 @@ pub fn known_nodes(
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let known = suite.node_names();
-    for (index, node) in nodes.iter().enumerate() {
-        if !known.contains(node) {
-            let mut path = at.to_vec();
-            path.push(index.into());
-            let message = format!("there is no node `{node}`");
-            return Err(ValidationError::at(&path, message)
-                .help(format!("the cluster's nodes are {}", listed(known.iter()))));
-        }
-    }
-    Ok(())
+    let Some(index) = nodes.iter().position(|it| !known.contains(it)) else { return Ok(()) };
+    let message = format!("there is no node `{}`", nodes[index]);
+    Err(ValidationError::at(&[at, &[index.into()]].concat(), message)
+        .help(format!("the cluster's nodes are {}", known.join(", "))))
 }
 
 /// Refuses the first of `nodes` that the cluster does not have, or that is named twice, which a
@@ -368,9 +358,5 @@ pub fn known_keyspace(
         return Ok(());
     }
     Err(ValidationError::at(at, format!("keyspace `{name}` is not in cluster.keyspaces"))
-        .help(format!("there are: {}", listed(keyspaces.keys()))))
-}
-
-fn listed<'a>(names: impl Iterator<Item = &'a String>) -> String {
-    names.map(String::as_str).collect::<Vec<_>>().join(", ")
+        .help(format!("there are: {}", keyspaces.keys().join(", "))))
 }

@@ -1,11 +1,10 @@
 //! The error for a well-formed suite or plan that asks for something invalid.
 
-use std::fmt;
-
 use super::locate::{PathSegment, display};
 
 /// A value that a suite may not have, with its path.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{}: {message}", display(.path))]
 pub struct ValidationError {
     /// The location of the value in its document.
     pub path: Vec<PathSegment>,
@@ -14,14 +13,6 @@ pub struct ValidationError {
     /// How to fix it.
     pub help: Option<String>,
 }
-
-impl fmt::Display for ValidationError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", display(&self.path), self.message)
-    }
-}
-
-impl std::error::Error for ValidationError {}
 
 impl ValidationError {
     /// Returns an error at the suite's key `path`, such as `cluster.nodes`.
@@ -35,18 +26,21 @@ impl ValidationError {
     }
 
     /// Returns the error for a document that has this one under `key`.
+    #[must_use]
     pub fn below(mut self, key: &str) -> ValidationError {
         self.path.insert(0, key.into());
         self
     }
 
     /// Returns the error with a path no longer than `path`.
+    #[must_use]
     pub fn up_to(mut self, path: &[PathSegment]) -> ValidationError {
         self.path.truncate(path.len());
         self
     }
 
     /// Adds advice on how to fix the error.
+    #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> ValidationError {
         self.help = Some(help.into());
         self

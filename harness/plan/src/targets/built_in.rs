@@ -29,6 +29,7 @@ impl ReadyMadeTarget {
     }
 
     /// Names the Python package that its client imports.
+    #[must_use]
     pub const fn with_driver(self, package: &'static str) -> ReadyMadeTarget {
         ReadyMadeTarget { driver: Some(package), ..self }
     }
@@ -39,11 +40,7 @@ impl ReadyMadeTarget {
         static PARSED: Mutex<BTreeMap<&str, Description>> = Mutex::new(BTreeMap::new());
         let parse =
             || serde_yaml::from_str(self.text).expect("a test parses every built-in target");
-        PARSED
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .entry(self.name)
-            .or_insert_with(parse)
-            .clone()
+        let mut parsed = PARSED.lock().unwrap_or_else(PoisonError::into_inner);
+        parsed.entry(self.name).or_insert_with(parse).clone()
     }
 }

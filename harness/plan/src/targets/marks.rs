@@ -50,16 +50,15 @@ impl Description {
 
 /// Compiles the patterns of `fail-on-log`.
 pub fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
-    let patterns = patterns.iter().enumerate().map(|(index, pattern)| {
+    let compile = |(index, pattern): (usize, &String)| {
         let at = steps!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {
-            Ok(regex) if regex.is_match("") => {
-                Err(ValidationError::at(at, "matches even an empty line"))
+            Ok(regex) if !regex.is_match("") => Ok(regex),
+            Ok(_) => Err(ValidationError::at(at, "matches even an empty line")),
+            Err(error) => {
+                Err(ValidationError::at(at, format!("is not a regular expression: {error}")))
             }
-            result => result.map_err(|error| {
-                ValidationError::at(at, format!("is not a regular expression: {error}"))
-            }),
         }
-    });
-    patterns.collect()
+    };
+    patterns.iter().enumerate().map(compile).collect()
 }

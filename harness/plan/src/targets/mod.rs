@@ -265,6 +265,7 @@ impl TargetSpec {
     }
 
     /// Returns the same servers with other clients.
+    #[must_use]
     pub fn with_client(&self, client: Protocol) -> TargetSpec {
         TargetSpec::Described(Box::new(Description { client: Some(client), ..self.description() }))
     }
@@ -282,6 +283,7 @@ impl Description {
     }
 
     /// Returns this description, with the fields of `base` where it has none.
+    #[must_use]
     pub fn over(&self, base: Description) -> Description {
         let own = self.clone();
         // A client with other options is still the same program.
@@ -295,7 +297,6 @@ impl Description {
             own.start.is_empty() || own.start.iter().any(|it| it.contains("program"));
         let version =
             if own.version.is_empty() && starts_program { base.version } else { own.version };
-        let start = if own.start.is_empty() { base.start } else { own.start };
         Description {
             like: None,
             schism: None,
@@ -304,7 +305,7 @@ impl Description {
             image: own.image.or(base.image),
             volume: own.volume.or(base.volume),
             build: own.build,
-            start,
+            start: or_inherited(own.start, base.start),
             version,
             stop_signal: own.stop_signal.or(base.stop_signal),
             stop_timeout: own.stop_timeout.or(base.stop_timeout),
@@ -312,23 +313,15 @@ impl Description {
             files: base.files.into_iter().chain(own.files).collect(),
             environment: base.environment.into_iter().chain(own.environment).collect(),
             port: own.port.or(base.port),
-            other_ports: if own.other_ports.is_empty() {
-                base.other_ports
-            } else {
-                own.other_ports
-            },
+            other_ports: or_inherited(own.other_ports, base.other_ports),
             ready: own.ready.or(base.ready),
             leader: own.leader.or(base.leader),
-            setup: if own.setup.is_empty() { base.setup } else { own.setup },
+            setup: or_inherited(own.setup, base.setup),
             restart: own.restart.or(base.restart),
             may_exit: own.may_exit.or(base.may_exit),
-            after_start: if own.after_start.is_empty() {
-                base.after_start
-            } else {
-                own.after_start
-            },
-            host_names: if own.host_names.is_empty() { base.host_names } else { own.host_names },
-            promote: if own.promote.is_empty() { base.promote } else { own.promote },
+            after_start: or_inherited(own.after_start, base.after_start),
+            host_names: or_inherited(own.host_names, base.host_names),
+            promote: or_inherited(own.promote, base.promote),
             replicas: own.replicas.or(base.replicas),
             // Another client may ignore the quorums of a request.
             quorums: own.quorums.or(base
@@ -343,17 +336,17 @@ impl Description {
             operations: if inherits_operations { base.operations } else { own.operations },
             metrics: own.metrics.or(base.metrics),
             marks: base.marks.into_iter().chain(own.marks).collect(),
-            roles: if own.roles.is_empty() { base.roles } else { own.roles },
+            roles: or_inherited(own.roles, base.roles),
             private_tmp: own.private_tmp.or(base.private_tmp),
             membership: own.membership.or(base.membership),
             actions: base.actions.into_iter().chain(own.actions).collect(),
-            fail_on_log: if own.fail_on_log.is_empty() {
-                base.fail_on_log
-            } else {
-                own.fail_on_log
-            },
+            fail_on_log: or_inherited(own.fail_on_log, base.fail_on_log),
         }
     }
+}
+
+fn or_inherited<T>(own: Vec<T>, base: Vec<T>) -> Vec<T> {
+    if own.is_empty() { base } else { own }
 }
 
 impl<'de> Deserialize<'de> for TargetSpec {

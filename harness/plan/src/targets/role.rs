@@ -156,27 +156,25 @@ impl NodeRole {
 
     /// Returns the description of this role's nodes. `target` is the one that `like` names, if any.
     pub fn over(&self, target: &Description) -> Description {
-        let NodeRole {
-            program, image, volume, start, files, environment, port, ready, leader, ..
-        } = self.clone();
+        let role = self.clone();
         let own = Description {
-            program,
-            image,
-            volume,
-            start,
-            files,
-            environment,
-            port,
-            ready,
-            leader,
-            stop_signal: self.stop_signal,
-            membership: self.membership.clone(),
-            stop_timeout: self.stop_timeout,
-            restart: self.restart,
-            may_exit: self.may_exit.clone(),
-            after_start: self.after_start.clone(),
-            host_names: self.host_names.clone(),
-            connection: self.connection.clone(),
+            program: role.program,
+            image: role.image,
+            volume: role.volume,
+            start: role.start,
+            files: role.files,
+            environment: role.environment,
+            port: role.port,
+            ready: role.ready,
+            leader: role.leader,
+            stop_signal: role.stop_signal,
+            membership: role.membership,
+            stop_timeout: role.stop_timeout,
+            restart: role.restart,
+            may_exit: role.may_exit,
+            after_start: role.after_start,
+            host_names: role.host_names,
+            connection: role.connection,
             ..Description::default()
         };
         let mut base = target.clone();
@@ -201,6 +199,6 @@ impl NodeRole {
                 ..base
             };
         }
-        Description { setup: self.setup.clone(), ..own.over(base) }
+        Description { setup: role.setup, ..own.over(base) }
     }
 }

@@ -99,20 +99,16 @@ pub struct Templates {
 
 impl TemplateVariables {
     /// Adds made-up members for the nodes of `groups`, which may have names of their own.
+    #[must_use]
     pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> TemplateVariables {
-        for group in groups {
-            for node in &group.nodes {
-                self.members.push(TemplateNode {
-                    node: node.clone(),
-                    ip: self.ip,
-                    addresses: None,
-                });
-            }
+        for node in groups.iter().flat_map(|it| &it.nodes) {
+            self.members.push(TemplateNode { node: node.clone(), ip: self.ip, addresses: None });
         }
         self
     }
 
     /// Leaves only the nodes of this node's own target, and numbers it among them.
+    #[must_use]
     pub fn within_target(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
         let has_several = groups.iter().any(|it| it.ready_made.is_some());
@@ -186,13 +182,12 @@ impl Templates {
     /// Returns templates with made-up values, for validation.
     pub fn example(suite: &Suite, node: &str) -> Templates {
         let groups = suite.groups();
-        Templates::new(
-            &groups,
-            TemplateVariables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups),
-        )
+        let variables = TemplateVariables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups);
+        Templates::new(&groups, variables)
     }
 
     /// Adds the variables in the map `more`, which take precedence.
+    #[must_use]
     pub fn with(self, more: Value) -> Self {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
@@ -209,34 +204,7 @@ impl Templates {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))
         })
     }
-}
 
-/// Returns what is wrong in a template, without the name that the engine gives to it.
-fn describe_error(
-    Templates { environment, variables }: &Templates,
-    text: &str,
-    error: &minijinja::Error,
-) -> String {
-    let known = TEMPLATE_NAMES.join(", ");
-    let template = environment.template_from_str(text);
-    let named = template.map_or_default(|it| it.undeclared_variables(false));
-    let mut unknown: Vec<&String> = named
-        .iter()
-        .filter(|name| variables.get_attr(name).is_ok_and(|it| it.is_undefined()))
-        .collect();
-    unknown.sort();
-    if let Some(name) = unknown.first().filter(|_| !is_beyond_limits(error)) {
-        return format!("there is no value `{name}`; there are {known}");
-    }
-    let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
-    format!(
-        "{}{detail} in line {} of this template; there are the values {known}, and each member has node and ip",
-        error.kind(),
-        error.line().unwrap_or(1)
-    )
-}
-
-impl Templates {
     /// Renders the values of the map `field`.
     pub fn map(
         &self,
@@ -252,4 +220,25 @@ impl Templates {
         }
         Ok(rendered)
     }
+}
+
+/// Returns what is wrong in a template, without the name that the engine gives to it.
+fn describe_error(
+    Templates { environment, variables }: &Templates,
+    text: &str,
+    error: &minijinja::Error,
+) -> String {
+    let known = TEMPLATE_NAMES.join(", ");
+    let template = environment.template_from_str(text);
+    let named = template.map_or_default(|it| it.undeclared_variables(false));
+    let is_unknown = |name: &&String| variables.get_attr(name).is_ok_and(|it| it.is_undefined());
+    if let Some(name) = named.iter().filter(is_unknown).min().filter(|_| !is_beyond_limits(error)) {
+        return format!("there is no value `{name}`; there are {known}");
+    }
+    let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
+    format!(
+        "{}{detail} in line {} of this template; there are the values {known}, and each member has node and ip",
+        error.kind(),
+        error.line().unwrap_or(1)
+    )
 }

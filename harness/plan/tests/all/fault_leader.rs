@@ -28,10 +28,10 @@ fn whoever_leads_takes_the_place_of_the_node_that_stands_for_it() {
             let aimed = fault.aimed_at(&leader);
             match &aimed.act {
                 act if matches!(act.kind(), "wipe" | "corruption") => {
-                    assert_eq!(act.nodes, [leader.as_str()])
+                    assert_eq!(act.nodes, [leader.as_str()]);
                 }
                 act if act.kind() == "kill" => {
-                    assert!(act.nodes.contains(&leader) && act.nodes.len() == 2)
+                    assert!(act.nodes.contains(&leader) && act.nodes.len() == 2);
                 }
                 act => {
                     let sides = act.sides().expect("halves");
