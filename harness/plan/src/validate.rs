@@ -6,7 +6,9 @@
 use std::collections::BTreeSet;
 
 use crate::schedule::PlannedFault;
-use crate::suite::{ValidationError, known_nodes, roles, steps, validate_with_optional_workloads};
+use crate::suite::{
+    ValidationError, bail_at, known_nodes, roles, steps, validate_with_optional_workloads,
+};
 use crate::{Plan, configuration};
 
 /// Limits the number of connections, because each copy has its own.
@@ -19,8 +21,7 @@ pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
     let mut numbers = BTreeSet::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         if !numbers.insert(fault.fault) {
-            let message = format!("duplicate fault number {}", fault.fault);
-            return Err(ValidationError::at(steps!["faults", index, "fault"], message));
+            bail_at!(steps!["faults", index, "fault"], "duplicate fault number {}", fault.fault);
         }
         fault.validate_leader(&plan.suite, steps!["faults", index])?;
         fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
@@ -42,11 +43,10 @@ fn validate_reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
 /// workload.
 fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
-        let message = format!("must be from 1 to {COPIES_MAX}, not {}", plan.copies);
-        return Err(ValidationError::at(steps!["copies"], message));
+        bail_at!(steps!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);
     }
     if plan.copies > 1 && plan.script.is_empty() {
-        return Err(ValidationError::at(steps!["copies"], "there is no script to play"));
+        bail_at!(steps!["copies"], "there is no script to play");
     }
     for (index, line) in plan.script.iter().enumerate() {
         if line.at > plan.working_time() {
@@ -54,8 +54,7 @@ fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
             return Err(ValidationError::at(steps!["script", index, "at"], message));
         }
         let Some(client) = plan.clients.get(line.client as usize) else {
-            let message = format!("there is no client {}", line.client);
-            return Err(ValidationError::at(steps!["script", index, "client"], message));
+            bail_at!(steps!["script", index, "client"], "there is no client {}", line.client);
         };
         let keyspace = plan.suite.workloads[client.workload].workload.keyspace();
         if line.key.split_once(':').is_none_or(|(prefix, _)| prefix != keyspace) {
@@ -80,7 +79,7 @@ fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
         }
         let at = steps!["clients", index, "nodes"];
         if client.nodes.is_empty() {
-            return Err(ValidationError::at(at, "names no node"));
+            bail_at!(at, "names no node");
         }
         known_nodes(&plan.suite, &client.nodes, at)?;
         roles::require_client_nodes(&serving, &client.nodes, at)?;
@@ -94,8 +93,7 @@ fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(),
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {
-        let message = "must be greater than zero";
-        return Err(ValidationError::at(steps!["faults", index, "lasting"], message));
+        bail_at!(steps!["faults", index, "lasting"], "must be greater than zero");
     }
     let ends = fault.at.checked_add(fault.lasting);
     if fault.at < begin || ends.is_none_or(|ends| ends > end) {

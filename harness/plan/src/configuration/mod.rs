@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
 pub use self::over_time::{at, at_end, sequence};
-use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
 
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
@@ -209,8 +209,7 @@ pub fn validate_weights(
         let at = [at, &[node.as_str().into()]].concat();
         known_nodes(suite, std::slice::from_ref(node), &at).map_err(|error| error.up_to(&at))?;
         if weight > WEIGHT_MAX {
-            let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(ValidationError::at(&at, message));
+            bail_at!(&at, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
         }
         Ok(())
     })

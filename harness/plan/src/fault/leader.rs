@@ -10,7 +10,7 @@ use super::links::most_affected;
 use super::selector::{Bindings, NodeState, Selector, leader_role, require_leader};
 use super::{Act, FaultSpec, ProcessSpec};
 use crate::schedule::PlannedFault;
-use crate::suite::{PathSegment, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
 
 /// An entry of a suite with names of nodes in place of its selectors.
 pub struct BoundSpec {
@@ -129,10 +129,7 @@ impl PlannedFault {
     ) -> Result<(), ValidationError> {
         let Some(placeholder) = &self.leader else { return Ok(()) };
         if !self.electorate(suite, at)?.contains(placeholder) {
-            return Err(ValidationError::at(
-                at,
-                format!("its `leader` {placeholder} is not in the cluster, or not in its `role`"),
-            ));
+            bail_at!(at, "its `leader` {placeholder} is not in the cluster, or not in its `role`");
         }
         require_leader(suite, at)
     }

@@ -13,7 +13,7 @@ use super::{DrawContext, ProcessSpec};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 use crate::shuffled;
-use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
 
 /// Links and their impairment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -28,7 +28,7 @@ pub struct Impaired {
 /// Refuses an impairment that is impossible, or has no effect.
 pub fn validate_impairment(how: &Impairment, at: &[PathSegment]) -> Result<(), ValidationError> {
     if *how == Impairment::default() {
-        return Err(ValidationError::at(at, "has no effect on packets"));
+        bail_at!(at, "has no effect on packets");
     }
     let below = |name: &str| [at, &[name.into()]].concat();
     how.validate().map_err(|error| ValidationError::at(&below(error.part), error.why))
@@ -177,25 +177,22 @@ impl<'a> LinkSelection<'a> {
                 .help("`nodes` selects the nodes whose clients are affected"));
             }
             if !suite.cluster.hosts.is_empty() {
-                return Err(ValidationError::at(
-                    &below("clients"),
-                    "needs all nodes on this machine",
-                ));
+                bail_at!(&below("clients"), "needs all nodes on this machine");
             }
             return Ok(());
         }
         if suite.cluster.nodes < 2 {
-            return Err(ValidationError::at(at, "a single node has no links"));
+            bail_at!(at, "a single node has no links");
         }
         if !groups.is_empty() && (!shapes.is_empty() || !nodes.is_empty()) {
             let other = if nodes.is_empty() { shapes_key } else { "nodes" };
-            return Err(ValidationError::at(at, format!("takes `{other}` or `groups`, not both")));
+            bail_at!(at, "takes `{other}` or `groups`, not both");
         }
         if !at_once.is_one() && (!shapes.is_empty() || !groups.is_empty()) {
-            return Err(ValidationError::at(
+            bail_at!(
                 &below("at-once"),
-                "has no effect, because the shape or the groups decide the sides",
-            ));
+                "has no effect, because the shape or the groups decide the sides"
+            );
         }
         let node_count = self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len());
         for (index, shape) in shapes.iter().enumerate() {
@@ -320,20 +317,17 @@ fn validate_groups(
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if groups.len() == 1 {
-        return Err(ValidationError::at(at, "a partition needs at least two groups"));
+        bail_at!(at, "a partition needs at least two groups");
     }
     let mut seen = BTreeSet::new();
     for (number, group) in groups.iter().enumerate() {
         let at = [at, &[number.into()]].concat();
         if group.is_empty() {
-            return Err(ValidationError::at(&at, "names no node"));
+            bail_at!(&at, "names no node");
         }
         known_nodes(suite, group, &at)?;
         if let Some(duplicate) = group.iter().find(|node| !seen.insert(node.as_str())) {
-            return Err(ValidationError::at(
-                &at,
-                format!("node `{duplicate}` appears in the groups twice"),
-            ));
+            bail_at!(&at, "node `{duplicate}` appears in the groups twice");
         }
     }
     Ok(())

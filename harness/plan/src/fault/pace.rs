@@ -10,7 +10,7 @@ use std::time::Duration;
 use rand::rngs::ChaCha8Rng;
 
 use crate::random_around;
-use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError};
+use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError, bail_at};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
@@ -178,20 +178,17 @@ impl Pace {
             ));
         }
         if self.lasting < FAULT_MIN {
-            let message = format!("is too short to have an effect: at least {FAULT_MIN:?}");
-            return Err(ValidationError::at(&below("lasting"), message));
+            bail_at!(&below("lasting"), "is too short to have an effect: at least {FAULT_MIN:?}");
         }
         if self.every.is_some_and(|every| every + self.lasting < PERIOD_MIN) {
-            let message = format!("repeats more often than every {PERIOD_MIN:?}");
-            return Err(ValidationError::at(&below("every"), message));
+            bail_at!(&below("every"), "repeats more often than every {PERIOD_MIN:?}");
         }
         let begin = self.every.or(self.at);
         for (name, duration) in
             [("every", self.every), ("at", self.at), ("lasting", Some(self.lasting))]
         {
             if duration.is_some_and(|duration| duration > DURATION_MAX) {
-                let message = format!("is longer than any run ({DURATION_MAX:?})");
-                return Err(ValidationError::at(&below(name), message));
+                bail_at!(&below(name), "is longer than any run ({DURATION_MAX:?})");
             }
         }
         let phase = suite.phases.faults;

@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::FaultSpec;
-use crate::suite::{PathSegment, Suite, ValidationError, lacks};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, lacks};
 use crate::targets::Capability;
 
 /// One word in a list of nodes.
@@ -135,7 +135,7 @@ impl Bindings {
         for (index, word) in words.iter().enumerate() {
             let at = &[at, &[index.into()]].concat();
             if words[..index].contains(word) {
-                return Err(ValidationError::at(at, format!("node `{word}` is named twice")));
+                bail_at!(at, "node `{word}` is named twice");
             }
             nodes.extend(self.resolve(word, suite, at)?);
         }
@@ -193,10 +193,7 @@ impl Bindings {
             NodeState::Others => self.order.get(2..),
             NodeState::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             NodeState::NewLeader => {
-                return Err(ValidationError::at(
-                    at,
-                    "`new-leader` needs an earlier `await: new-leader`",
-                ));
+                bail_at!(at, "`new-leader` needs an earlier `await: new-leader`");
             }
         };
         let too_few = || {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::pace::FaultPeriod;
 use super::{DrawContext, Pace, TimedAct};
 use crate::schedule::PlannedFault;
-use crate::suite::{PathSegment, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
 use crate::{fault_options, shuffled};
 
 fault_options! {
@@ -62,10 +62,7 @@ impl ProcessSpec {
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
     pub fn validate_disk_loss(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
-            return Err(ValidationError::at(
-                at,
-                "a single node has no replica from which to recover its data",
-            ));
+            bail_at!(at, "a single node has no replica from which to recover its data");
         }
         Ok(())
     }

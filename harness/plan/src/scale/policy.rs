@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::load::ClusterLoad;
 use crate::schema::values::DurationText;
-use crate::suite::{DURATION_MAX, ValidationError, steps};
+use crate::suite::{DURATION_MAX, ValidationError, bail_at, steps};
 
 /// The shortest interval between two polls of the cluster. Rates over shorter times are noise.
 const EVERY_MIN: Duration = Duration::from_millis(100);
@@ -149,14 +149,10 @@ impl Policy {
     /// Returns the first contradiction in this policy, with its path from the policy on.
     pub fn validate(&self) -> Result<(), ValidationError> {
         if self.min == 0 {
-            return Err(ValidationError::at(
-                steps!["min"],
-                "a cluster has at least 1 member, not 0",
-            ));
+            bail_at!(steps!["min"], "a cluster has at least 1 member, not 0");
         }
         if self.min > self.max {
-            let message = format!("is above max: {} > {}", self.min, self.max);
-            return Err(ValidationError::at(steps!["min"], message));
+            bail_at!(steps!["min"], "is above max: {} > {}", self.min, self.max);
         }
         let p99 = self.p99.map(LatencyThresholds::in_seconds);
         let all = [("operations", self.operations), ("p99", p99), ("disk-bytes", self.disk_bytes)];
@@ -168,8 +164,7 @@ impl Policy {
             let Some(Thresholds { grow, shrink }) = thresholds else { continue };
             for (key, value) in [("grow", grow), ("shrink", shrink)] {
                 if !(value.is_finite() && value >= 0.0) {
-                    let message = format!("must be a non-negative number, not {value}");
-                    return Err(ValidationError::at(steps![name, key], message));
+                    bail_at!(steps![name, key], "must be a non-negative number, not {value}");
                 }
             }
             if shrink >= grow {
@@ -179,12 +174,10 @@ impl Policy {
         }
         let times = [("every", self.every), ("for", self.lasting), ("pause", self.pause)];
         if let Some((name, _)) = times.iter().find(|(_, time)| *time > DURATION_MAX) {
-            let message = format!("must be at most {DURATION_MAX:?}");
-            return Err(ValidationError::at(steps![*name], message));
+            bail_at!(steps![*name], "must be at most {DURATION_MAX:?}");
         }
         if self.every < EVERY_MIN {
-            let message = format!("must be at least {EVERY_MIN:?}");
-            return Err(ValidationError::at(steps!["every"], message));
+            bail_at!(steps!["every"], "must be at least {EVERY_MIN:?}");
         }
         Ok(())
     }

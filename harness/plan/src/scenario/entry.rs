@@ -13,7 +13,7 @@ use crate::fault::{
     OptionsInfo, ProcessSpec, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
-use crate::suite::{PathSegment, Suite, ValidationError, different_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, different_nodes};
 use crate::targets::Capability;
 
 fault_options! {
@@ -112,10 +112,10 @@ impl Fault for Scenario {
     ) -> Result<(), ValidationError> {
         different_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
-            return Err(ValidationError::at(at, "cannot be combined with `cluster.scale`"));
+            bail_at!(at, "cannot be combined with `cluster.scale`");
         }
         if act.steps.iter().all(|step| step.fault().is_none()) {
-            return Err(ValidationError::at(at, "starts no fault"));
+            bail_at!(at, "starts no fault");
         }
         super::validate(&act.steps, act.nodes.clone(), suite)
             .map_err(|it| ValidationError { path: [at, &it.path].concat(), ..it })

@@ -13,7 +13,7 @@ use crate::fault::schema::TRIGGERS;
 use crate::fault::selector::{Bindings, NodeState, Selector, refers_to_leader};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
-use crate::suite::{Suite, ValidationError};
+use crate::suite::{Suite, ValidationError, bail_at};
 use crate::through_yaml::parse_entry;
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
@@ -157,10 +157,7 @@ impl FaultStep {
     ) -> Result<FaultSpec, ValidationError> {
         let kind = self.spec.kind();
         if self.spec.has(FaultTag::HasSteps) {
-            return Err(ValidationError::at(
-                &[],
-                format!("`{kind}` cannot be a step of another scenario"),
-            ));
+            bail_at!(&[], "`{kind}` cannot be a step of another scenario");
         }
         let spec = bindings.bind(&self.spec, suite, &[kind.into()])?;
         let mut unlimited = suite.clone();

@@ -25,7 +25,7 @@ pub use self::validate::{validate, validate_step};
 use crate::fault::selector::{Bindings, Selector};
 use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
-use crate::suite::{Suite, ValidationError};
+use crate::suite::{Suite, ValidationError, bail_at};
 
 /// The name of the evidence that holds the round in which a scenario started a fault.
 pub const ROUND: &str = "scenario round";
@@ -160,7 +160,7 @@ impl Selection {
         suite: &Suite,
     ) -> Result<Vec<String>, ValidationError> {
         if self.0.is_empty() {
-            return Err(ValidationError::at(&[], "names no node"));
+            bail_at!(&[], "names no node");
         }
         bindings.select(&self.0, suite, &[])
     }

@@ -5,7 +5,7 @@ use regex_lite::Regex;
 use super::{ScenarioStep, Trigger};
 use crate::fault::FaultTag;
 use crate::fault::selector::{Bindings, require_leader};
-use crate::suite::{DURATION_MAX, Suite, ValidationError, steps};
+use crate::suite::{DURATION_MAX, Suite, ValidationError, bail_at, steps};
 use crate::targets::Capability;
 
 /// Checks `steps` for a round among `nodes`. The path of an error begins at the key `steps`.
@@ -29,10 +29,10 @@ pub fn validate(
         {
             let stop = ScenarioStep::Stop(fault.label.clone());
             if !steps[index..].iter().take_while(|it| **it != stop).any(ScenarioStep::is_wait) {
-                return Err(ValidationError::at(
+                bail_at!(
                     at,
-                    "would be healed at once; add `lasting`, or a later `sleep` or `await`",
-                ));
+                    "would be healed at once; add `lasting`, or a later `sleep` or `await`"
+                );
             }
         }
     }

@@ -10,7 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClusterSpec, PathSegment, Placement, Suite, ValidationError, known_nodes, steps};
+use super::{
+    ClusterSpec, PathSegment, Placement, Suite, ValidationError, bail_at, known_nodes, steps,
+};
 use crate::configuration::Site;
 use crate::fault::{Impaired, validate_impairment};
 use crate::grudge::Grudge;
@@ -102,8 +104,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     if !cluster.datacentres.is_empty()
         && let Some(node) = suite.node_names().iter().find(|node| !is_placed(node))
     {
-        let message = format!("node `{node}` is in none of them");
-        return Err(ValidationError::at(steps!["cluster", "datacentres"], message));
+        bail_at!(steps!["cluster", "datacentres"], "node `{node}` is in none of them");
     }
     if cluster.wan.is_some() && cluster.datacentres.len() < 2 {
         return Err(ValidationError::at(
@@ -127,12 +128,11 @@ fn validate_places(
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
         if !is_plain || !(1..=64).contains(&name.len()) {
-            let message = format!("a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
-            return Err(ValidationError::at(at, message));
+            bail_at!(at, "a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
         }
         let at = [at, &[name.as_str().into()]].concat();
         if nodes.is_empty() {
-            return Err(ValidationError::at(&at, "names no node"));
+            bail_at!(&at, "names no node");
         }
         known_nodes(suite, nodes, &at)?;
         for (index, node) in nodes.iter().enumerate() {

@@ -18,7 +18,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{PathSegment, Suite, ValidationError, known_nodes, steps};
+use super::{PathSegment, Suite, ValidationError, bail_at, known_nodes, steps};
 use crate::schema::values::{HostName, HostOrCommand};
 
 /// The forms of a host's name, for messages.
@@ -188,10 +188,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
         return Err(error.help("either all nodes run on hosts, or none"));
     }
     if let Some((key, _)) = suite.cluster.permanent_impairments().next() {
-        return Err(ValidationError::at(
-            steps!["cluster", key],
-            "links between hosts cannot be impaired",
-        ));
+        bail_at!(steps!["cluster", key], "links between hosts cannot be impaired");
     }
     Ok(())
 }
@@ -200,17 +197,14 @@ fn validate_host(host: &Host, at: &[PathSegment]) -> Result<(), ValidationError>
     let below = |key: &str| [at, &[key.into()]].concat();
     if let Via::Command(words) = &host.via {
         if words.is_empty() {
-            return Err(ValidationError::at(&below("via"), "names no command"));
+            bail_at!(&below("via"), "names no command");
         }
         if !host.options.is_empty() {
-            return Err(ValidationError::at(&below("options"), "belong in the command of `via`"));
+            bail_at!(&below("options"), "belong in the command of `via`");
         }
     }
     if host.directory.as_ref().is_some_and(|it| !it.starts_with('/') || it.contains('\n')) {
-        return Err(ValidationError::at(
-            &below("directory"),
-            "must be an absolute path on one line",
-        ));
+        bail_at!(&below("directory"), "must be an absolute path on one line");
     }
     Ok(())
 }

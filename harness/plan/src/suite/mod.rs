@@ -72,6 +72,7 @@ pub use validate::{
     validate_faults, validate_with_optional_workloads,
 };
 pub use validation_error::ValidationError;
+pub(crate) use validation_error::bail_at;
 use workloads::WorkloadSpec;
 
 use crate::configuration::Weights;

@@ -2,7 +2,9 @@
 
 use itertools::Itertools as _;
 
-use super::{NODES_MAX, PathSegment, Placement, Suite, ValidationError, different_nodes, steps};
+use super::{
+    NODES_MAX, PathSegment, Placement, Suite, ValidationError, bail_at, different_nodes, steps,
+};
 use crate::targets::NodeGroup;
 
 impl Suite {
@@ -61,19 +63,13 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
         if name.is_empty() && role.receives_faults() && suite.groups().len() > 1
             || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
         {
-            return Err(ValidationError::at(
-                &below("name"),
-                "must consist of letters, digits, `-` and `_`",
-            ));
+            bail_at!(&below("name"), "must consist of letters, digits, `-` and `_`");
         }
         if !name.is_empty() && roles[..index].iter().any(|it| it.name == *name) {
-            return Err(ValidationError::at(
-                &below("name"),
-                format!("two roles are named `{name}`"),
-            ));
+            bail_at!(&below("name"), "two roles are named `{name}`");
         }
         if nodes.is_empty() {
-            return Err(ValidationError::at(&below("nodes"), "names no node"));
+            bail_at!(&below("nodes"), "names no node");
         }
         if !role.receives_faults() {
             validate_support_nodes(suite, nodes, &below("nodes"))?;
@@ -81,21 +77,18 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
         }
         different_nodes(suite, nodes, &below("nodes"))?;
         if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
-            return Err(ValidationError::at(&below("nodes"), format!("{node} already has a role")));
+            bail_at!(&below("nodes"), "{node} already has a role");
         }
         if !suite.member_names().iter().any(|it| nodes.contains(it)) {
-            return Err(ValidationError::at(
-                &below("nodes"),
-                "has only spare nodes, which have no members to join",
-            ));
+            bail_at!(&below("nodes"), "has only spare nodes, which have no members to join");
         }
         unassigned.retain(|it| !nodes.contains(it));
     }
     if let Some(node) = unassigned.first() {
-        return Err(ValidationError::at(at, format!("{node} has no role")));
+        bail_at!(at, "{node} has no role");
     }
     if !roles.iter().any(|it| it.serves_clients) {
-        return Err(ValidationError::at(at, "no role serves clients"));
+        bail_at!(at, "no role serves clients");
     }
     Ok(())
 }
@@ -106,23 +99,17 @@ fn validate_support_nodes(
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if !suite.cluster.hosts.is_empty() || !suite.cluster.target().info.needs_sandbox {
-        return Err(ValidationError::at(
-            at,
-            "a role without faults needs network namespaces on this machine",
-        ));
+        bail_at!(at, "a role without faults needs network namespaces on this machine");
     }
     let all = [suite.node_names(), suite.support_names()].concat();
     if all.len() > NODES_MAX {
-        return Err(ValidationError::at(
-            at,
-            format!("there are more than {NODES_MAX} nodes in all"),
-        ));
+        bail_at!(at, "there are more than {NODES_MAX} nodes in all");
     }
     for node in nodes {
         if node.trim_matches('.').is_empty()
             || !node.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
         {
-            return Err(ValidationError::at(at, format!("`{node}` cannot name a directory")));
+            bail_at!(at, "`{node}` cannot name a directory");
         }
         if all.iter().filter(|it| *it == node).count() > 1 {
             return Err(ValidationError::at(at, format!("there is another node {node}"))

@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DURATION_MAX, Suite, ValidationError, maybe_duration, one_second, steps};
+use super::{DURATION_MAX, Suite, ValidationError, bail_at, maybe_duration, one_second, steps};
 use crate::fault::FaultTag;
 use crate::schema::values::DurationText;
 use crate::targets::Capability;
@@ -155,10 +155,7 @@ impl Timeouts {
         let timeouts = [startup, setup, command, connect, final_reads, warm_up, recovery];
         for (name, timeout) in names.into_iter().zip(timeouts) {
             if timeout.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-                return Err(ValidationError::at(
-                    steps!["timeouts", name],
-                    "must be above zero and at most 7 days",
-                ));
+                bail_at!(steps!["timeouts", name], "must be above zero and at most 7 days");
             }
         }
         Ok(())

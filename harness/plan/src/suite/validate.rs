@@ -9,7 +9,7 @@ use workloads::WorkloadSpec;
 
 use super::{
     ArrivalProcess, HIGHEST_OPEN, NODES_MAX, PathSegment, Placement, Rate, Suite, ValidationError,
-    datacentres, hosts, known_datacentre, quorums, roles, steps,
+    bail_at, datacentres, hosts, known_datacentre, quorums, roles, steps,
 };
 use crate::promises;
 use crate::targets::{Capability, fatal_patterns};
@@ -27,10 +27,7 @@ pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
-        return Err(ValidationError::at(
-            steps!["workloads"],
-            "without a workload there is nothing to check",
-        ));
+        bail_at!(steps!["workloads"], "without a workload there is nothing to check");
     }
     validate_with_optional_workloads(suite)
 }
@@ -39,8 +36,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
     let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
-        let message = format!("have more than {ALL_CLIENTS_MAX} clients in all");
-        return Err(ValidationError::at(steps!["workloads"], message));
+        bail_at!(steps!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
     }
     validate_cluster(suite)?;
     validate_workloads(suite)?;
@@ -48,13 +44,10 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationE
     validate_phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-        return Err(ValidationError::at(
-            steps!["must-elect-within"],
-            "must be above zero and at most 7 days",
-        ));
+        bail_at!(steps!["must-elect-within"], "must be above zero and at most 7 days");
     }
     if suite.background_work.is_some_and(|it| it > DURATION_MAX) {
-        return Err(ValidationError::at(steps!["background-work"], "must be at most 7 days"));
+        bail_at!(steps!["background-work"], "must be at most 7 days");
     }
     if suite.must_recover && !suite.expects_recovery() {
         let error =
@@ -122,10 +115,7 @@ fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     if let Some((path, _, needed)) =
         keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
     {
-        return Err(ValidationError::at(
-            path,
-            format!("needs a target with {}, not {name}", needed.description()),
-        ));
+        bail_at!(path, "needs a target with {}, not {name}", needed.description());
     }
     for (index, load) in suite.workloads.iter().enumerate() {
         if let Err(error) = workloads::connector(&*load.workload.build(), &*target.info.driver, &[])
@@ -199,10 +189,7 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
             && (spec != spec.without_command()
                 || suite.all_groups().iter().all(|it| it.image.is_none()))
         {
-            return Err(ValidationError::at(
-                at,
-                "needs `directory`, or else nodes in images and no `check-command`",
-            ));
+            bail_at!(at, "needs `directory`, or else nodes in images and no `check-command`");
         }
         if load.clients == 0 || load.clients > CLIENTS_MAX {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
@@ -212,8 +199,7 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
             return Err(ValidationError::at(steps!["workloads", index, "abandon"], message));
         }
         if load.timeout.is_zero() {
-            let message = "must be greater than zero";
-            return Err(ValidationError::at(steps!["workloads", index, "timeout"], message));
+            bail_at!(steps!["workloads", index, "timeout"], "must be greater than zero");
         }
         if let Some(message) = load.rate.as_ref().and_then(Rate::validation_message) {
             return Err(ValidationError::at(steps!["workloads", index, "rate"], message));
@@ -221,19 +207,16 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
         if load.arrival_process() != ArrivalProcess::ClosedLoop {
             let at = steps!["workloads", index, "arrivals"];
             let Some(rate) = &load.rate else {
-                let message = "needs a `rate` to schedule operations";
-                return Err(ValidationError::at(at, message));
+                bail_at!(at, "needs a `rate` to schedule operations");
             };
             if rate.highest() > HIGHEST_OPEN {
-                let message =
-                    format!("needs a `rate` of at most {HIGHEST_OPEN} operations per second");
-                return Err(ValidationError::at(at, message));
+                bail_at!(at, "needs a `rate` of at most {HIGHEST_OPEN} operations per second");
             }
         }
         if let Placement::Nodes(nodes) = &load.placement {
             let at = steps!["workloads", index, "placement", "nodes"];
             if nodes.is_empty() {
-                return Err(ValidationError::at(at, "names no node"));
+                bail_at!(at, "names no node");
             }
             known_nodes(suite, nodes, at)?;
         }
@@ -254,18 +237,14 @@ fn validate_phases(suite: &Suite) -> Result<(), ValidationError> {
         ("quiesce", phases.quiesce),
     ] {
         if lasting > DURATION_MAX {
-            let message = format!("is longer than any run ({DURATION_MAX:?})");
-            return Err(ValidationError::at(steps!["phases", name], message));
+            bail_at!(steps!["phases", name], "is longer than any run ({DURATION_MAX:?})");
         }
     }
     if phases.faults.is_zero() && !suite.faults.is_empty() {
-        return Err(ValidationError::at(
-            steps!["phases", "faults"],
-            "is empty, but there are faults",
-        ));
+        bail_at!(steps!["phases", "faults"], "is empty, but there are faults");
     }
     if (phases.warm_up + phases.faults + phases.recovery).is_zero() {
-        return Err(ValidationError::at(steps!["phases"], "leaves no time for client operations"));
+        bail_at!(steps!["phases"], "leaves no time for client operations");
     }
     if phases.quiesce.is_zero() {
         let message = "replicas need some time to converge before they are read";
@@ -290,15 +269,14 @@ fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
         );
     }
     if suite.phases.faults.is_zero() {
-        let message = "is empty, but members change only in this phase";
-        return Err(ValidationError::at(steps!["phases", "faults"], message));
+        bail_at!(steps!["phases", "faults"], "is empty, but members change only in this phase");
     }
     Ok(())
 }
 
 fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
     if suite.swarm && suite.faults.is_empty() {
-        return Err(ValidationError::at(steps!["swarm"], "a swarm needs faults to choose from"));
+        bail_at!(steps!["swarm"], "a swarm needs faults to choose from");
     }
     let mut faults = suite.faults.iter().enumerate();
     faults.try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
@@ -342,7 +320,7 @@ pub fn different_nodes(
     let mut named = BTreeSet::new();
     if let Some(index) = nodes.iter().position(|node| !named.insert(node)) {
         let at = [at, &[index.into()]].concat();
-        return Err(ValidationError::at(&at, format!("node `{}` is named twice", nodes[index])));
+        bail_at!(&at, "node `{}` is named twice", nodes[index]);
     }
     Ok(())
 }

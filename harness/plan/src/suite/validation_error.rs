@@ -52,3 +52,11 @@ impl ValidationError {
 macro_rules! steps {
     ($($step:expr),*) => { &[$($crate::suite::PathSegment::from($step)),*] };
 }
+
+/// Returns early with a [`ValidationError`] at `path`, like `anyhow::bail!`. The other arguments are those of `format!`.
+macro_rules! bail_at {
+    ($path:expr, $($message:tt)+) => {
+        return Err($crate::suite::ValidationError::at($path, format!($($message)+)))
+    };
+}
+pub(crate) use bail_at;
