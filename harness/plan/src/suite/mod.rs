@@ -56,7 +56,7 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration
 pub use locate::PathSegment;
 pub use placement::Placement;
 pub use planted_bug::PlantedBug;
-pub use rate::{HIGHEST_OPEN, Moment, Rate};
+pub use rate::{ArrivalProcess, HIGHEST_OPEN, Moment, Rate};
 use results::known::KnownFailure;
 pub use sandbox::network::NODES_MAX;
 use schemars::JsonSchema;
@@ -306,29 +306,6 @@ pub struct Load {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1))]
     pub abandon: Option<f64>,
-}
-
-/// When the next operation of a group of clients begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum ArrivalProcess {
-    /// An open loop: at even intervals, whether or not earlier operations have ended.
-    Constant,
-    /// An open loop: at random intervals, as independent users cause them.
-    Poisson,
-    /// Each client waits until its last operation has ended, and for its part of the rate.
-    ClosedLoop,
-}
-
-impl Load {
-    /// Returns when the next operation of these clients begins.
-    pub fn arrival_process(&self) -> ArrivalProcess {
-        self.arrivals.unwrap_or(match &self.rate {
-            Some(rate) if rate.highest() <= HIGHEST_OPEN => ArrivalProcess::Constant,
-            // A higher rate is another way to say "as fast as possible".
-            _ => ArrivalProcess::ClosedLoop,
-        })
-    }
 }
 
 /// Duration of each phase of the run.

@@ -17,6 +17,7 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::Load;
 use crate::schema::values::RateRamp;
 
 /// The lowest rate. Fewer operations give the checkers nothing to check.
@@ -38,6 +39,29 @@ pub enum Rate {
 /// A time since clients began to work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Moment(#[serde(with = "duration")] pub Duration);
+
+/// When the next operation of a group of clients begins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ArrivalProcess {
+    /// An open loop: at even intervals, whether or not earlier operations have ended.
+    Constant,
+    /// An open loop: at random intervals, as independent users cause them.
+    Poisson,
+    /// Each client waits until its last operation has ended, and for its part of the rate.
+    ClosedLoop,
+}
+
+impl Load {
+    /// Returns when the next operation of these clients begins.
+    pub fn arrival_process(&self) -> ArrivalProcess {
+        self.arrivals.unwrap_or(match &self.rate {
+            Some(rate) if rate.highest() <= HIGHEST_OPEN => ArrivalProcess::Constant,
+            // A higher rate is another way to say "as fast as possible".
+            _ => ArrivalProcess::ClosedLoop,
+        })
+    }
+}
 
 impl Rate {
     /// Returns why these rates are impossible.
