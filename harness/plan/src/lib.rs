@@ -1,14 +1,14 @@
-//! The plan of a run: every random choice, made before any process starts.
+//! Parses and validates suites, draws plans from them, and defines the traits of targets and faults.
 //!
-//! A plan follows from a suite and a seed. It lists the nodes that each client uses, and each fault
-//! with its nodes, time and duration. It is written to `plan.yaml` before anything else, and that
-//! file is enough to repeat the run. The operations of clients are not listed, but are determined
+//! A [`Plan`] holds every random choice of a run, made from a suite and a seed before any process starts: the
+//! nodes that each client uses, and each fault with its nodes, time and duration. It is written to `plan.yaml`
+//! first, and that file is enough to repeat the run. The operations of clients are not listed, but are determined
 //! too: generators draw from named streams of the same seed.
 
+mod checkers;
 pub mod configuration;
 pub mod fault;
 pub mod migration;
-mod promises;
 pub mod references;
 pub mod registry;
 pub mod scale;
@@ -28,6 +28,7 @@ extern crate self as plan;
 
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -36,7 +37,7 @@ pub use sandbox::network::{grudge, impairment};
 pub use sandbox::seed;
 use serde::{Deserialize, Serialize};
 
-pub use self::promises::{checkable_promises, promises};
+pub use self::checkers::{checkable_promises, promises};
 use crate::fault::FaultTag;
 use crate::schedule::PlannedFault;
 use crate::script::ScriptLine;
@@ -51,7 +52,7 @@ pub struct Plan {
     pub format: Format,
     /// Random seed; with the suite it determines the whole plan.
     pub seed: u64,
-    /// The suite that was asked for.
+    /// The suite from which the plan was drawn.
     pub suite: Suite,
     /// The clients of all workloads, ordered by number.
     pub clients: Vec<PlannedClient>,
@@ -137,7 +138,7 @@ impl Plan {
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
-        let clients = clients(&suite, Seed(seed));
+        let clients = place_clients(&suite, Seed(seed));
         let (faults, unplaced) = schedule::draw(&suite, Seed(seed));
         Plan {
             format: Format(Plan::FORMAT),
@@ -156,7 +157,7 @@ impl Plan {
     pub fn parse(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let text = &*references::resolve(text, Plan::BYTES_MAX);
         Plan::parse_resolved(name, text).or_else(|error| {
-            let migrated = crate::migration::migrate(text).ok_or(error)?;
+            let migrated = migration::migrate(text).ok_or(error)?;
             let mut plan = Plan::parse_resolved(name, &migrated.text)?;
             migrated.complete(&mut plan);
             Ok(plan)
@@ -166,7 +167,7 @@ impl Plan {
     fn parse_resolved(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
-        validate::validate(&plan).map_err(|mistake| SuiteError::meaning(name, text, mistake))?;
+        validate::validate(&plan).map_err(|error| SuiteError::meaning(name, text, error))?;
         references::register_names(&plan.suite);
         Ok(plan)
     }
@@ -192,22 +193,13 @@ impl Plan {
 
     /// Returns a one-line summary: numbers of nodes and clients, working time, faults by kind.
     pub fn headline(&self) -> String {
-        let mut kinds = std::collections::BTreeMap::<&str, usize>::new();
-        for fault in &self.faults {
-            *kinds.entry(fault.act.kind()).or_default() += 1;
-        }
-        let faults = match kinds.len() {
-            0 => "no faults".to_owned(),
-            _ => kinds
-                .iter()
-                .map(|(kind, count)| {
-                    // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
-                    let is_as_it_is = *count == 1 || kind.ends_with('s');
-                    format!("{count} {kind}{}", if is_as_it_is { "" } else { "s" })
-                })
-                .collect::<Vec<_>>()
-                .join(", "),
-        };
+        let kinds = self.faults.iter().map(|it| it.act.kind()).sorted().dedup_with_count();
+        let mut counts = kinds.map(|(count, kind)| {
+            // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
+            format!("{count} {kind}{}", if count == 1 || kind.ends_with('s') { "" } else { "s" })
+        });
+        let faults =
+            if self.faults.is_empty() { "no faults".to_owned() } else { counts.join(", ") };
         let nodes = self.suite.cluster.nodes;
         format!(
             "{nodes} node{}, {} clients, {:?} of work, {faults}",
@@ -219,9 +211,9 @@ impl Plan {
 }
 
 /// Assigns nodes to every client of every workload.
-fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
+fn place_clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
     let mut rng = seed.stream("placement");
-    let mut seated = Vec::new();
+    let mut clients = Vec::new();
     for (workload, load) in suite.workloads.iter().enumerate() {
         // By chance all clients could be at replicas, where none would write.
         let is_spread = load.placement == Placement::Any
@@ -236,10 +228,10 @@ fn clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
                     vec![names[number as usize % names.len()].clone()]
                 }
             };
-            seated.push(PlannedClient { client: seated.len() as u32, workload, nodes });
+            clients.push(PlannedClient { client: clients.len() as u32, workload, nodes });
         }
     }
-    seated
+    clients
 }
 
 /// Returns `items` in an order drawn from `rng`.
@@ -250,7 +242,7 @@ pub fn shuffled(items: &[String], rng: &mut ChaCha8Rng) -> Vec<String> {
 }
 
 /// Returns a random duration between half of `mean` and one and a half times `mean`.
-pub(crate) fn around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
+pub(crate) fn random_around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
     let micros = mean.as_micros() as u64;
     Duration::from_micros(rng.random_range(micros / 2..=micros + micros / 2))
 }

@@ -100,6 +100,7 @@ impl Timeline {
         self.steps.first().map(|(at, _)| *at)
     }
 
+    /// Returns the next step without removing it.
     pub fn next_step(&self) -> Option<TimelineStep> {
         self.steps.first().map(|(_, step)| *step)
     }
@@ -111,8 +112,8 @@ impl Timeline {
         if let TimelineStep::Begin(fault) = step {
             self.waiting.retain(|waiting| waiting.fault != fault);
             if let Some(&(end, lasting)) = self.ends.get(&fault) {
-                let least = (now + lasting / 2).min(self.faults.end);
-                self.end_at(fault, end.max(least));
+                let earliest_end = (now + lasting / 2).min(self.faults.end);
+                self.end_at(fault, end.max(earliest_end));
             }
         }
         Some(step)

@@ -1,40 +1,38 @@
 //! Validates a plan, which may have been edited by hand.
 //!
-//! A drawn plan is valid by construction. A mistake made while editing one, such as leaving out
+//! A drawn plan is valid by construction. An error made while editing one, such as leaving out
 //! faults or moving them, is reported with line and column before anything starts.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-use super::Plan;
-use crate::configuration;
 use crate::schedule::PlannedFault;
-use crate::suite::validate::validate_with_optional_workloads;
-use crate::suite::{ValidationError, known_nodes, roles, steps};
+use crate::suite::{
+    ValidationError, bail_at, known_nodes, roles, steps, validate_with_optional_workloads,
+};
+use crate::{Plan, configuration};
 
 /// Limits the number of connections, because each copy has its own.
 const COPIES_MAX: u32 = 1000;
 
-/// Returns the first mistake found, in the order of the file.
+/// Returns the first error found, in the order of the file.
 pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
-    validate_with_optional_workloads(&plan.suite).map_err(|mistake| mistake.below("suite"))?;
-    clients(plan)?;
+    validate_with_optional_workloads(&plan.suite).map_err(|error| error.below("suite"))?;
+    validate_clients(plan)?;
     let mut numbers = BTreeSet::new();
     for (index, fault) in plan.faults.iter().enumerate() {
         if !numbers.insert(fault.fault) {
-            let message = format!("duplicate fault number {}", fault.fault);
-            return Err(ValidationError::at(steps!["faults", index, "fault"], message));
+            bail_at!(steps!["faults", index, "fault"], "duplicate fault number {}", fault.fault);
         }
         fault.validate_leader(&plan.suite, steps!["faults", index])?;
         fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
-        when(plan, index, fault)?;
+        validate_times(plan, index, fault)?;
     }
-    reconfigurations(plan)?;
-    script(plan)
+    validate_reconfigurations(plan)?;
+    validate_script(plan)
 }
 
 /// Checks that each reconfiguration leads to a configuration that nodes accept.
-fn reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults);
     sequence.map(drop).map_err(|(index, why)| {
         why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
@@ -43,13 +41,12 @@ fn reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
 
 /// Checks that each line of the script uses an existing client, and a key of that client's
 /// workload.
-fn script(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
-        let message = format!("must be from 1 to {COPIES_MAX}, not {}", plan.copies);
-        return Err(ValidationError::at(steps!["copies"], message));
+        bail_at!(steps!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);
     }
     if plan.copies > 1 && plan.script.is_empty() {
-        return Err(ValidationError::at(steps!["copies"], "there is no script to play"));
+        bail_at!(steps!["copies"], "there is no script to play");
     }
     for (index, line) in plan.script.iter().enumerate() {
         if line.at > plan.working_time() {
@@ -57,8 +54,7 @@ fn script(plan: &Plan) -> Result<(), ValidationError> {
             return Err(ValidationError::at(steps!["script", index, "at"], message));
         }
         let Some(client) = plan.clients.get(line.client as usize) else {
-            let message = format!("there is no client {}", line.client);
-            return Err(ValidationError::at(steps!["script", index, "client"], message));
+            bail_at!(steps!["script", index, "client"], "there is no client {}", line.client);
         };
         let keyspace = plan.suite.workloads[client.workload].workload.keyspace();
         if line.key.split_once(':').is_none_or(|(prefix, _)| prefix != keyspace) {
@@ -69,7 +65,7 @@ fn script(plan: &Plan) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn clients(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
     let (workloads, serving) = (plan.suite.workloads.len(), plan.suite.client_nodes());
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
@@ -83,7 +79,7 @@ fn clients(plan: &Plan) -> Result<(), ValidationError> {
         }
         let at = steps!["clients", index, "nodes"];
         if client.nodes.is_empty() {
-            return Err(ValidationError::at(at, "names no node"));
+            bail_at!(at, "names no node");
         }
         known_nodes(&plan.suite, &client.nodes, at)?;
         roles::require_client_nodes(&serving, &client.nodes, at)?;
@@ -93,14 +89,13 @@ fn clients(plan: &Plan) -> Result<(), ValidationError> {
 
 /// Checks that each fault begins and ends within the faults phase, so that all are healed
 /// afterwards.
-fn when(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
+fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {
-        let message = "must be greater than zero";
-        return Err(ValidationError::at(steps!["faults", index, "lasting"], message));
+        bail_at!(steps!["faults", index, "lasting"], "must be greater than zero");
     }
-    let ends: Option<Duration> = fault.at.checked_add(fault.lasting);
+    let ends = fault.at.checked_add(fault.lasting);
     if fault.at < begin || ends.is_none_or(|ends| ends > end) {
         let message = format!("is not within the faults phase, which is from {begin:?} to {end:?}");
         return Err(ValidationError::at(steps!["faults", index, "at"], message));

@@ -3,9 +3,9 @@
 //!
 //! A run starts with the configuration of its suite. Each [`Reconfiguration`] then changes the
 //! fields it names and leaves the others as they are. Which nodes hold a key follows from the
-//! configuration in force, so everything that depends on it (partitions around a key, the number of
-//! copies a checker expects) uses this module. The module `in_force` finds the configuration in
-//! force at a given time.
+//! active configuration, so everything that depends on it (partitions around a key, the number of
+//! copies a checker expects) uses this module. [`at`] finds the active configuration at a
+//! given time.
 //!
 //! ```text
 //! Suite -initial-> Configuration -after(Reconfiguration)-> Configuration -after(…)-> …
@@ -13,7 +13,7 @@
 //!
 //! *Invariant*: every node accepts a `Configuration` that `Configuration::after` returned.
 
-pub mod in_force;
+mod over_time;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,12 +22,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
-use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
+pub use self::over_time::{at, at_end, sequence};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
 
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
-
-pub use in_force::{at, at_end, sequence};
 
 /// Shares of the ring by node. A node that is not named has weight 1.
 pub type Weights = BTreeMap<String, u32>;
@@ -78,6 +77,7 @@ impl fmt::Display for Reconfiguration {
 /// The configuration of all nodes at one time of a run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Configuration {
+    /// The settings of each keyspace, by name.
     pub keyspaces: BTreeMap<String, Keyspace>,
     /// Share of the ring of every node.
     pub weights: Weights,
@@ -90,7 +90,9 @@ pub struct Configuration {
 /// Where a node is. Names that the suite does not give are empty.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Site {
+    /// The name of its data centre.
     pub datacentre: String,
+    /// The name of its rack.
     pub rack: String,
 }
 
@@ -105,7 +107,7 @@ pub struct InvalidConfiguration {
 }
 
 impl InvalidConfiguration {
-    /// Returns the mistake for a document in which the keyspaces are at this path.
+    /// Returns the error for a document in which the keyspaces are at this path.
     pub fn below(self, keyspaces: &[PathSegment]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
         ValidationError::at(&[keyspaces, &field].concat(), self.message)
@@ -116,8 +118,7 @@ impl Configuration {
     /// Returns the configuration that the members of `suite` are first started with.
     pub fn initial(suite: &Suite) -> Configuration {
         let members = suite.member_names().into_iter();
-        let weights = members.map(|node| (suite.weight(&node), node));
-        let weights = weights.map(|(weight, node)| (node, weight)).collect();
+        let weights = members.map(|node| (node.clone(), suite.weight(&node))).collect();
         let (keyspaces, sites) = (suite.cluster.keyspaces.clone(), suite.sites());
         Configuration { keyspaces, weights, sites, seeds: BTreeMap::new() }
     }
@@ -144,17 +145,17 @@ impl Configuration {
                 Err(InvalidConfiguration { keyspace: name.clone(), field, message })
             };
             if !(1..=members).contains(&n) {
-                let one = if has_centres { " in one data centre" } else { "" };
+                let scope = if has_centres { " in one data centre" } else { "" };
                 let message = format!(
-                    "n must be from 1 to the number of nodes that hold keys{one} ({members}), not {n}"
+                    "n must be from 1 to the number of nodes that hold keys{scope} ({members}), not {n}"
                 );
                 return refuse("n", message);
             }
             let all = self.replicas(n).iter().sum();
-            let most = if has_centres { "the replicas in all data centres" } else { "n" };
+            let limit_name = if has_centres { "the replicas in all data centres" } else { "n" };
             for (field, value) in [("r", r), ("w", w)] {
                 if value.of(all).is_none() {
-                    return refuse(field, format!("{field} must be from 1 to {most} ({all}), not {value}"));
+                    return refuse(field, format!("{field} must be from 1 to {limit_name} ({all}), not {value}"));
                 }
             }
             Ok(())
@@ -170,10 +171,8 @@ impl Configuration {
     pub(crate) fn centres(&self) -> BTreeMap<&str, Vec<&String>> {
         let mut centres = BTreeMap::<_, Vec<_>>::new();
         for (node, _) in self.weights.iter().filter(|(_, weight)| **weight > 0) {
-            centres
-                .entry(self.sites.get(node).map_or("", |it| &it.datacentre))
-                .or_default()
-                .push(node);
+            let centre = self.sites.get(node).map_or("", |it| &it.datacentre);
+            centres.entry(centre).or_default().push(node);
         }
         centres
     }
@@ -208,11 +207,9 @@ pub fn validate_weights(
 ) -> Result<(), ValidationError> {
     weights.iter().try_for_each(|(node, &weight)| {
         let at = [at, &[node.as_str().into()]].concat();
-        known_nodes(suite, std::slice::from_ref(node), &at)
-            .map_err(|mistake| mistake.up_to(&at))?;
+        known_nodes(suite, std::slice::from_ref(node), &at).map_err(|error| error.up_to(&at))?;
         if weight > WEIGHT_MAX {
-            let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(ValidationError::at(&at, message));
+            bail_at!(&at, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
         }
         Ok(())
     })

@@ -20,7 +20,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
+    /// Whether this is the default, which files omit.
     pub fn is_both(&self) -> bool {
         *self == Direction::Both
     }

@@ -1,5 +1,7 @@
 //! Selects the links that a network fault affects.
 
+use std::collections::BTreeSet;
+
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use sandbox::network::fabric::CLIENTS;
@@ -11,7 +13,7 @@ use super::{DrawContext, ProcessSpec};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 use crate::shuffled;
-use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
 
 /// Links and their impairment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -26,10 +28,10 @@ pub struct Impaired {
 /// Refuses an impairment that is impossible, or has no effect.
 pub fn validate_impairment(how: &Impairment, at: &[PathSegment]) -> Result<(), ValidationError> {
     if *how == Impairment::default() {
-        return Err(ValidationError::at(at, "has no effect on packets"));
+        bail_at!(at, "has no effect on packets");
     }
     let below = |name: &str| [at, &[name.into()]].concat();
-    how.validate().map_err(|nonsense| ValidationError::at(&below(nonsense.part), nonsense.why))
+    how.validate().map_err(|error| ValidationError::at(&below(error.part), error.why))
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
@@ -58,13 +60,13 @@ pub enum Shape {
 
 impl Shape {
     /// Returns the smallest number of nodes among which this shape cuts anything.
-    pub(crate) fn least_nodes(self) -> usize {
+    pub(crate) fn min_nodes(self) -> usize {
         if matches!(self, Shape::Bridge | Shape::MajorityRing) { 3 } else { 2 }
     }
 }
 
 /// Refuses [`Shape::Datacentre`] in a cluster that has no two data centres.
-fn have_datacentres(
+fn require_datacentres(
     shapes: &[Shape],
     suite: &Suite,
     at: &[PathSegment],
@@ -77,21 +79,21 @@ fn have_datacentres(
         .help("add to the cluster: datacentres: { east: [n1, n2], west: [n3, n4] }"))
 }
 
-/// Returns a cut of this shape between random nodes, or around a random data centre that is not lost at
+/// Returns a partition of this shape between random nodes, or around a random data centre that is not lost at
 /// that time.
-fn cut(shape: Shape, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
-    let all = scene.suite.node_names();
+fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
+    let all = context.suite.node_names();
     if shape != Shape::Datacentre {
-        return grudge(shape, &all, rng);
+        return draw_shape(shape, &all, rng);
     }
     let is_lost = |nodes: &[String]| {
-        scene.planned.iter().any(|other| {
+        context.planned.iter().any(|other| {
             let lost = other.act.changes_members() && other.act.holds() == nodes;
-            lost && scene.meets(other)
+            lost && context.meets(other)
         })
     };
     let mut centres: Vec<(&String, &Vec<String>)> =
-        scene.suite.cluster.datacentres.iter().collect();
+        context.suite.cluster.datacentres.iter().collect();
     if centres.iter().any(|(_, nodes)| !is_lost(nodes)) {
         centres.retain(|(_, nodes)| !is_lost(nodes));
     }
@@ -100,9 +102,9 @@ fn cut(shape: Shape, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
     Grudge::split(&[inside, outside])
 }
 
-/// Returns a cut of this shape, with `nodes` in a random order. *Requires* a shape other than
+/// Returns a partition of this shape, with `nodes` in a random order. *Requires* a shape other than
 /// [`Shape::Datacentre`].
-pub fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
+fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     let nodes = shuffled(nodes, rng);
     let (minority, majority) = nodes.split_at((nodes.len() - 1) / 2);
     match shape {
@@ -121,8 +123,8 @@ pub fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
             let links = nodes.iter().flat_map(|from| nodes.iter().map(move |to| (from, to)));
             let links: Vec<_> = links.filter(|(from, to)| from != to).collect();
             // At least one link is cut, because a fault must have an effect.
-            let surely = rng.random_range(0..links.len());
-            let cut = links.iter().enumerate().filter(|(at, _)| rng.random() || *at == surely);
+            let always_cut = rng.random_range(0..links.len());
+            let cut = links.iter().enumerate().filter(|(at, _)| rng.random() || *at == always_cut);
             cut.fold(Grudge::none(), |all, (_, (from, to))| {
                 all.union(&Grudge::one_way(&[(*from).clone()], &[(*to).clone()]))
             })
@@ -132,9 +134,13 @@ pub fn grudge(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
 
 /// The keys by which a network fault selects its links.
 pub struct LinkSelection<'a> {
+    /// The keys `nodes` and `at-once`, and the times.
     pub common: ProcessSpec,
+    /// The shapes to draw from.
     pub shapes: &'a [Shape],
+    /// Fixed sides of the partition, in place of shapes.
     pub groups: &'a [Vec<String>],
+    /// Which packets on these links are affected.
     pub direction: Direction,
     /// Whether the links are those between the clients and the chosen nodes.
     pub clients: bool,
@@ -152,7 +158,7 @@ impl<'a> LinkSelection<'a> {
         self.direction.is_both() || !self.common.at_once.is_one()
     }
 
-    /// `shapes_key` is the fault's name for `shapes`.
+    /// Refuses keys that contradict each other or the cluster. `shapes_key` is the fault's name for `shapes`.
     pub fn validate(
         &self,
         shapes_key: &str,
@@ -171,33 +177,27 @@ impl<'a> LinkSelection<'a> {
                 .help("`nodes` selects the nodes whose clients are affected"));
             }
             if !suite.cluster.hosts.is_empty() {
-                return Err(ValidationError::at(
-                    &below("clients"),
-                    "needs all nodes on this machine",
-                ));
+                bail_at!(&below("clients"), "needs all nodes on this machine");
             }
             return Ok(());
         }
         if suite.cluster.nodes < 2 {
-            return Err(ValidationError::at(at, "a single node has no links"));
+            bail_at!(at, "a single node has no links");
         }
         if !groups.is_empty() && (!shapes.is_empty() || !nodes.is_empty()) {
             let other = if nodes.is_empty() { shapes_key } else { "nodes" };
-            return Err(ValidationError::at(at, format!("takes `{other}` or `groups`, not both")));
+            bail_at!(at, "takes `{other}` or `groups`, not both");
         }
         if !at_once.is_one() && (!shapes.is_empty() || !groups.is_empty()) {
-            return Err(ValidationError::at(
+            bail_at!(
                 &below("at-once"),
-                "has no effect, because the shape or the groups decide the sides",
-            ));
+                "has no effect, because the shape or the groups decide the sides"
+            );
         }
+        let node_count = self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len());
         for (index, shape) in shapes.iter().enumerate() {
             let why = match shape {
-                _ if self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len())
-                    < shape.least_nodes() =>
-                {
-                    "needs at least three nodes"
-                }
+                _ if node_count < shape.min_nodes() => "needs at least three nodes",
                 Shape::Shatter
                 | Shape::Bridge
                 | Shape::MajorityRing
@@ -220,8 +220,8 @@ impl<'a> LinkSelection<'a> {
                 why,
             ));
         }
-        have_datacentres(shapes, suite, &below(shapes_key))?;
-        groups_are_apart(suite, groups, &below("groups"))
+        require_datacentres(shapes, suite, &below(shapes_key))?;
+        validate_groups(suite, groups, &below("groups"))
     }
 
     /// Returns the selected nodes if a shape splits them among themselves: all nodes, or several named ones of a
@@ -236,44 +236,40 @@ impl<'a> LinkSelection<'a> {
     pub fn draw(
         &self,
         shape: Option<Shape>,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Grudge {
-        let all = scene.suite.node_names();
+        let all = context.suite.node_names();
         match (shape, &self.common.nodes[..]) {
             _ if self.clients => {
                 let mut common = self.common.clone();
                 if common.nodes.is_empty() {
-                    common.nodes = scene.suite.client_nodes();
+                    common.nodes = context.suite.client_nodes();
                 }
                 self.direction
-                    .between(&common.victims(&scene.unreserved(), rng), &[CLIENTS.to_owned()])
+                    .between(&common.victims(&context.unreserved(), rng), &[CLIENTS.to_owned()])
             }
             _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
             _ if let [first, others @ ..] = self.groups => {
                 self.direction.between(first, &others.concat())
             }
             (None, _) => {
-                self.direction.between(&self.common.victims(&scene.unreserved(), rng), &all)
+                self.direction.between(&self.common.victims(&context.unreserved(), rng), &all)
             }
-            (Some(shape), []) => self.direction.orient(cut(shape, scene, rng), None),
+            (Some(shape), []) => self.direction.orient(draw_partition(shape, context, rng), None),
             (Some(shape), _)
-                if let Some(nodes) = self.subset(scene.suite, scene.follows_leader) =>
+                if let Some(nodes) = self.subset(context.suite, context.follows_leader) =>
             {
-                self.direction.orient(grudge(shape, &nodes, rng), None)
+                self.direction.orient(draw_shape(shape, &nodes, rng), None)
             }
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
                 // A node is in a minority only among its own replicas.
-                let role = scene
-                    .suite
-                    .groups()
-                    .into_iter()
-                    .find(|it| it.contains(node))
-                    .map(|it| it.nodes);
+                let groups = context.suite.groups();
+                let role = groups.into_iter().find(|it| it.contains(node)).map(|it| it.nodes);
                 let role =
-                    role.filter(|it| shape != Shape::Isolate && it.len() >= shape.least_nodes());
-                let links = grudge(shape, &role.unwrap_or(all), rng);
+                    role.filter(|it| shape != Shape::Isolate && it.len() >= shape.min_nodes());
+                let links = draw_shape(shape, &role.unwrap_or(all), rng);
                 let links = links.renamed(swap(most_affected(&links).unwrap_or(node), node));
                 self.direction.orient(links, Some(node))
             }
@@ -315,26 +311,23 @@ pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
     }
 }
 
-fn groups_are_apart(
+fn validate_groups(
     suite: &Suite,
     groups: &[Vec<String>],
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if groups.len() == 1 {
-        return Err(ValidationError::at(at, "a partition needs at least two groups"));
+        bail_at!(at, "a partition needs at least two groups");
     }
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = BTreeSet::new();
     for (number, group) in groups.iter().enumerate() {
         let at = [at, &[number.into()]].concat();
         if group.is_empty() {
-            return Err(ValidationError::at(&at, "names no node"));
+            bail_at!(&at, "names no node");
         }
         known_nodes(suite, group, &at)?;
-        if let Some(twice) = group.iter().find(|node| !seen.insert(node.as_str())) {
-            return Err(ValidationError::at(
-                &at,
-                format!("node `{twice}` appears in the groups twice"),
-            ));
+        if let Some(duplicate) = group.iter().find(|node| !seen.insert(node.as_str())) {
+            bail_at!(&at, "node `{duplicate}` appears in the groups twice");
         }
     }
     Ok(())
@@ -355,7 +348,7 @@ mod tests {
         for shape in [Halves, Isolate, Shatter, OneWay, Bridge, MajorityRing, Random, Swizzle] {
             for seed in 0..50 {
                 let mut rng = Seed(seed).stream("shapes");
-                let cut = grudge(shape, &names(shape.least_nodes()), &mut rng);
+                let cut = draw_shape(shape, &names(shape.min_nodes()), &mut rng);
                 assert!(!cut.is_empty(), "{shape:?} with seed {seed}");
             }
         }

@@ -3,10 +3,10 @@
 //! A plan cannot know the members at the time of such a fault, because a change takes as long as it
 //! has to move data, and waits for nodes that other faults hold. So an act lists its candidates
 //! in an order drawn from the seed, and when the fault begins, the first of them is chosen for which
-//! the change is possible (`Act::chosen`). If there is none, the fault waits, and is called off at
+//! the change is possible (`Act::chosen`). If there is none, the fault waits, and is cancelled at
 //! its planned end.
 //!
-//! These faults hold no process: others may kill, stop or cut off any node during a change.
+//! These faults hold no process: others may kill, pause or partition any node during a change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,6 +47,7 @@ impl MembershipSnapshot {
         others + usize::from(weight > 0) >= self.replicas
     }
 
+    /// Returns those of `nodes` that are members and not busy.
     pub fn free_members<'a>(&'a self, nodes: &'a [String]) -> impl Iterator<Item = &'a String> {
         nodes.iter().filter(|node| self.weights.contains_key(*node) && !self.busy.contains(*node))
     }
@@ -56,6 +57,7 @@ impl MembershipSnapshot {
         self.free_members(nodes).find(|node| self.suffices_with(node, 0))
     }
 
+    /// Returns the first spare node among `nodes`.
     pub fn spare(&self, nodes: &[String]) -> Result<String, String> {
         let spare = nodes.iter().find(|node| self.spares.contains_key(*node));
         spare.cloned().ok_or_else(|| "there is no spare node".to_owned())
@@ -68,6 +70,7 @@ impl PlannedFault {
     ///
     /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
     /// restart it before this one has ended.
+    #[must_use]
     pub fn among_members(
         &self,
         now: &MembershipSnapshot,
@@ -82,17 +85,18 @@ impl PlannedFault {
             now.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
         let mut act = self.act.clone();
         for spare in now.spares.keys() {
-            let own = if act.changes_members() { act.subjects.to_vec() } else { act.nodes.clone() };
+            let targeted =
+                if act.changes_members() { act.subjects.clone() } else { act.nodes.clone() };
             let links = act.links.as_ref();
             let is_member = |node: &str| !now.spares.contains_key(node);
-            let is_idle =
+            let has_no_effect =
                 links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_free = |node: &&&String| {
                 links.is_some()
-                    || !own.contains(node) && !now.busy.contains(**node) && !is_reserved(node)
+                    || !targeted.contains(node) && !now.busy.contains(**node) && !is_reserved(node)
             };
             let free: Vec<&&String> = members.iter().filter(is_free).collect();
-            if own.contains(spare) && is_idle && !free.is_empty() {
+            if targeted.contains(spare) && has_no_effect && !free.is_empty() {
                 act = act.swapped(spare, free[self.fault as usize % free.len()]);
             }
         }

@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
 
-use crate::around;
-use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError};
+use crate::random_around;
+use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError, bail_at};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
 /// The shortest mean time from the begin of one fault to the begin of the next.
-const ROUND_MIN: Duration = Duration::from_millis(10);
+const PERIOD_MIN: Duration = Duration::from_millis(10);
 
 /// Declares the options of a fault: its own keys, and those that select its nodes and times.
 ///
@@ -123,12 +123,14 @@ pub struct Pace {
     pub lasting: Duration,
 }
 
-/// A period in which a fault is in force.
+/// A period in which a fault is active.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultPeriod {
     /// Begin, since the start of the run. With `after_operations`, the latest begin.
     pub at: Duration,
+    /// The length of the period.
     pub lasting: Duration,
+    /// The number of client operations after which it begins early.
     pub after_operations: Option<u64>,
 }
 
@@ -146,8 +148,8 @@ impl Pace {
         let mut windows = Vec::new();
         let mut now = begin;
         loop {
-            let at = now + around(every, rng);
-            let lasting = around(lasting, rng);
+            let at = now + random_around(every, rng);
+            let lasting = random_around(lasting, rng);
             if at + lasting > end {
                 return windows;
             }
@@ -157,6 +159,7 @@ impl Pace {
     }
 
     /// Returns this pace `times` as fast, if the fault comes repeatedly.
+    #[must_use]
     pub fn hastened(self, times: f64) -> Pace {
         let Some(every) = self.every else { return self };
         let lasting = self.lasting.div_f64(times).max(FAULT_MIN);
@@ -175,31 +178,29 @@ impl Pace {
             ));
         }
         if self.lasting < FAULT_MIN {
-            let message = format!("is too short to have an effect: at least {FAULT_MIN:?}");
-            return Err(ValidationError::at(&below("lasting"), message));
+            bail_at!(&below("lasting"), "is too short to have an effect: at least {FAULT_MIN:?}");
         }
-        if self.every.is_some_and(|every| every + self.lasting < ROUND_MIN) {
-            let message = format!("repeats more often than every {ROUND_MIN:?}");
-            return Err(ValidationError::at(&below("every"), message));
+        if self.every.is_some_and(|every| every + self.lasting < PERIOD_MIN) {
+            bail_at!(&below("every"), "repeats more often than every {PERIOD_MIN:?}");
         }
         let begin = self.every.or(self.at);
         for (name, duration) in
             [("every", self.every), ("at", self.at), ("lasting", Some(self.lasting))]
         {
             if duration.is_some_and(|duration| duration > DURATION_MAX) {
-                let message = format!("is longer than any run ({DURATION_MAX:?})");
-                return Err(ValidationError::at(&below(name), message));
+                bail_at!(&below(name), "is longer than any run ({DURATION_MAX:?})");
             }
         }
         let phase = suite.phases.faults;
-        let whole = begin.unwrap_or_default() + self.lasting;
+        let total = begin.unwrap_or_default() + self.lasting;
         // Times and durations of repeated faults are drawn up to half as long again as their means.
-        let (words, room) = match self.every {
-            Some(_) => ("1.5 × (every + lasting)", whole.mul_f64(1.5)),
-            None => ("its end", whole),
+        let (label, needed) = match self.every {
+            Some(_) => ("1.5 × (every + lasting)", total.mul_f64(1.5)),
+            None => ("its end", total),
         };
-        if room > phase {
-            let message = format!("{words} is {room:?}: longer than the faults phase ({phase:?})");
+        if needed > phase {
+            let message =
+                format!("{label} is {needed:?}: longer than the faults phase ({phase:?})");
             return Err(ValidationError::at(at, message)
                 .help("raise phases.faults, or lower every or lasting"));
         }

@@ -6,14 +6,17 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::FaultSpec;
-use crate::suite::{PathSegment, Suite, ValidationError, lacks};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, lacks};
 use crate::targets::Capability;
 
 /// One word in a list of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Selector<'a> {
+    /// A node by its name.
     Node(&'a str),
+    /// `role:NAME`: all nodes of a role.
     Role(&'a str),
+    /// `all`: every node.
     All,
     /// `leader`, or with a role, `leader:shard1`.
     State(NodeState, Option<&'a str>),
@@ -22,17 +25,24 @@ pub enum Selector<'a> {
 /// Nodes that are known only during the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
+    /// The current leader.
     Leader,
+    /// One node that does not lead.
     Follower,
+    /// All nodes that do not lead.
     Followers,
     /// All but `leader` and `follower`, or all but `first` and `second`.
     Others,
+    /// The first node in a scenario's order, whether or not it leads.
     First,
+    /// The second node in that order.
     Second,
+    /// The node that won the last `await: new-leader`.
     NewLeader,
 }
 
 impl<'a> Selector<'a> {
+    /// Parses `word`. Any word that is not a keyword is a node's name.
     pub fn parse(word: &'a str) -> Selector<'a> {
         let (head, role) =
             word.split_once(':').map_or((word, None), |(head, role)| (head, Some(role)));
@@ -65,7 +75,7 @@ pub(crate) fn refers_to_leader(word: &str) -> bool {
 }
 
 /// Returns the first role that `words` name as in `leader:ROLE`.
-pub fn leader_role(words: &[String]) -> Option<&str> {
+pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
     words.iter().find_map(|word| match Selector::parse(word) {
         Selector::State(_, role) => role,
         _ => None,
@@ -84,11 +94,13 @@ pub fn require_leader(suite: &Suite, at: &[PathSegment]) -> Result<(), Validatio
 /// The nodes that selectors stand for.
 #[derive(Clone, Debug, Default)]
 pub struct Bindings {
+    /// The nodes that `all` selects.
     pub all: Vec<String>,
     /// The nodes that states select from. If any selector refers to the leader, that is the first.
     pub order: Vec<String>,
     /// How many nodes at the end of `order` are in roles that have another leader.
     pub led_by_others: usize,
+    /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
     /// All nodes that led at the last `await: leader`. A sharded cluster has several.
     pub leaders: Vec<String>,
@@ -123,7 +135,7 @@ impl Bindings {
         for (index, word) in words.iter().enumerate() {
             let at = &[at, &[index.into()]].concat();
             if words[..index].contains(word) {
-                return Err(ValidationError::at(at, format!("node `{word}` is named twice")));
+                bail_at!(at, "node `{word}` is named twice");
             }
             nodes.extend(self.resolve(word, suite, at)?);
         }
@@ -181,10 +193,7 @@ impl Bindings {
             NodeState::Others => self.order.get(2..),
             NodeState::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             NodeState::NewLeader => {
-                return Err(ValidationError::at(
-                    at,
-                    "`new-leader` needs an earlier `await: new-leader`",
-                ));
+                bail_at!(at, "`new-leader` needs an earlier `await: new-leader`");
             }
         };
         let too_few = || {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use super::pace::FaultPeriod;
 use super::{DrawContext, Pace, TimedAct};
 use crate::schedule::PlannedFault;
-use crate::suite::{PathSegment, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
 use crate::{fault_options, shuffled};
 
 fault_options! {
@@ -36,12 +36,12 @@ pub enum AtOnce {
 }
 
 impl AtOnce {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks with a reference")]
+    /// Whether this is the default, which files omit.
     pub fn is_one(&self) -> bool {
         *self == AtOnce::One
     }
 
-    /// Returns how many of `nodes` nodes that are.
+    /// Returns the number of affected nodes among this many candidates.
     pub fn of(self, nodes: usize) -> usize {
         match self {
             AtOnce::One => 1,
@@ -53,7 +53,7 @@ impl AtOnce {
 }
 
 impl ProcessSpec {
-    /// The fault of `nodes`, or of any if none is named, that comes at this pace.
+    /// Returns the options of a fault with this schedule. Empty `nodes` select any node.
     pub fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
         let Pace { every, at, after_operations, lasting } = pace;
         ProcessSpec { nodes, at_once, every, at, after_operations, lasting }
@@ -62,10 +62,7 @@ impl ProcessSpec {
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
     pub fn validate_disk_loss(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
-            return Err(ValidationError::at(
-                at,
-                "a single node has no replica from which to recover its data",
-            ));
+            bail_at!(at, "a single node has no replica from which to recover its data");
         }
         Ok(())
     }
@@ -73,34 +70,34 @@ impl ProcessSpec {
     /// Draws an act on several nodes at once.
     pub fn draw_group<A>(
         &self,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
         act: impl FnOnce(Vec<String>) -> A,
     ) -> Vec<TimedAct<A>> {
-        let victims = self.victims(scene, rng);
-        if victims.is_empty() { Vec::new() } else { vec![scene.whole(act(victims))] }
+        let victims = self.victims(context, rng);
+        if victims.is_empty() { Vec::new() } else { vec![context.whole(act(victims))] }
     }
 
     /// Draws an act for each chosen node.
     pub fn draw_each(
         &self,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<String>> {
-        self.victims(scene, rng).into_iter().map(|node| scene.whole(node)).collect()
+        self.victims(context, rng).into_iter().map(|node| context.whole(node)).collect()
     }
 
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
     /// the window, or none if fewer are free.
-    pub fn victims(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
-        let all = scene.suite.node_names();
+    pub fn victims(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
+        let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
         let is_held = |node: &String| {
-            let meets = |other: &PlannedFault| other.may_hold(node) && scene.meets(other);
-            scene.planned.iter().any(meets)
+            let meets = |other: &PlannedFault| other.may_hold(node) && context.meets(other);
+            context.planned.iter().any(meets)
         };
-        if scene.follows_leader && all.iter().any(is_held) {
+        if context.follows_leader && all.iter().any(is_held) {
             // The leader may be one of them.
             return Vec::new();
         }
@@ -112,7 +109,7 @@ impl ProcessSpec {
 }
 
 impl DrawContext<'_> {
-    /// Returns this scene for a fault that may affect nodes which other faults hold.
+    /// Returns this context for a fault that may affect nodes which other faults hold.
     pub fn unreserved(&self) -> DrawContext<'_> {
         DrawContext { planned: &[], ..*self }
     }
@@ -122,7 +119,7 @@ impl DrawContext<'_> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 
-    /// Returns whether `other` may be in force during this window. Always true if either waits for
+    /// Returns whether `other` may be active during this window. Always true if either waits for
     /// operations, because its time is not known in advance.
     pub fn meets(&self, other: &PlannedFault) -> bool {
         let FaultPeriod { at, lasting, after_operations } = self.window;

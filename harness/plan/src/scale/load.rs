@@ -1,7 +1,6 @@
-//! The load of a cluster between two looks at it, computed from the counters of its members.
+//! The load of a cluster between two polls, computed from the counters of its members.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -11,8 +10,9 @@ use super::report::{Histogram, LoadReport};
 /// What the members reported at one time, by name. `Err` says why a report is missing.
 #[derive(Clone, Debug, Default)]
 pub struct LoadSurvey {
+    /// The report of each member.
     pub members: BTreeMap<String, Result<LoadReport, String>>,
-    /// The change of members that is under way.
+    /// The membership change in progress.
     pub change: Option<String>,
 }
 
@@ -42,20 +42,14 @@ fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok,
     time.map(|time| (time.as_secs_f64() * 1e5).round() / 1e2).serialize(to)
 }
 
-/// Why the load says nothing now about the number of members that is needed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// Why no scaling decision is possible now.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub enum ScalingObstacle {
-    /// A change of members is not complete.
+    /// A membership change is not complete.
     Changing(String),
     /// Members are down or silent, or have not been watched long enough.
     Unknown(String),
-}
-
-impl fmt::Display for ScalingObstacle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (ScalingObstacle::Changing(why) | ScalingObstacle::Unknown(why)) = self;
-        f.write_str(why)
-    }
 }
 
 /// The load at one time.
@@ -63,10 +57,11 @@ impl fmt::Display for ScalingObstacle {
 pub struct Observation {
     /// Time since any fixed moment.
     pub(crate) at: Duration,
+    /// The load, or why it is unknown.
     pub load: Result<ClusterLoad, ScalingObstacle>,
 }
 
-/// Turns counters into rates: remembers those of the last look.
+/// Turns counters into rates: remembers those of the last poll.
 #[derive(Debug)]
 pub struct Meter {
     /// The nodes that may be added and removed.
@@ -83,8 +78,9 @@ impl Meter {
     /// Returns the load since the last call.
     pub fn add(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
         let answered = survey.members.iter();
-        let answered = answered
-            .filter_map(|(node, told)| Some((node.clone(), told.as_ref().ok()?.latencies.clone())));
+        let answered = answered.filter_map(|(node, report)| {
+            Some((node.clone(), report.as_ref().ok()?.latencies.clone()))
+        });
         let before = self.last.replace((at, answered.collect()));
         let load = obstacle(survey).map_or_else(|| self.load(at, survey, before), Err);
         Observation { at, load }
@@ -97,7 +93,8 @@ impl Meter {
         before: Option<(Duration, BTreeMap<String, Histogram>)>,
     ) -> Result<ClusterLoad, ScalingObstacle> {
         let unknown = |why: String| Err(ScalingObstacle::Unknown(why));
-        let Some((then, before)) = before.filter(|(then, _)| *then < at) else {
+        let Some((previous_time, before)) = before.filter(|(previous_time, _)| *previous_time < at)
+        else {
             return unknown("the first poll of the cluster gives no rates yet".to_owned());
         };
         let (mut latencies, mut fullest_bytes, mut largest_n) = (Histogram::default(), 0, 0);
@@ -115,7 +112,8 @@ impl Meter {
         let removable = self.nodes.iter().filter(is_member).count();
         Ok(ClusterLoad {
             members: survey.members.len(),
-            operations_per_second: latencies.count() as f64 / at.saturating_sub(then).as_secs_f64(),
+            operations_per_second: latencies.count() as f64
+                / at.saturating_sub(previous_time).as_secs_f64(),
             p99: latencies.quantile(0.99),
             fullest_bytes,
             largest_n,
@@ -165,11 +163,11 @@ mod tests {
     }
 
     fn survey(members: &[(&str, Result<LoadReport, String>)]) -> LoadSurvey {
-        let members = members.iter().map(|(node, told)| ((*node).to_owned(), told.clone()));
+        let members = members.iter().map(|(node, report)| ((*node).to_owned(), report.clone()));
         LoadSurvey { members: members.collect(), change: None }
     }
 
-    fn told(observation: Observation) -> String {
+    fn obstacle_text(observation: Observation) -> String {
         observation.load.map_or_else(|why| why.to_string(), |load| format!("{load:?}"))
     }
 
@@ -178,12 +176,12 @@ mod tests {
         let mut meter = Meter::new(["n2", "n3"].map(str::to_owned));
         let seconds = Duration::from_secs;
         let at = |one, other| survey(&[("n1", Ok(report(one))), ("n2", Ok(report(other)))]);
-        assert!(told(meter.add(seconds(1), &at(100, 900))).contains("first poll"));
+        assert!(obstacle_text(meter.add(seconds(1), &at(100, 900))).contains("first poll"));
         let load = meter.add(seconds(3), &at(300, 1000)).load.expect("a load");
         assert_eq!((load.members, load.operations_per_second, load.fullest_bytes), (2, 150.0, 10));
         assert_eq!((load.joinable, load.removable, load.largest_n), (1, 1, 3));
         assert_eq!(load.p99, Some(Duration::from_micros(995)));
-        assert!(told(meter.add(seconds(4), &at(300, 5))).contains("n2 has just started"));
+        assert!(obstacle_text(meter.add(seconds(4), &at(300, 5))).contains("n2 has just started"));
         let idle = meter.add(seconds(5), &at(300, 5)).load.expect("a load");
         assert_eq!((idle.operations_per_second, idle.p99), (0.0, None));
     }

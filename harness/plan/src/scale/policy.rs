@@ -1,6 +1,6 @@
 //! The policy of automatic scaling: limits, thresholds and times.
 //!
-//! Each figure has two thresholds. The cluster grows above one and shrinks below the other, and nothing
+//! Each metric has two thresholds. The cluster grows above one and shrinks below the other, and nothing
 //! changes in between (hysteresis).
 
 use std::time::Duration;
@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::load::ClusterLoad;
 use crate::schema::values::DurationText;
-use crate::suite::{DURATION_MAX, ValidationError, steps};
+use crate::suite::{DURATION_MAX, ValidationError, bail_at, steps};
 
-/// The shortest interval between two looks at the cluster. Rates over shorter times are noise.
+/// The shortest interval between two polls of the cluster. Rates over shorter times are noise.
 const EVERY_MIN: Duration = Duration::from_millis(100);
 
 /// When a cluster grows and shrinks.
@@ -35,15 +35,15 @@ pub struct Policy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_bytes: Option<Thresholds>,
     /// How often the cluster is polled.
-    #[serde(default = "ten_seconds", with = "duration")]
+    #[serde(default = "seconds::<10>", with = "duration")]
     #[schemars(with = "DurationText")]
     pub every: Duration,
     /// How long a threshold must be crossed without interruption before members change.
-    #[serde(default = "one_minute", rename = "for", with = "duration")]
+    #[serde(default = "seconds::<60>", rename = "for", with = "duration")]
     #[schemars(with = "DurationText")]
     pub lasting: Duration,
     /// Cooldown after a membership change.
-    #[serde(default = "five_minutes", with = "duration")]
+    #[serde(default = "seconds::<300>", with = "duration")]
     #[schemars(with = "DurationText")]
     pub pause: Duration,
 }
@@ -72,29 +72,27 @@ pub struct LatencyThresholds {
     pub shrink: Duration,
 }
 
-fn ten_seconds() -> Duration {
-    Duration::from_secs(10)
+impl LatencyThresholds {
+    fn in_seconds(self) -> Thresholds {
+        Thresholds { grow: self.grow.as_secs_f64(), shrink: self.shrink.as_secs_f64() }
+    }
 }
 
-fn one_minute() -> Duration {
-    Duration::from_mins(1)
+fn seconds<const N: u64>() -> Duration {
+    Duration::from_secs(N)
 }
 
-fn five_minutes() -> Duration {
-    Duration::from_mins(5)
-}
-
-/// A figure of the cluster beside its thresholds.
+/// The current value of a metric, with its thresholds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Gauge {
-    pub(super) figure: ScalingMetric,
+    pub(super) metric: ScalingMetric,
     pub(super) value: f64,
     /// The value that is expected with one member less.
     pub(super) with_one_less: f64,
     pub(super) thresholds: Thresholds,
 }
 
-/// What a policy can watch.
+/// A metric that a policy can watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ScalingMetric {
     Operations,
@@ -103,7 +101,7 @@ pub(super) enum ScalingMetric {
 }
 
 impl ScalingMetric {
-    /// Describes a value of this figure, such as `120 operations/s for each member`.
+    /// Describes a value of this metric, such as `120 operations/s for each member`.
     pub(super) fn describe(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value:.0} operations/s for each member"),
@@ -113,7 +111,7 @@ impl ScalingMetric {
         }
     }
 
-    /// Describes a threshold of this figure, without saying again what it is about.
+    /// Formats a threshold of this metric, without the metric's name.
     pub(super) fn threshold(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value}"),
@@ -125,20 +123,19 @@ impl ScalingMetric {
 }
 
 impl Policy {
-    /// Returns each figure that this policy watches.
+    /// Returns each metric that this policy watches.
     pub(super) fn gauges(&self, load: &ClusterLoad) -> Vec<Gauge> {
         let members = load.members as f64;
-        // What all members share is shared by fewer.
+        // The factor by which each member's share of the load rises if one member leaves.
         let rise = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
-        let shared = |figure, value: f64, thresholds: Option<Thresholds>| {
+        let shared = |metric, value: f64, thresholds: Option<Thresholds>| {
             let with_one_less = if value > 0.0 { value * rise } else { 0.0 };
-            thresholds.map(|thresholds| Gauge { figure, value, with_one_less, thresholds })
+            thresholds.map(|thresholds| Gauge { metric, value, with_one_less, thresholds })
         };
-        let p99 = self.p99.map(|LatencyThresholds { grow, shrink }| {
+        let p99 = self.p99.map(LatencyThresholds::in_seconds).map(|thresholds| {
             let value = load.p99.unwrap_or_default().as_secs_f64();
-            let thresholds = Thresholds { grow: grow.as_secs_f64(), shrink: shrink.as_secs_f64() };
             // How latency depends on the number of members is unknown.
-            Gauge { figure: ScalingMetric::P99, value, with_one_less: value, thresholds }
+            Gauge { metric: ScalingMetric::P99, value, with_one_less: value, thresholds }
         });
         let operations = load.operations_per_second / members;
         let all = [
@@ -152,19 +149,12 @@ impl Policy {
     /// Returns the first contradiction in this policy, with its path from the policy on.
     pub fn validate(&self) -> Result<(), ValidationError> {
         if self.min == 0 {
-            return Err(ValidationError::at(
-                steps!["min"],
-                "a cluster has at least 1 member, not 0",
-            ));
+            bail_at!(steps!["min"], "a cluster has at least 1 member, not 0");
         }
         if self.min > self.max {
-            let message = format!("is above max: {} > {}", self.min, self.max);
-            return Err(ValidationError::at(steps!["min"], message));
+            bail_at!(steps!["min"], "is above max: {} > {}", self.min, self.max);
         }
-        let p99 = self.p99.map(|LatencyThresholds { grow, shrink }| Thresholds {
-            grow: grow.as_secs_f64(),
-            shrink: shrink.as_secs_f64(),
-        });
+        let p99 = self.p99.map(LatencyThresholds::in_seconds);
         let all = [("operations", self.operations), ("p99", p99), ("disk-bytes", self.disk_bytes)];
         if all.iter().all(|(_, thresholds)| thresholds.is_none()) {
             return Err(ValidationError::at(&[], "has no thresholds")
@@ -174,8 +164,7 @@ impl Policy {
             let Some(Thresholds { grow, shrink }) = thresholds else { continue };
             for (key, value) in [("grow", grow), ("shrink", shrink)] {
                 if !(value.is_finite() && value >= 0.0) {
-                    let message = format!("must be a non-negative number, not {value}");
-                    return Err(ValidationError::at(steps![name, key], message));
+                    bail_at!(steps![name, key], "must be a non-negative number, not {value}");
                 }
             }
             if shrink >= grow {
@@ -185,12 +174,10 @@ impl Policy {
         }
         let times = [("every", self.every), ("for", self.lasting), ("pause", self.pause)];
         if let Some((name, _)) = times.iter().find(|(_, time)| *time > DURATION_MAX) {
-            let message = format!("must be at most {DURATION_MAX:?}");
-            return Err(ValidationError::at(steps![*name], message));
+            bail_at!(steps![*name], "must be at most {DURATION_MAX:?}");
         }
         if self.every < EVERY_MIN {
-            let message = format!("must be at least {EVERY_MIN:?}");
-            return Err(ValidationError::at(steps!["every"], message));
+            bail_at!(steps!["every"], "must be at least {EVERY_MIN:?}");
         }
         Ok(())
     }
@@ -199,7 +186,7 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suite::display;
+    use crate::suite::locate::display;
 
     const SOUND: &str = "{ min: 3, max: 5, operations: { grow: 100, shrink: 40 }, for: 5s }";
 
@@ -214,7 +201,7 @@ mod tests {
     fn a_policy_that_contradicts_itself_is_refused() {
         let policy: Policy = serde_yaml::from_str(SOUND).expect("a policy");
         assert!(policy.validate().is_ok());
-        assert_eq!((policy.lasting, policy.pause), (Duration::from_secs(5), five_minutes()));
+        assert_eq!((policy.lasting, policy.pause), (Duration::from_secs(5), seconds::<300>()));
         for (from, to, told) in [
             ("min: 3", "min: 6", "min: is above max: 6 > 5"),
             ("min: 3", "min: 0", "min: a cluster has at least 1 member"),

@@ -1,4 +1,4 @@
-//! What a member says of itself in `INFO`, as far as scaling depends on it.
+//! The fields of a member's `INFO` reply that scaling depends on.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,7 @@ pub struct LoadReport {
     pub(super) disk_bytes: u64,
     /// Whether it has yet to fetch or hand over keys.
     pub(super) unsettled: bool,
-    /// The members that it believes to be down.
+    /// The members that it has marked down.
     pub(super) down: Vec<String>,
     /// The largest `n` of all keyspaces.
     pub(super) largest_n: usize,
@@ -82,10 +82,10 @@ impl Histogram {
         self.0.last().map_or(0, |(_, count)| *count)
     }
 
-    /// Returns the latency that this part of the requests did not exceed, as far as the buckets tell: as
+    /// Returns the latency that this fraction of the requests did not exceed, as far as the buckets tell: as
     /// `histogram_quantile` of Prometheus does, it takes them to be spread evenly within each bucket.
-    pub(super) fn quantile(&self, part: f64) -> Option<Duration> {
-        let rank = part * self.count() as f64;
+    pub(super) fn quantile(&self, fraction: f64) -> Option<Duration> {
+        let rank = fraction * self.count() as f64;
         let above = self.0.iter().position(|(_, count)| *count > 0 && *count as f64 >= rank)?;
         let (low, below) = if above == 0 { (0.0, 0) } else { self.0[above - 1] };
         let (high, count) = self.0[above];
@@ -106,8 +106,8 @@ mod tests {
 
     #[test]
     fn a_quantile_lies_within_the_bucket_of_its_rank() {
-        let millis = |text: &str, part| {
-            let quantile = histogram(text).quantile(part);
+        let millis = |text: &str, fraction| {
+            let quantile = histogram(text).quantile(fraction);
             quantile.map(|time| (time.as_secs_f64() * 1e3 * 100.0).round() / 100.0)
         };
         let latencies = "1000=50,2000=90,5000=100,inf=100";

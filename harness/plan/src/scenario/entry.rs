@@ -13,7 +13,7 @@ use crate::fault::{
     OptionsInfo, ProcessSpec, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
-use crate::suite::{PathSegment, Suite, ValidationError, different_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, different_nodes};
 use crate::targets::Capability;
 
 fault_options! {
@@ -68,6 +68,7 @@ impl ScenarioSpec {
     }
 }
 
+/// The fault `scenario`, whose steps start and stop other faults.
 pub struct Scenario;
 
 impl Fault for Scenario {
@@ -101,7 +102,7 @@ impl Fault for Scenario {
             .help(format!("there are: {}", LIBRARY.keys().join(", "))));
         }
         let result = Self::validate_act(&spec.act(suite, 0), suite, at);
-        result.map_err(|mistake| if spec.steps.is_empty() { mistake.up_to(at) } else { mistake })
+        result.map_err(|error| if spec.steps.is_empty() { error.up_to(at) } else { error })
     }
 
     fn validate_act(
@@ -111,10 +112,10 @@ impl Fault for Scenario {
     ) -> Result<(), ValidationError> {
         different_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
-            return Err(ValidationError::at(at, "cannot be combined with `cluster.scale`"));
+            bail_at!(at, "cannot be combined with `cluster.scale`");
         }
         if act.steps.iter().all(|step| step.fault().is_none()) {
-            return Err(ValidationError::at(at, "starts no fault"));
+            bail_at!(at, "starts no fault");
         }
         super::validate(&act.steps, act.nodes.clone(), suite)
             .map_err(|it| ValidationError { path: [at, &it.path].concat(), ..it })
@@ -122,23 +123,17 @@ impl Fault for Scenario {
 
     fn draw(
         spec: &ScenarioSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let act = spec.act(scene.suite, rng.random::<u32>().into());
-        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All).draw_group(scene, rng, |_| act)
+        let act = spec.act(context.suite, rng.random::<u32>().into());
+        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All).draw_group(context, rng, |_| act)
     }
 
     fn describe_act(act: &ScenarioAct) -> ActInfo {
-        ActInfo {
-            tags: act
-                .steps
-                .iter()
-                .flat_map(ScenarioStep::tags)
-                .chain(act.live_tags.iter().flatten().copied())
-                .collect(),
-            ..ActInfo::new(act, act.name.clone())
-        }
+        let step_tags = act.steps.iter().flat_map(ScenarioStep::tags);
+        let tags = step_tags.chain(act.live_tags.iter().flatten().copied()).collect();
+        ActInfo { tags, ..ActInfo::new(act, act.name.clone()) }
     }
 
     fn describe_options(spec: &ScenarioSpec) -> OptionsInfo {

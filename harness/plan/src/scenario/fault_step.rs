@@ -9,10 +9,12 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::configuration::Reconfiguration;
+use crate::fault::schema::TRIGGERS;
 use crate::fault::selector::{Bindings, NodeState, Selector, refers_to_leader};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
-use crate::suite::{Suite, ValidationError};
+use crate::suite::{Suite, ValidationError, bail_at};
+use crate::through_yaml::parse_entry;
 
 /// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
 const NOMINAL_DURATION: &str = "2m";
@@ -24,25 +26,25 @@ pub(super) type RawStep = BTreeMap<String, BTreeMap<String, Value>>;
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "RawStep")]
 pub struct FaultStep {
+    /// The fault, with placeholders for its times.
     pub spec: Box<FaultSpec>,
     /// The name by which a later step stops the fault.
     pub label: String,
     /// Whether it need not take effect in every round.
     pub is_optional: bool,
+    /// Whether the step has `lasting`. Otherwise the fault lasts until it is stopped.
     pub has_duration: bool,
     /// Plans repeat the step as the user wrote it.
-    written: RawStep,
+    raw: RawStep,
 }
 
 impl TryFrom<RawStep> for FaultStep {
     type Error = String;
 
-    fn try_from(written: RawStep) -> Result<FaultStep, String> {
-        let only = written.clone().pop_first().filter(|_| written.len() == 1);
+    fn try_from(raw: RawStep) -> Result<FaultStep, String> {
+        let only = raw.clone().pop_first().filter(|_| raw.len() == 1);
         let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
-        if let Some(key) =
-            ["every", "at", "after-operations"].into_iter().find(|it| keys.contains_key(*it))
-        {
+        if let Some(key) = TRIGGERS.into_iter().find(|it| keys.contains_key(*it)) {
             return Err(format!("a step has no `{key}`: it begins after the previous step"));
         }
         let label = keys.remove("as").unwrap_or(json!(kind));
@@ -54,20 +56,21 @@ impl TryFrom<RawStep> for FaultStep {
         let has_duration = keys.contains_key("lasting");
         keys.insert("at".to_owned(), json!("0s"));
         keys.entry("lasting".to_owned()).or_insert(json!(NOMINAL_DURATION));
-        let spec = Box::new(crate::through_yaml::parse_entry(&json!({ &kind: keys }))?);
-        Ok(FaultStep { spec, label, is_optional, has_duration, written })
+        let spec = Box::new(parse_entry(&json!({ &kind: keys }))?);
+        Ok(FaultStep { spec, label, is_optional, has_duration, raw })
     }
 }
 
 impl Serialize for FaultStep {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.written.serialize(serializer)
+        self.raw.serialize(serializer)
     }
 }
 
 impl FaultStep {
+    /// Sets the label, also in the form that plans record.
     pub fn set_label(&mut self, label: String) {
-        for keys in self.written.values_mut() {
+        for keys in self.raw.values_mut() {
             keys.insert("as".to_owned(), json!(label));
         }
         self.label = label;
@@ -75,11 +78,11 @@ impl FaultStep {
 
     /// Returns the step with another value for one of its fault's keys.
     pub fn with(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
-        let mut written = self.written.clone();
-        for keys in written.values_mut() {
+        let mut raw = self.raw.clone();
+        for keys in raw.values_mut() {
             keys.insert(key.to_owned(), value.clone());
         }
-        written.try_into()
+        raw.try_into()
     }
 
     /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
@@ -91,23 +94,21 @@ impl FaultStep {
         suite: &Suite,
     ) -> Result<(), ValidationError> {
         // Names, `new-leader` and the positions in the order of the members vary independently of each other.
-        let family =
+        let selector_family =
             |word: &String| Selector::parse(word).state().map(|it| it == NodeState::NewLeader);
         let mut bound = self.bind(bindings, suite)?;
         let mut sides = bound.selectors();
         sides.retain(|(_, nodes)| !nodes.is_empty());
         let may_overlap =
-            sides.len() > 1 && !self.spec.selector_words().iter().map(family).all_equal();
+            sides.len() > 1 && !self.spec.selector_words().iter().map(selector_family).all_equal();
         if !may_overlap && !self.spec.has(FaultTag::KeepsCorruption) {
             return Ok(());
         }
-        let keys = self.written.values_mut().next().expect("a step has one fault");
+        let keys = self.raw.values_mut().next().expect("a step has one fault");
         for (key, lists) in &sides.into_iter().chunk_by(|(key, _)| *key) {
             let lists = lists.map(|(_, nodes)| json!(nodes)).collect_vec();
-            keys.insert(
-                key.to_owned(),
-                if key == "groups" { json!(lists) } else { json!(lists[0]) },
-            );
+            let value = if key == "groups" { json!(lists) } else { json!(lists[0]) };
+            keys.insert(key.to_owned(), value);
         }
         *self.spec = bound;
         Ok(())
@@ -125,7 +126,7 @@ impl FaultStep {
             return None;
         }
         let acts = self.draw_bound(&self.spec, suite, &mut Seed(0).stream("reconfiguration"));
-        acts.first()?.act.reconfiguration.as_ref().cloned()
+        acts.first()?.act.reconfiguration.clone()
     }
 
     /// Draws the acts with the nodes of one round.
@@ -156,10 +157,7 @@ impl FaultStep {
     ) -> Result<FaultSpec, ValidationError> {
         let kind = self.spec.kind();
         if self.spec.has(FaultTag::HasSteps) {
-            return Err(ValidationError::at(
-                &[],
-                format!("`{kind}` cannot be a step of another scenario"),
-            ));
+            bail_at!(&[], "`{kind}` cannot be a step of another scenario");
         }
         let spec = bindings.bind(&self.spec, suite, &[kind.into()])?;
         let mut unlimited = suite.clone();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{ScenarioAct, ScenarioStep};
+use super::{Scenario, ScenarioAct, ScenarioStep};
 use crate::Plan;
 use crate::fault::FaultTag;
 use crate::fault::selector::Bindings;
@@ -14,6 +14,7 @@ use crate::through_yaml::parse_entry;
 /// The steps that a session has taken.
 #[derive(Default)]
 pub struct LiveRecording {
+    /// The steps in the order in which they arrived.
     pub steps: Vec<ScenarioStep>,
     /// The time that the `await` steps took.
     pub awaited: Duration,
@@ -70,10 +71,11 @@ impl Plan {
     /// fault, an empty scenario, which gets the same seed as that of [`LiveRecording::to_suite`].
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
-        plan.faults[0].act.edit::<super::Scenario>(|it| it.live_tags = Some(tags));
+        plan.faults[0].act.edit::<Scenario>(|it| it.live_tags = Some(tags));
         plan
     }
 
+    /// Returns the empty scenario, if this plan comes from [`Plan::live`].
     pub fn live_scenario(&self) -> Option<&ScenarioAct> {
         self.faults.first()?.act.scenario().filter(|it| it.live_tags.is_some())
     }

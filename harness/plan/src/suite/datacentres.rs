@@ -10,7 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use super::{ClusterSpec, PathSegment, Placement, Suite, ValidationError, known_nodes, steps};
+use super::{
+    ClusterSpec, PathSegment, Placement, Suite, ValidationError, bail_at, known_nodes, steps,
+};
 use crate::configuration::Site;
 use crate::fault::{Impaired, validate_impairment};
 use crate::grudge::Grudge;
@@ -63,9 +65,8 @@ impl Suite {
 impl ClusterSpec {
     /// Returns the impairments that last for the whole run, with their keys.
     pub fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
-        [("wan", self.wan), ("lan", self.lan)]
-            .into_iter()
-            .filter_map(|(key, how)| Some((key, how?)))
+        let all = [("wan", self.wan), ("lan", self.lan)];
+        all.into_iter().filter_map(|(key, how)| Some((key, how?)))
     }
 
     /// Removes the last node, and its data centre if it was the last one there.
@@ -97,14 +98,13 @@ pub fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap<&str, 
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
-    places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
-    places(suite, &cluster.racks, steps!["cluster", "racks"])?;
+    validate_places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
+    validate_places(suite, &cluster.racks, steps!["cluster", "racks"])?;
     let is_placed = |node: &String| !suite.site(node).datacentre.is_empty();
     if !cluster.datacentres.is_empty()
         && let Some(node) = suite.node_names().iter().find(|node| !is_placed(node))
     {
-        let message = format!("node `{node}` is in none of them");
-        return Err(ValidationError::at(steps!["cluster", "datacentres"], message));
+        bail_at!(steps!["cluster", "datacentres"], "node `{node}` is in none of them");
     }
     if cluster.wan.is_some() && cluster.datacentres.len() < 2 {
         return Err(ValidationError::at(
@@ -119,17 +119,20 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses names that no node accepts, and nodes that do not exist or are in two places.
-fn places(suite: &Suite, places: &Places, at: &[PathSegment]) -> Result<(), ValidationError> {
+fn validate_places(
+    suite: &Suite,
+    places: &Places,
+    at: &[PathSegment],
+) -> Result<(), ValidationError> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
         if !is_plain || !(1..=64).contains(&name.len()) {
-            let message = format!("a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
-            return Err(ValidationError::at(at, message));
+            bail_at!(at, "a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
         }
         let at = [at, &[name.as_str().into()]].concat();
         if nodes.is_empty() {
-            return Err(ValidationError::at(&at, "names no node"));
+            bail_at!(&at, "names no node");
         }
         known_nodes(suite, nodes, &at)?;
         for (index, node) in nodes.iter().enumerate() {

@@ -6,7 +6,7 @@ use annotate_snippets::{AnnotationKind, Level, Renderer, Snippet};
 use results::UPGRADE_HELP;
 
 use super::locate::{PathSegment, locate};
-use super::{ValidationError, store_options};
+use super::{ValidationError, parser_error, store_options};
 
 /// A longer line is named, but not quoted.
 const QUOTED_BYTES_MAX: usize = 2_000;
@@ -27,38 +27,27 @@ impl std::error::Error for SuiteError {}
 impl SuiteError {
     /// Returns the error for invalid YAML, or for a value of the wrong type.
     pub fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
-        let (message, position) = super::parser_error::split(error);
+        let (message, position) = parser_error::split(error);
         let (line, column) = position.unwrap_or((1, 1));
         let help = if indented_by_tab(text, line) {
             Some("indent with spaces: YAML does not allow tabs")
         } else {
             message.contains("unknown ").then_some(UPGRADE_HELP)
         };
-        SuiteError {
-            file: file.to_owned(),
-            text: text.to_owned(),
-            line,
-            column,
-            message: in_plain_words(&message),
-            help: help.map(str::to_owned),
-        }
+        let (message, help) = (simplify_message(&message), help.map(str::to_owned));
+        SuiteError { file: file.to_owned(), text: text.to_owned(), line, column, message, help }
     }
 
     /// Returns the error for well-formed YAML that asks for something invalid.
-    pub fn meaning(file: &str, text: &str, mut mistake: ValidationError) -> SuiteError {
-        mistake.path = store_options::as_written(text, &mistake.path).unwrap_or(mistake.path);
-        let (line, column) = nearest(text, &mistake.path);
-        SuiteError {
-            file: file.to_owned(),
-            text: text.to_owned(),
-            line,
-            column,
-            message: mistake.to_string(),
-            help: mistake.help,
-        }
+    pub fn meaning(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
+        error.path = store_options::as_written(text, &error.path).unwrap_or(error.path);
+        let (line, column) = nearest_position(text, &error.path);
+        let (message, help) = (error.to_string(), error.help);
+        SuiteError { file: file.to_owned(), text: text.to_owned(), line, column, message, help }
     }
 
     /// Returns the error with `context` before its message.
+    #[must_use]
     pub fn with_context(self, context: &str) -> SuiteError {
         SuiteError { message: format!("{context}: {}", self.message), ..self }
     }
@@ -68,12 +57,12 @@ impl SuiteError {
         &self.file
     }
 
-    /// Returns the line of the mistake, counted from 1.
+    /// Returns the line of the error, counted from 1.
     pub fn line(&self) -> usize {
         self.line
     }
 
-    /// Returns the column of the mistake, counted from 1.
+    /// Returns the column of the error, counted from 1.
     pub fn column(&self) -> usize {
         self.column
     }
@@ -85,8 +74,8 @@ fn indented_by_tab(text: &str, line: usize) -> bool {
 }
 
 /// Replaces Rust terms in messages of the parser by terms of YAML, and its long message on durations by a short one.
-fn in_plain_words(message: &str) -> String {
-    const WORDS: [(&str, &str); 7] = [
+fn simplify_message(message: &str) -> String {
+    const REPLACEMENTS: [(&str, &str); 7] = [
         ("expected usize", "expected a whole number"),
         ("expected u32", "expected a whole number"),
         ("expected u64", "expected a whole number"),
@@ -103,11 +92,11 @@ fn in_plain_words(message: &str) -> String {
     {
         return format!("{place}a duration is a number with a unit, such as 500ms, 30s or 2m");
     }
-    WORDS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
+    REPLACEMENTS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
 }
 
 /// Returns the position of the longest prefix of `path` that exists in the text.
-fn nearest(text: &str, path: &[PathSegment]) -> (usize, usize) {
+fn nearest_position(text: &str, path: &[PathSegment]) -> (usize, usize) {
     (0..=path.len()).rev().find_map(|length| locate(text, &path[..length])).unwrap_or((1, 1))
 }
 
@@ -115,20 +104,17 @@ fn nearest(text: &str, path: &[PathSegment]) -> (usize, usize) {
 fn offset(text: &str, line: usize, column: usize) -> usize {
     let start: usize = text.split_inclusive('\n').take(line - 1).map(str::len).sum();
     let rest = text.get(start..).unwrap_or_default();
-    let inside = rest.lines().next().unwrap_or_default();
-    let ahead = inside.char_indices().nth(column - 1).map_or(inside.len(), |(at, _)| at);
-    start + ahead
+    let line_text = rest.lines().next().unwrap_or_default();
+    let column_offset =
+        line_text.char_indices().nth(column - 1).map_or(line_text.len(), |(at, _)| at);
+    start + column_offset
 }
 
 impl fmt::Display for SuiteError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let SuiteError { file, text, line, column, message, .. } = self;
-        if text.len() > yaml::BYTES_MAX
-            || text
-                .lines()
-                .nth(line.saturating_sub(1))
-                .is_some_and(|it| it.len() > QUOTED_BYTES_MAX)
-        {
+        let line_bytes = text.lines().nth(line.saturating_sub(1)).map_or(0, str::len);
+        if text.len() > yaml::BYTES_MAX || line_bytes > QUOTED_BYTES_MAX {
             write!(f, "error: {message:.QUOTED_BYTES_MAX$}\n --> {file}:{line}:{column}")?;
             return self.help.iter().try_for_each(|help| write!(f, "\n  = help: {help}"));
         }

@@ -1,15 +1,15 @@
 //! Finds the line and column of a path in a YAML document, for errors found after parsing.
 //!
 //! The parser knows the position of every scalar, but reveals it only in its own errors. So we walk
-//! the document along the path, and at its end deserialize a type that accepts no value: the
+//! the document along the path, and at its end use a visitor that accepts no value: the
 //! resulting error has the position. For a path that ends at a map or list, it is that of its first
 //! entry.
 
 use std::fmt;
 
-use serde::de::{Deserialize, DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess};
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
-/// One step of a path into a document.
+/// One segment of a path into a document.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PathSegment {
     /// A key of a map.
@@ -32,13 +32,13 @@ impl From<usize> for PathSegment {
 
 /// Returns line and column of the value at `path`, both counted from 1.
 pub fn locate(text: &str, path: &[PathSegment]) -> Option<(usize, usize)> {
-    let refusal = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
-    refusal.location().map(|at| (at.line(), at.column()))
+    let error = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
+    error.location().map(|at| (at.line(), at.column()))
 }
 
 /// Formats a path: `faults[1].kill.nodes[0]`.
 pub(crate) fn display(path: &[PathSegment]) -> String {
-    path.iter().fold(String::new(), |text, step| match step {
+    path.iter().fold(String::new(), |text, segment| match segment {
         PathSegment::Key(key) if text.is_empty() => key.clone(),
         PathSegment::Key(key) => format!("{text}.{key}"),
         PathSegment::Index(index) => format!("{text}[{index}]"),
@@ -53,13 +53,13 @@ impl<'de> DeserializeSeed<'de> for Walk<'_> {
     type Value = ();
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
         match self.path {
-            [] => Nothing::deserialize(deserializer).map(|Nothing| ()),
+            [] => deserializer.deserialize_any(RejectAny),
             _ => deserializer.deserialize_any(self),
         }
     }
 }
 
-impl<'de> serde::de::Visitor<'de> for Walk<'_> {
+impl<'de> Visitor<'de> for Walk<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -93,18 +93,13 @@ impl<'de> serde::de::Visitor<'de> for Walk<'_> {
     }
 }
 
-/// A type that accepts no value.
-struct Nothing;
+/// A visitor that accepts no value.
+struct RejectAny;
 
-impl<'de> Deserialize<'de> for Nothing {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Nothing, D::Error> {
-        struct Refuse;
-        impl serde::de::Visitor<'_> for Refuse {
-            type Value = Nothing;
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("nothing")
-            }
-        }
-        deserializer.deserialize_any(Refuse)
+impl Visitor<'_> for RejectAny {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("nothing")
     }
 }

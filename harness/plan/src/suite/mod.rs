@@ -1,8 +1,8 @@
 //! A suite: the cluster, the operations of its clients, and the faults injected meanwhile.
 //!
-//! A suite is a YAML file without random choices: which node is cut off at what time is decided by
-//! the [`Plan`](crate::Plan) from a seed. Every mistake is reported with file, line, column
-//! and what was expected. Unknown keys are mistakes.
+//! A suite is a YAML file without random choices: which node is partitioned at what time is decided by
+//! the [`Plan`](crate::Plan) from a seed. Every error is reported with file, line, column
+//! and what was expected. Unknown keys are errors.
 //!
 //! ```yaml
 //! suite: example
@@ -54,14 +54,13 @@ pub use hosts::{Host, Via};
 pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 pub use locate::PathSegment;
-#[cfg(test)]
-pub(crate) use locate::display;
 pub use placement::Placement;
 pub use planted_bug::PlantedBug;
-pub use rate::{HIGHEST_OPEN, Moment, Rate};
+pub use rate::{ArrivalProcess, HIGHEST_OPEN, Moment, Rate};
 use results::known::KnownFailure;
 pub use sandbox::network::NODES_MAX;
 use schemars::JsonSchema;
+use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use settings::{Keyspace, Sync};
@@ -73,6 +72,7 @@ pub use validate::{
     validate_faults, validate_with_optional_workloads,
 };
 pub use validation_error::ValidationError;
+pub(crate) use validation_error::bail_at;
 use workloads::WorkloadSpec;
 
 use crate::configuration::Weights;
@@ -269,13 +269,10 @@ impl<'de> Deserialize<'de> for ClusterSpec {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ClusterSpec, D::Error> {
         let mut cluster = ClusterSpec::deserialize(deserializer)?;
         if is_unspecified(&cluster.nodes) {
-            cluster.nodes = cluster
-                .project()
-                .ok_or_else(|| serde::de::Error::missing_field("nodes"))?
-                .nodes()
-                .len();
+            let project = cluster.project().ok_or_else(|| D::Error::missing_field("nodes"))?;
+            cluster.nodes = project.nodes().len();
         }
-        store_options::apply(&mut cluster).map_err(serde::de::Error::custom)?;
+        store_options::apply(&mut cluster).map_err(D::Error::custom)?;
         Ok(cluster)
     }
 }
@@ -309,29 +306,6 @@ pub struct Load {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1))]
     pub abandon: Option<f64>,
-}
-
-/// When the next operation of a group of clients begins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum ArrivalProcess {
-    /// An open loop: at even intervals, whether or not earlier operations have ended.
-    Constant,
-    /// An open loop: at random intervals, as independent users cause them.
-    Poisson,
-    /// Each client waits until its last operation has ended, and for its part of the rate.
-    ClosedLoop,
-}
-
-impl Load {
-    /// Returns when the next operation of these clients begins.
-    pub fn arrival_process(&self) -> ArrivalProcess {
-        self.arrivals.unwrap_or(match &self.rate {
-            Some(rate) if rate.highest() <= HIGHEST_OPEN => ArrivalProcess::Constant,
-            // A higher rate is another way to say "as fast as possible".
-            _ => ArrivalProcess::ClosedLoop,
-        })
-    }
 }
 
 /// Duration of each phase of the run.
@@ -376,7 +350,7 @@ fn one_second() -> Duration {
     Duration::from_secs(1)
 }
 
-pub fn half_a_second() -> Duration {
+fn half_a_second() -> Duration {
     Duration::from_millis(500)
 }
 
@@ -402,6 +376,7 @@ impl Suite {
         names
     }
 
+    /// Returns `expect-recovery`, or its default.
     pub fn expects_recovery(&self) -> bool {
         self.expect_recovery.unwrap_or(true)
     }

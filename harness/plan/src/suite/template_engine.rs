@@ -15,6 +15,7 @@ use minijinja::{
 const FUEL: u64 = 2_000_000;
 const OUTPUT_BYTES_MAX: usize = 16 << 20;
 
+/// Returns an engine that refuses undefined names, and has the filter `quote`.
 pub fn environment() -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
@@ -22,23 +23,22 @@ pub fn environment() -> Environment<'static> {
     environment.set_syntax(syntax.expect("the default delimiters are valid"));
     environment.set_fuel(Some(FUEL));
     environment.add_filter("quote", quote);
-    environment.set_formatter(|out, state, value| escape_formatter(out, state, &spell(value)));
+    environment
+        .set_formatter(|out, state, value| escape_formatter(out, state, &lowercase_boolean(value)));
     environment
 }
 
-pub fn render(template: &Template<'_, '_>, values: impl Into<Value>) -> Result<String, Error> {
+pub(crate) fn render(
+    template: &Template<'_, '_>,
+    values: impl Into<Value>,
+) -> Result<String, Error> {
     let (mut output, values) = (Output(Vec::new()), values.into());
     template.render_captured_to(values.clone(), &mut output).map_err(|error| {
-        match error.kind() {
-            ErrorKind::WriteFailure => {
-                let limit = OUTPUT_BYTES_MAX >> 20;
-                Error::new(
-                    ErrorKind::WriteFailure,
-                    format!("the result exceeds the limit of {limit} MiB"),
-                )
-            }
-            _ => error,
+        if error.kind() != ErrorKind::WriteFailure {
+            return error;
         }
+        let limit = OUTPUT_BYTES_MAX >> 20;
+        Error::new(ErrorKind::WriteFailure, format!("the result exceeds the limit of {limit} MiB"))
     })?;
     let mut text = String::from_utf8_lossy(&output.0).into_owned();
     // `~` and filters such as `join` bypass the formatter. A word that no input has can only be their Boolean.
@@ -56,7 +56,7 @@ pub fn render(template: &Template<'_, '_>, values: impl Into<Value>) -> Result<S
     Ok(text)
 }
 
-fn spell(value: &Value) -> Value {
+fn lowercase_boolean(value: &Value) -> Value {
     if value.kind() == ValueKind::Bool { value.is_true().to_string().into() } else { value.clone() }
 }
 
@@ -66,15 +66,16 @@ fn has_text(values: &Value, word: &str) -> bool {
 }
 
 /// Whether `error` comes from a limit, and so would occur with any other values too.
-pub fn is_beyond_limits(error: &Error) -> bool {
+pub(crate) fn is_beyond_limits(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::OutOfFuel | ErrorKind::WriteFailure)
 }
 
 /// Returns `text` as one word for a shell.
 #[expect(clippy::needless_pass_by_value, reason = "the engine converts numbers only for this type")]
 fn quote(text: Cow<'_, str>) -> Result<String, Error> {
-    let refused = |why: shlex::QuoteError| Error::new(ErrorKind::InvalidOperation, why.to_string());
-    shlex::try_quote(&text).map(String::from).map_err(refused)
+    let to_error =
+        |why: shlex::QuoteError| Error::new(ErrorKind::InvalidOperation, why.to_string());
+    shlex::try_quote(&text).map(String::from).map_err(to_error)
 }
 
 struct Output(Vec<u8>);

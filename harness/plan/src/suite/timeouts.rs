@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DURATION_MAX, Suite, ValidationError, maybe_duration, one_second, steps};
+use super::{DURATION_MAX, Suite, ValidationError, bail_at, maybe_duration, one_second, steps};
 use crate::fault::FaultTag;
 use crate::schema::values::DurationText;
 use crate::targets::Capability;
@@ -55,28 +55,24 @@ pub struct Timeouts {
 impl Suite {
     /// Returns the timeout of the clients that the harness opens for itself.
     pub fn connect_timeout(&self) -> Duration {
-        let of_workloads = self.workloads.iter().map(|load| load.timeout);
-        self.timeouts.connect.unwrap_or_else(|| of_workloads.fold(one_second(), Duration::max))
+        let workload_timeouts = self.workloads.iter().map(|load| load.timeout);
+        self.timeouts.connect.unwrap_or_else(|| workload_timeouts.fold(one_second(), Duration::max))
     }
 
     /// Returns `must-elect-within`, if a run can observe its leaders.
     pub fn election_deadline(&self) -> Option<Duration> {
-        self.must_elect_within.filter(|_| self.obstacle_to_elections().is_none())
+        self.must_elect_within.filter(|_| self.why_elections_are_unobservable().is_none())
     }
 
     /// Refuses a deadline for elections that no run could check.
     pub(super) fn validate_election_deadline(&self) -> Result<(), ValidationError> {
-        match self.must_elect_within.and(self.obstacle_to_elections()) {
-            Some(why) => Err(ValidationError::at(
-                steps!["must-elect-within"],
-                format!("cannot be checked {why}"),
-            )
-            .help("change that, or remove this key")),
-            None => Ok(()),
-        }
+        let why = self.must_elect_within.and(self.why_elections_are_unobservable());
+        let Some(why) = why else { return Ok(()) };
+        Err(ValidationError::at(steps!["must-elect-within"], format!("cannot be checked {why}"))
+            .help("change that, or remove this key"))
     }
 
-    fn obstacle_to_elections(&self) -> Option<&'static str> {
+    fn why_elections_are_unobservable(&self) -> Option<&'static str> {
         if !self.cluster.supports(Capability::Leader) {
             Some("without a `leader` check in the target")
         } else if self.cluster.nodes < 2 {
@@ -92,34 +88,40 @@ impl Suite {
         self.timeouts.final_reads.unwrap_or(self.phases.quiesce.min(Duration::from_secs(15)))
     }
 
+    /// Returns how long the cluster may take to serve again after the faults.
     pub fn recovery_timeout(&self) -> Duration {
-        self.timeouts.recovery.unwrap_or(self.timeouts.until_serving().max(self.phases.quiesce))
+        self.timeouts.recovery.unwrap_or(self.timeouts.serving_timeout().max(self.phases.quiesce))
     }
 }
 
 impl Timeouts {
+    /// Returns the timeout of each step of starting a node.
     pub fn startup(&self) -> Duration {
         self.startup.unwrap_or(Duration::from_secs(20))
     }
 
+    /// Returns the timeout of a `setup` command.
     pub fn setup(&self) -> Duration {
         self.setup.unwrap_or(Duration::from_secs(20))
     }
 
+    /// Returns the timeout of a check or an admin command.
     pub fn command(&self) -> Duration {
         self.command.unwrap_or(Duration::from_secs(5))
     }
 
+    /// Returns by how much the warm-up may be extended.
     pub fn warm_up(&self) -> Duration {
-        self.warm_up.unwrap_or(self.until_serving())
+        self.warm_up.unwrap_or(self.serving_timeout())
     }
 
     /// Returns how long a server that looks ready may refuse requests by default.
-    fn until_serving(&self) -> Duration {
+    fn serving_timeout(&self) -> Duration {
         self.startup().max(Duration::from_mins(1))
     }
 
     /// Returns the longer of each timeout that both set, and the others as they are set.
+    #[must_use]
     pub fn longest(self, other: Timeouts) -> Timeouts {
         Timeouts {
             startup: self.startup.max(other.startup),
@@ -134,35 +136,26 @@ impl Timeouts {
 
     /// Unsets each timeout that has its default. `quiesce` is the length of that phase.
     pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
-        let (default, until_serving) = (Timeouts::default(), self.until_serving());
+        let (default, serving_timeout) = (Timeouts::default(), self.serving_timeout());
         self.setup.take_if(|it| *it == default.setup());
         self.command.take_if(|it| *it == default.command());
-        self.warm_up.take_if(|it| *it == until_serving);
-        self.recovery.take_if(|it| *it == until_serving.max(quiesce));
+        self.warm_up.take_if(|it| *it == serving_timeout);
+        self.recovery.take_if(|it| *it == serving_timeout.max(quiesce));
     }
 
     pub(super) fn is_default(&self) -> bool {
         *self == Timeouts::default()
     }
 
+    /// Refuses a timeout of zero, or one that is longer than any run.
     pub fn validate(&self) -> Result<(), ValidationError> {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];
-        for (name, timeout) in names.into_iter().zip([
-            startup,
-            setup,
-            command,
-            connect,
-            final_reads,
-            warm_up,
-            recovery,
-        ]) {
+        let timeouts = [startup, setup, command, connect, final_reads, warm_up, recovery];
+        for (name, timeout) in names.into_iter().zip(timeouts) {
             if timeout.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-                return Err(ValidationError::at(
-                    steps!["timeouts", name],
-                    "must be above zero and at most 7 days",
-                ));
+                bail_at!(steps!["timeouts", name], "must be above zero and at most 7 days");
             }
         }
         Ok(())

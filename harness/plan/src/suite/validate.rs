@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use checker::Budget;
+use itertools::Itertools as _;
 use workloads::WorkloadSpec;
 
-use super::locate::PathSegment;
-use super::rate::HIGHEST_OPEN;
 use super::{
-    ArrivalProcess, Placement, Rate, Suite, ValidationError, datacentres, hosts, quorums, roles,
-    steps,
+    ArrivalProcess, HIGHEST_OPEN, NODES_MAX, PathSegment, Placement, Rate, Suite, ValidationError,
+    bail_at, datacentres, hosts, known_datacentre, quorums, roles, steps,
 };
-use crate::suite::{NODES_MAX, known_datacentre};
+use crate::promises;
 use crate::targets::{Capability, fatal_patterns};
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
@@ -24,14 +23,11 @@ const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
 pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
-/// Returns the first mistake found, in the order of the file.
+/// Returns the first error found, in the order of the file.
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
-        return Err(ValidationError::at(
-            steps!["workloads"],
-            "without a workload there is nothing to check",
-        ));
+        bail_at!(steps!["workloads"], "without a workload there is nothing to check");
     }
     validate_with_optional_workloads(suite)
 }
@@ -40,46 +36,42 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
     let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
-        let message = format!("have more than {ALL_CLIENTS_MAX} clients in all");
-        return Err(ValidationError::at(steps!["workloads"], message));
+        bail_at!(steps!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
     }
     validate_cluster(suite)?;
-    workloads(suite)?;
+    validate_workloads(suite)?;
     quorums::validate(suite)?;
-    phases(suite)?;
+    validate_phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
-        return Err(ValidationError::at(
-            steps!["must-elect-within"],
-            "must be above zero and at most 7 days",
-        ));
+        bail_at!(steps!["must-elect-within"], "must be above zero and at most 7 days");
     }
     if suite.background_work.is_some_and(|it| it > DURATION_MAX) {
-        return Err(ValidationError::at(steps!["background-work"], "must be at most 7 days"));
+        bail_at!(steps!["background-work"], "must be at most 7 days");
     }
     if suite.must_recover && !suite.expects_recovery() {
-        let mistake =
+        let error =
             ValidationError::at(steps!["expect-recovery"], "contradicts `must-recover: true`");
-        return Err(mistake.help("remove one of the two"));
+        return Err(error.help("remove one of the two"));
     }
-    scale(suite)?;
-    faults(suite)?;
-    explore_workloads(suite)?;
-    found_by(suite)
+    validate_scale(suite)?;
+    validate_fault_entries(suite)?;
+    validate_explore_workloads(suite)?;
+    validate_found_by(suite)
 }
 
 /// Checks a valid suite whose faults or phases have changed.
 pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
     // Only a target of another crate may refuse faults here. The templates of the others take long to check.
     if suite.cluster.target().info.protocol.is_none() {
-        cluster(suite)?;
+        validate_nodes(suite)?;
     }
-    phases(suite)?;
-    scale(suite)?;
-    faults(suite)
+    validate_phases(suite)?;
+    validate_scale(suite)?;
+    validate_fault_entries(suite)
 }
 
-fn explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
     suite.explore_workloads.iter().enumerate().try_for_each(|(index, load)| {
         let (workloads, explore_workloads) = (vec![load.clone()], Vec::new());
         let result =
@@ -93,15 +85,15 @@ fn explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
 
 /// Checks all that is needed to start the cluster.
 pub fn validate_cluster(suite: &Suite) -> Result<(), ValidationError> {
-    name(&suite.suite)?;
-    target(suite)?;
-    cluster(suite)
+    validate_name(&suite.suite)?;
+    validate_target(suite)?;
+    validate_nodes(suite)
 }
 
 /// Checks the name, because it becomes the name of a directory.
-fn name(name: &str) -> Result<(), ValidationError> {
-    let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    if name.is_empty() || !name.chars().all(plain) {
+fn validate_name(name: &str) -> Result<(), ValidationError> {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    if name.is_empty() || !name.chars().all(is_allowed) {
         let message = format!("`{name}` cannot name a run directory");
         return Err(
             ValidationError::at(steps!["suite"], message).help("use letters, digits, `-` and `_`")
@@ -110,8 +102,8 @@ fn name(name: &str) -> Result<(), ValidationError> {
     Ok(())
 }
 
-/// Checks the target, and that everything else in the suite can be had with it.
-fn target(suite: &Suite) -> Result<(), ValidationError> {
+/// Checks the target, and that it supports the rest of the suite.
+fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.try_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
     let name = &target.info.name;
@@ -123,19 +115,16 @@ fn target(suite: &Suite) -> Result<(), ValidationError> {
     if let Some((path, _, needed)) =
         keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
     {
-        return Err(ValidationError::at(
-            path,
-            format!("needs a target with {}, not {name}", needed.description()),
-        ));
+        bail_at!(path, "needs a target with {}, not {name}", needed.description());
     }
     for (index, load) in suite.workloads.iter().enumerate() {
         if let Err(error) = workloads::connector(&*load.workload.build(), &*target.info.driver, &[])
         {
-            let mistake = ValidationError::at(
+            let error = ValidationError::at(
                 steps!["workloads", index, "workload"],
                 format!("{name}: {error}"),
             );
-            return Err(mistake.help(if suite.cluster.own_target().operations.is_empty() {
+            return Err(error.help(if suite.cluster.own_target().operations.is_empty() {
                 "`schism targets --support` shows which workloads run on which target"
             } else {
                 "`cluster.target.operations` must list each of them under its datatype"
@@ -145,7 +134,7 @@ fn target(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn cluster(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_nodes(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.nodes == 0 || cluster.nodes > NODES_MAX {
         let message = format!("a cluster has 1 to {NODES_MAX} nodes, not {}", cluster.nodes);
@@ -167,7 +156,7 @@ fn cluster(suite: &Suite) -> Result<(), ValidationError> {
     cluster.target().validate(suite)
 }
 
-fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
+fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
     match workload.without_command() {
         _ if !(0.0..=1.0).contains(&share) => Some("must be from 0 to 1"),
         WorkloadSpec::Lock(_) => Some("does not work with locks, which may end with a connection"),
@@ -178,8 +167,8 @@ fn abandon_mistake(workload: &WorkloadSpec, share: f64) -> Option<&'static str> 
     }
 }
 
-fn workloads(suite: &Suite) -> Result<(), ValidationError> {
-    let mut taken = BTreeSet::new();
+fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
+    let mut used_keyspaces = BTreeSet::new();
     for (index, load) in suite.workloads.iter().enumerate() {
         let spec = &load.workload;
         let keyspace = spec.keyspace();
@@ -189,7 +178,7 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
         if has_keyspace && suite.cluster.supports(Capability::Placement) {
             known_keyspace(suite, keyspace, at)?;
         }
-        if !taken.insert(keyspace) {
+        if !used_keyspaces.insert(keyspace) {
             let message = format!("keyspace `{keyspace}` already has a workload");
             return Err(
                 ValidationError::at(at, message).help("give each workload a keyspace of its own")
@@ -200,41 +189,34 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
             && (spec != spec.without_command()
                 || suite.all_groups().iter().all(|it| it.image.is_none()))
         {
-            return Err(ValidationError::at(
-                at,
-                "needs `directory`, or else nodes in images and no `check-command`",
-            ));
+            bail_at!(at, "needs `directory`, or else nodes in images and no `check-command`");
         }
         if load.clients == 0 || load.clients > CLIENTS_MAX {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
             return Err(ValidationError::at(steps!["workloads", index, "clients"], message));
         }
-        if let Some(message) = load.abandon.and_then(|share| abandon_mistake(spec, share)) {
+        if let Some(message) = load.abandon.and_then(|share| abandon_error(spec, share)) {
             return Err(ValidationError::at(steps!["workloads", index, "abandon"], message));
         }
         if load.timeout.is_zero() {
-            let message = "must be greater than zero";
-            return Err(ValidationError::at(steps!["workloads", index, "timeout"], message));
+            bail_at!(steps!["workloads", index, "timeout"], "must be greater than zero");
         }
-        if let Some(message) = load.rate.as_ref().and_then(Rate::mistake) {
+        if let Some(message) = load.rate.as_ref().and_then(Rate::validation_message) {
             return Err(ValidationError::at(steps!["workloads", index, "rate"], message));
         }
         if load.arrival_process() != ArrivalProcess::ClosedLoop {
             let at = steps!["workloads", index, "arrivals"];
             let Some(rate) = &load.rate else {
-                let message = "needs a `rate` to schedule operations";
-                return Err(ValidationError::at(at, message));
+                bail_at!(at, "needs a `rate` to schedule operations");
             };
             if rate.highest() > HIGHEST_OPEN {
-                let message =
-                    format!("needs a `rate` of at most {HIGHEST_OPEN} operations per second");
-                return Err(ValidationError::at(at, message));
+                bail_at!(at, "needs a `rate` of at most {HIGHEST_OPEN} operations per second");
             }
         }
         if let Placement::Nodes(nodes) = &load.placement {
             let at = steps!["workloads", index, "placement", "nodes"];
             if nodes.is_empty() {
-                return Err(ValidationError::at(at, "names no node"));
+                bail_at!(at, "names no node");
             }
             known_nodes(suite, nodes, at)?;
         }
@@ -246,7 +228,7 @@ fn workloads(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn phases(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_phases(suite: &Suite) -> Result<(), ValidationError> {
     let phases = &suite.phases;
     for (name, lasting) in [
         ("warm-up", phases.warm_up),
@@ -255,18 +237,14 @@ fn phases(suite: &Suite) -> Result<(), ValidationError> {
         ("quiesce", phases.quiesce),
     ] {
         if lasting > DURATION_MAX {
-            let message = format!("is longer than any run ({DURATION_MAX:?})");
-            return Err(ValidationError::at(steps!["phases", name], message));
+            bail_at!(steps!["phases", name], "is longer than any run ({DURATION_MAX:?})");
         }
     }
     if phases.faults.is_zero() && !suite.faults.is_empty() {
-        return Err(ValidationError::at(
-            steps!["phases", "faults"],
-            "is empty, but there are faults",
-        ));
+        bail_at!(steps!["phases", "faults"], "is empty, but there are faults");
     }
     if (phases.warm_up + phases.faults + phases.recovery).is_zero() {
-        return Err(ValidationError::at(steps!["phases"], "leaves no time for client operations"));
+        bail_at!(steps!["phases"], "leaves no time for client operations");
     }
     if phases.quiesce.is_zero() {
         let message = "replicas need some time to converge before they are read";
@@ -276,9 +254,9 @@ fn phases(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Checks that the policy of scaling is one that this cluster can follow.
-fn scale(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
     let Some(policy) = &suite.cluster.scale else { return Ok(()) };
-    policy.validate().map_err(|mistake| mistake.below("scale").below("cluster"))?;
+    policy.validate().map_err(|error| error.below("scale").below("cluster"))?;
     let (nodes, members) = (suite.cluster.nodes, suite.member_names().len());
     if policy.max > nodes {
         let message = format!("the cluster has only {nodes} nodes, spares included");
@@ -291,31 +269,27 @@ fn scale(suite: &Suite) -> Result<(), ValidationError> {
         );
     }
     if suite.phases.faults.is_zero() {
-        let message = "is empty, but members change only in this phase";
-        return Err(ValidationError::at(steps!["phases", "faults"], message));
+        bail_at!(steps!["phases", "faults"], "is empty, but members change only in this phase");
     }
     Ok(())
 }
 
-fn faults(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
     if suite.swarm && suite.faults.is_empty() {
-        return Err(ValidationError::at(steps!["swarm"], "a swarm needs faults to choose from"));
+        bail_at!(steps!["swarm"], "a swarm needs faults to choose from");
     }
-    suite
-        .faults
-        .iter()
-        .enumerate()
-        .try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
+    let mut faults = suite.faults.iter().enumerate();
+    faults.try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
 }
 
-/// Checks that the expected checker is one that judges this suite.
-fn found_by(suite: &Suite) -> Result<(), ValidationError> {
-    let judges = crate::promises(suite, &Budget::default());
-    let judges: BTreeSet<&str> = judges.iter().map(|judge| judge.name()).collect();
+/// Checks that the expected checker applies to this suite.
+fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
+    let checkers = promises(suite, &Budget::default());
+    let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
     match &suite.found_by {
-        Some(name) if !judges.contains(name.as_str()) => {
+        Some(name) if !checkers.contains(name.as_str()) => {
             let message = format!("no checker of this suite is called `{name}`");
-            let help = format!("there are: {}", Vec::from_iter(judges).join(", "));
+            let help = format!("there are: {}", Vec::from_iter(checkers).join(", "));
             Err(ValidationError::at(steps!["found-by"], message).help(help))
         }
         _ => Ok(()),
@@ -329,16 +303,10 @@ pub fn known_nodes(
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let known = suite.node_names();
-    for (index, node) in nodes.iter().enumerate() {
-        if !known.contains(node) {
-            let mut path = at.to_vec();
-            path.push(index.into());
-            let message = format!("there is no node `{node}`");
-            return Err(ValidationError::at(&path, message)
-                .help(format!("the cluster's nodes are {}", listed(known.iter()))));
-        }
-    }
-    Ok(())
+    let Some(index) = nodes.iter().position(|it| !known.contains(it)) else { return Ok(()) };
+    let message = format!("there is no node `{}`", nodes[index]);
+    Err(ValidationError::at(&[at, &[index.into()]].concat(), message)
+        .help(format!("the cluster's nodes are {}", known.join(", "))))
 }
 
 /// Refuses the first of `nodes` that the cluster does not have, or that is named twice, which a
@@ -352,7 +320,7 @@ pub fn different_nodes(
     let mut named = BTreeSet::new();
     if let Some(index) = nodes.iter().position(|node| !named.insert(node)) {
         let at = [at, &[index.into()]].concat();
-        return Err(ValidationError::at(&at, format!("node `{}` is named twice", nodes[index])));
+        bail_at!(&at, "node `{}` is named twice", nodes[index]);
     }
     Ok(())
 }
@@ -368,9 +336,5 @@ pub fn known_keyspace(
         return Ok(());
     }
     Err(ValidationError::at(at, format!("keyspace `{name}` is not in cluster.keyspaces"))
-        .help(format!("there are: {}", listed(keyspaces.keys()))))
-}
-
-fn listed<'a>(names: impl Iterator<Item = &'a String>) -> String {
-    names.map(String::as_str).collect::<Vec<_>>().join(", ")
+        .help(format!("there are: {}", keyspaces.keys().join(", "))))
 }

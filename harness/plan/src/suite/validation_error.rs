@@ -1,24 +1,18 @@
 //! The error for a well-formed suite or plan that asks for something invalid.
 
-use std::fmt;
-
 use super::locate::{PathSegment, display};
 
 /// A value that a suite may not have, with its path.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{}: {message}", display(.path))]
 pub struct ValidationError {
+    /// The location of the value in its document.
     pub path: Vec<PathSegment>,
+    /// What is wrong with the value.
     pub message: String,
+    /// How to fix it.
     pub help: Option<String>,
 }
-
-impl fmt::Display for ValidationError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", display(&self.path), self.message)
-    }
-}
-
-impl std::error::Error for ValidationError {}
 
 impl ValidationError {
     /// Returns an error at the suite's key `path`, such as `cluster.nodes`.
@@ -26,29 +20,43 @@ impl ValidationError {
         ValidationError::at(&path.split('.').map(PathSegment::from).collect::<Vec<_>>(), message)
     }
 
+    /// Returns an error for the value at `path`.
     pub fn at(path: &[PathSegment], message: impl Into<String>) -> ValidationError {
         ValidationError { path: path.to_vec(), message: message.into(), help: None }
     }
 
     /// Returns the error for a document that has this one under `key`.
+    #[must_use]
     pub fn below(mut self, key: &str) -> ValidationError {
         self.path.insert(0, key.into());
         self
     }
 
     /// Returns the error with a path no longer than `path`.
+    #[must_use]
     pub fn up_to(mut self, path: &[PathSegment]) -> ValidationError {
         self.path.truncate(path.len());
         self
     }
 
+    /// Adds advice on how to fix the error.
+    #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> ValidationError {
         self.help = Some(help.into());
         self
     }
 }
 
+/// Builds a path into a document from keys and indices: `steps!["faults", 0, "kill"]`.
 #[macro_export]
 macro_rules! steps {
     ($($step:expr),*) => { &[$($crate::suite::PathSegment::from($step)),*] };
 }
+
+/// Returns early with a [`ValidationError`] at `path`, like `anyhow::bail!`. The other arguments are those of `format!`.
+macro_rules! bail_at {
+    ($path:expr, $($message:tt)+) => {
+        return Err($crate::suite::ValidationError::at($path, format!($($message)+)))
+    };
+}
+pub(crate) use bail_at;

@@ -44,10 +44,12 @@ pub struct TemplateVariables {
     pub datacentres: Places,
 }
 
-/// One of all nodes.
+/// An entry of `members` or `spares` in templates.
 #[derive(Clone, Debug, Serialize)]
 pub struct TemplateNode {
+    /// The node's name.
     pub node: String,
+    /// The node's address.
     pub ip: IpAddr,
     /// Where clients and other nodes reach it, if it is a member of a cluster that works already.
     #[serde(flatten)]
@@ -57,7 +59,9 @@ pub struct TemplateNode {
 /// Where a member of a cluster of the bundled store is reached.
 #[derive(Clone, Debug, Serialize)]
 pub struct Addresses {
+    /// The address for clients, with its port.
     pub client: String,
+    /// The address for other members, with its port.
     pub peer: String,
 }
 
@@ -87,7 +91,7 @@ impl From<&NodeContext> for TemplateVariables {
     }
 }
 
-/// The templates of a target, with the variables of one node. A mistake's path begins at `target`.
+/// The templates of a target, with the variables of one node. An error's path begins at `target`.
 pub struct Templates {
     environment: Environment<'static>,
     variables: Value,
@@ -95,20 +99,16 @@ pub struct Templates {
 
 impl TemplateVariables {
     /// Adds made-up members for the nodes of `groups`, which may have names of their own.
+    #[must_use]
     pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> TemplateVariables {
-        for group in groups {
-            for node in &group.nodes {
-                self.members.push(TemplateNode {
-                    node: node.clone(),
-                    ip: self.ip,
-                    addresses: None,
-                });
-            }
+        for node in groups.iter().flat_map(|it| &it.nodes) {
+            self.members.push(TemplateNode { node: node.clone(), ip: self.ip, addresses: None });
         }
         self
     }
 
     /// Leaves only the nodes of this node's own target, and numbers it among them.
+    #[must_use]
     pub fn within_target(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
         let has_several = groups.iter().any(|it| it.ready_made.is_some());
@@ -124,7 +124,7 @@ impl TemplateVariables {
         self
     }
 
-    /// Returns made-up values for `node`, to find mistakes before anything is started.
+    /// Returns made-up values for `node`, to find errors before anything is started.
     pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> TemplateVariables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
@@ -149,6 +149,7 @@ impl TemplateVariables {
 }
 
 impl Templates {
+    /// Returns the templates of the node that `variables` describe. *Requires* at least one group.
     pub fn new(groups: &[NodeGroup], variables: TemplateVariables) -> Templates {
         let members_of = |group: &NodeGroup| {
             let members = group.nodes.iter().filter_map(|node| {
@@ -181,55 +182,29 @@ impl Templates {
     /// Returns templates with made-up values, for validation.
     pub fn example(suite: &Suite, node: &str) -> Templates {
         let groups = suite.groups();
-        Templates::new(
-            &groups,
-            TemplateVariables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups),
-        )
+        let variables = TemplateVariables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups);
+        Templates::new(&groups, variables)
     }
 
     /// Adds the variables in the map `more`, which take precedence.
+    #[must_use]
     pub fn with(self, more: Value) -> Self {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
+    /// Renders each word of the command in `field`.
     pub fn command(&self, field: &str, words: &[String]) -> Result<Vec<String>, ValidationError> {
         words.iter().map(|word| self.text(field, word)).collect()
     }
 
+    /// Renders `text`. An error points at `field`.
     pub fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
         let template = self.environment.template_from_str(text);
         template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))
         })
     }
-}
 
-/// Returns what is wrong in a template, without the name that the engine gives to it.
-fn describe_error(
-    Templates { environment, variables }: &Templates,
-    text: &str,
-    error: &minijinja::Error,
-) -> String {
-    let known = TEMPLATE_NAMES.join(", ");
-    let template = environment.template_from_str(text);
-    let named = template.map_or_default(|it| it.undeclared_variables(false));
-    let mut unknown: Vec<&String> = named
-        .iter()
-        .filter(|name| variables.get_attr(name).is_ok_and(|it| it.is_undefined()))
-        .collect();
-    unknown.sort();
-    if let Some(name) = unknown.first().filter(|_| !is_beyond_limits(error)) {
-        return format!("there is no value `{name}`; there are {known}");
-    }
-    let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
-    format!(
-        "{}{detail} in line {} of this template; there are the values {known}, and each member has node and ip",
-        error.kind(),
-        error.line().unwrap_or(1)
-    )
-}
-
-impl Templates {
     /// Renders the values of the map `field`.
     pub fn map(
         &self,
@@ -245,4 +220,25 @@ impl Templates {
         }
         Ok(rendered)
     }
+}
+
+/// Returns what is wrong in a template, without the name that the engine gives to it.
+fn describe_error(
+    Templates { environment, variables }: &Templates,
+    text: &str,
+    error: &minijinja::Error,
+) -> String {
+    let known = TEMPLATE_NAMES.join(", ");
+    let template = environment.template_from_str(text);
+    let named = template.map_or_default(|it| it.undeclared_variables(false));
+    let is_unknown = |name: &&String| variables.get_attr(name).is_ok_and(|it| it.is_undefined());
+    if let Some(name) = named.iter().filter(is_unknown).min().filter(|_| !is_beyond_limits(error)) {
+        return format!("there is no value `{name}`; there are {known}");
+    }
+    let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
+    format!(
+        "{}{detail} in line {} of this template; there are the values {known}, and each member has node and ip",
+        error.kind(),
+        error.line().unwrap_or(1)
+    )
 }

@@ -1,4 +1,4 @@
-//! Finds the configuration in force at a given time, as planned or as recorded in a history.
+//! Finds the active configuration at a given time, as planned or as recorded in a history.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::schedule::PlannedFault;
 use crate::suite::Suite;
 
 /// Returns every configuration of a run of `suite` with these faults, with the time from which it
-/// is in force. The first is the initial one.
+/// is active. The first is the initial one.
 ///
 /// A reconfiguration that waits for operations is placed at its latest possible time, and those of a scenario at
 /// its start.
@@ -23,8 +23,8 @@ pub fn sequence(
     let mut changes: Vec<(Duration, usize, Reconfiguration)> = Vec::new();
     for (index, fault) in faults.iter().enumerate() {
         let steps = fault.act.scenario().into_iter().flat_map(|it| &it.steps);
-        let of_steps = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
-        let all = of_steps.chain(fault.act.reconfiguration.as_ref().cloned());
+        let step_changes = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
+        let all = step_changes.chain(fault.act.reconfiguration.clone());
         changes.extend(all.map(|change| (fault.at, index, change)));
     }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
@@ -36,14 +36,14 @@ pub fn sequence(
         last = match last.after(&change) {
             Ok(next) => next,
             Err(_) if has_steps => continue,
-            Err(why) => return Err((index, why)),
+            Err(error) => return Err((index, error)),
         };
         sequence.push((at, last.clone()));
     }
     Ok(sequence)
 }
 
-/// Returns the configuration in force at `time` of a run of `suite` with these faults.
+/// Returns the active configuration at `time` of a run of `suite` with these faults.
 pub fn at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Configuration {
     let before = faults.iter().filter(|fault| fault.at <= time).cloned().collect::<Vec<_>>();
     let last = sequence(suite, &before).ok().and_then(|mut sequence| sequence.pop());
@@ -61,7 +61,7 @@ pub fn at_end(plan: &Plan, history: &History) -> Configuration {
     let changes = windows.iter().filter_map(|window| {
         if let Some(planned) = plan.faults.iter().find(|it| it.fault == window.fault) {
             scenario = planned.act.scenario().or(scenario);
-            return planned.act.reconfiguration.as_ref().cloned();
+            return planned.act.reconfiguration.clone();
         }
         let index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
         scenario?.steps.get(index as usize)?.fault()?.reconfiguration(&plan.suite)
