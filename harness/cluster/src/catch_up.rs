@@ -18,17 +18,17 @@ use crate::leadership;
 use crate::probe::Probe;
 use crate::tasks::{JoinSet, join_all};
 
-/// How long a node may take to report its state, and the interval between two questions.
-const ANSWER: Duration = Duration::from_millis(250);
-const ASK_AGAIN: Duration = Duration::from_millis(10);
+/// How long a node may take to report its state, and the interval between two polls.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// For each node, the number of replicas with which it has yet to compare its copies, or why it did
 /// not answer.
 pub type CatchUpBacklog = BTreeMap<String, Result<u64, String>>;
 
 /// Returns the first node that has not caught up and why, or `None` if all have.
-pub fn lag(standings: &CatchUpBacklog) -> Option<String> {
-    standings.iter().find_map(|(node, standing)| match standing {
+pub fn lag(backlog: &CatchUpBacklog) -> Option<String> {
+    backlog.iter().find_map(|(node, pending)| match pending {
         Ok(0) => None,
         Ok(replicas) => Some(behind(node, *replicas)),
         Err(why) => Some(format!("{node} does not answer: {why}")),
@@ -42,27 +42,24 @@ pub fn behind(node: &str, replicas: u64) -> String {
 
 /// Asks all of `nodes` at the same time.
 pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
-    let asked = nodes.iter().map(|(name, node)| async move {
-        let standing = node.status(ANSWER).await.map(|it| it.catching_up);
-        (name.clone(), standing.map_err(|error| format!("{error:#}")))
+    let queries = nodes.iter().map(|(name, node)| async move {
+        let pending = node.status(REPLY_TIMEOUT).await.map(|it| it.catching_up);
+        (name.clone(), pending.map_err(|error| format!("{error:#}")))
     });
-    join_all(asked).await.into_iter().collect()
+    join_all(queries).await.into_iter().collect()
 }
 
-/// Waits until all of `nodes` have caught up, for at most `patience`. An error contains the last
+/// Waits until all of `nodes` have caught up, for at most `limit`. An error contains the last
 /// state seen.
-pub(crate) async fn wait(
-    nodes: &BTreeMap<String, Probe>,
-    patience: Duration,
-) -> Result<(), String> {
-    let deadline = Instant::now() + patience;
+pub(crate) async fn wait(nodes: &BTreeMap<String, Probe>, limit: Duration) -> Result<(), String> {
+    let deadline = Instant::now() + limit;
     loop {
         match lag(&ask(nodes).await) {
             None => return Ok(()),
             Some(why) if Instant::now() > deadline => {
-                return Err(format!("not within {patience:?}: {why}"));
+                return Err(format!("not within {limit:?}: {why}"));
             }
-            Some(_) => sleep(ASK_AGAIN).await,
+            Some(_) => sleep(POLL_INTERVAL).await,
         }
     }
 }
@@ -108,25 +105,27 @@ impl RestartWatch {
     ) {
         let must_catch_up = recovery != RecoveryCondition::Answers;
         let start = Instant::now();
-        let followed = started.into_iter().filter_map(|name| {
+        let watched = started.into_iter().filter_map(|name| {
             let node = nodes.get(&name)?.clone();
             let poller = Arc::clone(self.pollers.entry(name.clone()).or_default());
             Some((name, node, poller))
         });
-        let started: Vec<_> = followed.collect();
+        let started: Vec<_> = watched.collect();
         self.tasks.spawn(async move {
-            join_all(started.iter().map(|(_, node, poller)| poller.until(node, start, |_| true)))
-                .await;
+            join_all(
+                started.iter().map(|(_, node, poller)| poller.poll_until(node, start, |_| true)),
+            )
+            .await;
             let answered = start.elapsed();
             if must_catch_up {
                 join_all(started.iter().map(async |(name, node, poller)| {
                     if recovery == RecoveryCondition::Reconnected {
-                        while node.check_health(nodes.len() - 1, ANSWER).await.is_err() {
-                            sleep(ASK_AGAIN).await;
+                        while node.check_health(nodes.len() - 1, REPLY_TIMEOUT).await.is_err() {
+                            sleep(POLL_INTERVAL).await;
                         }
                     }
-                    poller.until(node, start, |behind| behind == 0).await;
-                    until_abreast(name, node, &nodes).await;
+                    poller.poll_until(node, start, |behind| behind == 0).await;
+                    await_replication(name, node, &nodes).await;
                 }))
                 .await;
             }
@@ -139,38 +138,38 @@ impl RestartWatch {
         self.tasks.try_join_next()?.ok()
     }
 
-    /// Waits for the next fault whose nodes come back, for at most `patience`.
-    pub async fn next(&mut self, patience: Duration) -> Option<RecoveredNodes> {
-        timeout(patience, self.tasks.join_next()).await.ok()??.ok()
+    /// Waits for the next fault whose nodes come back, for at most `limit`.
+    pub async fn next(&mut self, limit: Duration) -> Option<RecoveredNodes> {
+        timeout(limit, self.tasks.join_next()).await.ok()??.ok()
     }
 }
 
-/// Asks one node on behalf of all faults that wait for it, one question at a time.
+/// Asks one node on behalf of all faults that wait for it, one request at a time.
 ///
 /// After many fast kills, dozens of faults wait for the same node. If each asked by itself, a slow node
-/// would get ever more questions, and answer none in time.
+/// would get ever more requests, and answer none in time.
 #[derive(Default)]
 struct Poller {
-    /// When the last question was asked and its answer, if one came. The task that asks holds the lock.
+    /// When the last request was sent and its reply, if one came. The task that asks holds the lock.
     last: Mutex<Option<(Instant, u64)>>,
 }
 
 impl Poller {
     /// Waits until `is_enough` accepts the number of replicas that `node` has yet to compare its copies
-    /// with. Answers to questions from before `since` do not count.
-    async fn until(&self, node: &Probe, since: Instant, is_enough: impl Fn(u64) -> bool) {
-        let suffices = |(asked, replicas)| asked >= since && is_enough(replicas);
+    /// with. Replies to requests from before `since` do not count.
+    async fn poll_until(&self, node: &Probe, since: Instant, is_enough: impl Fn(u64) -> bool) {
+        let is_satisfied = |(sent_at, replicas)| sent_at >= since && is_enough(replicas);
         loop {
             let mut last = self.last.lock().await;
-            if last.is_some_and(suffices) {
+            if last.is_some_and(is_satisfied) {
                 return;
             }
-            let asked = Instant::now();
-            *last = node.status(ANSWER).await.ok().map(|it| (asked, it.catching_up));
-            if last.is_some_and(suffices) {
+            let sent_at = Instant::now();
+            *last = node.status(REPLY_TIMEOUT).await.ok().map(|it| (sent_at, it.catching_up));
+            if last.is_some_and(is_satisfied) {
                 return;
             }
-            sleep(ASK_AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -183,26 +182,26 @@ pub async fn until_healthy(
     waits_for: &watch::Sender<String>,
 ) {
     let others = nodes.len() - 1;
-    let ailment = || async {
-        let asked = nodes.iter().map(async |(node, probe)| {
-            let health = probe.check_health(others, ANSWER).await;
+    let find_unhealthy = || async {
+        let queries = nodes.iter().map(async |(node, probe)| {
+            let health = probe.check_health(others, REPLY_TIMEOUT).await;
             health.map_err(|why| format!("{node} is not healthy: {why:#}"))
         });
-        join_all(asked).await.into_iter().find_map(Result::err)
+        join_all(queries).await.into_iter().find_map(Result::err)
     };
-    while let Some(why) = ailment().await {
+    while let Some(why) = find_unhealthy().await {
         waits_for.send_replace(why);
-        sleep(ASK_AGAIN).await;
+        sleep(POLL_INTERVAL).await;
     }
     if let Some(server) = nodes.get(name) {
         waits_for.send_replace(format!("{name} has yet to catch up"));
-        until_abreast(name, server, nodes).await;
+        await_replication(name, server, nodes).await;
     }
 }
 
 /// Waits until the server `name` has received all that another one had when it first answered. A
 /// server whose protocol does not tell has caught up when it answers.
-async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
+async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
     let mut nodes = nodes.clone();
     let group = server.node.group();
     nodes.retain(|node, it| match group.ready_made {
@@ -217,9 +216,9 @@ async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Prob
     }
     let mut goal = None;
     loop {
-        let standings = leadership::ask(nodes.clone()).await;
-        if let Some(own) = standings.get(name) {
-            goal = goal.or_else(|| most_received(name, &own.group, &standings));
+        let roles = leadership::ask(nodes.clone()).await;
+        if let Some(own) = roles.get(name) {
+            goal = goal.or_else(|| most_received(name, &own.group, &roles));
             if let Some(goal) = goal.filter(|goal| own.received >= *goal)
                 && let Ok(replica) = server.replica_state(server.request_timeout()).await
                 && replica.position.is_none_or(|position| position >= goal)
@@ -227,14 +226,14 @@ async fn until_abreast(name: &str, server: &Probe, nodes: &BTreeMap<String, Prob
                 return;
             }
         }
-        sleep(ASK_AGAIN).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Returns how many changes the others of a group have received. `None` if none of them answers.
-fn most_received(name: &str, group: &str, standings: &leadership::ReportedRoles) -> Option<u64> {
-    let others = standings.iter().filter(|(other, it)| *other != name && it.group == group);
-    others.map(|(_, standing)| standing.received).max()
+fn most_received(name: &str, group: &str, roles: &leadership::ReportedRoles) -> Option<u64> {
+    let others = roles.iter().filter(|(other, it)| *other != name && it.group == group);
+    others.map(|(_, role)| role.received).max()
 }
 
 #[cfg(test)]
@@ -303,8 +302,8 @@ mod tests {
         };
         let (first, _second) = (next().await, next().await);
         // The socket does not block, so this fails unless the other side has closed it.
-        let asked = std::io::read_to_string(first.into_std().unwrap());
-        assert!(asked.is_ok(), "the first question is still open: {asked:?}");
+        let sent_at = std::io::read_to_string(first.into_std().unwrap());
+        assert!(sent_at.is_ok(), "the first question is still open: {sent_at:?}");
     }
 
     #[tokio::test]
@@ -323,12 +322,12 @@ mod tests {
             group: group.to_owned(),
             ..Leadership::default()
         };
-        let standings = [("n1", 9, "a"), ("n2", 2, "a"), ("n3", 5, "a"), ("n4", 99, "b")];
-        let standings =
-            standings.map(|(name, received, group)| (name.to_owned(), standing(received, group)));
-        let standings = leadership::ReportedRoles::from(standings);
-        assert_eq!(most_received("n2", "a", &standings), Some(9));
-        assert_eq!(most_received("n4", "b", &standings), None);
+        let roles = [("n1", 9, "a"), ("n2", 2, "a"), ("n3", 5, "a"), ("n4", 99, "b")];
+        let roles =
+            roles.map(|(name, received, group)| (name.to_owned(), standing(received, group)));
+        let roles = leadership::ReportedRoles::from(roles);
+        assert_eq!(most_received("n2", "a", &roles), Some(9));
+        assert_eq!(most_received("n4", "b", &roles), None);
     }
 
     #[test]

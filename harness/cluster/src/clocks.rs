@@ -25,28 +25,28 @@ pub struct SkewSlot(usize);
 impl Clock<'_> {
     /// Adds a skew to the clock. Returns `None` if it already has `SKEWS_MAX`.
     pub fn add(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
-        let slot: Option<usize> = self.ask(ClockRequest::Add(skew.clone()))?;
+        let slot: Option<usize> = self.request(ClockRequest::Add(skew.clone()))?;
         Ok(slot.map(SkewSlot))
     }
 
     /// Ends a skew. The others remain.
     pub fn remove(mut self, slot: SkewSlot) -> Result<()> {
-        self.ask(ClockRequest::Remove(slot.0))
+        self.request(ClockRequest::Remove(slot.0))
     }
 
     /// Applies the skews to new Go and static processes. Returns why that failed.
     pub fn patch(mut self) -> Result<Option<String>> {
-        self.ask(ClockRequest::Patch)
+        self.request(ClockRequest::Patch)
     }
 
     /// Returns how often the server has read a time that this skew changed, or `None` if it must be asked for its time.
     pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
-        self.ask(ClockRequest::SkewedReads(slot.0))
+        self.request(ClockRequest::SkewedReads(slot.0))
     }
 
     /// Returns by how many microseconds the other active skews can have been ahead in the last `period`.
     pub fn others_ahead_micros(mut self, slot: SkewSlot, period: Duration) -> Result<u64> {
-        let ClockState { slots, true_micros } = self.ask(ClockRequest::State)?;
+        let ClockState { slots, true_micros } = self.request(ClockRequest::State)?;
         let period = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
         let others = slots.iter().enumerate().filter(|(index, _)| *index != slot.0);
         let ahead =
@@ -57,20 +57,20 @@ impl Clock<'_> {
     /// Asks the server for its time, in a background task.
     pub fn read(mut self) -> Result<JoinHandle<Result<TimedReading>>> {
         let start = Instant::now();
-        let before = self.ask(ClockRequest::State)?;
+        let before = self.request(ClockRequest::State)?;
         let machine = self.0.runner.machine();
         let client = self.0.client;
         Ok(spawn(async move {
             let reading = machine.read_clock(client, READ_TIMEOUT).await?;
-            Ok(TimedReading { reading, before, took: start.elapsed() })
+            Ok(TimedReading { reading, before, elapsed: start.elapsed() })
         }))
     }
 
     /// Returns the part of a reading that the other skews do not explain.
     pub fn attribute(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
-        let after: ClockState = self.ask(ClockRequest::State)?;
+        let after: ClockState = self.request(ClockRequest::State)?;
         let start = timed.before.true_micros;
-        let period = start..=start + timed.took.as_micros() as u64 + 1;
+        let period = start..=start + timed.elapsed.as_micros() as u64 + 1;
         let mut reading = timed.reading;
         for other in (0..after.slots.len()).filter(|it| *it != slot.0) {
             // The other fault may have begun or ended during the reading.
@@ -81,7 +81,7 @@ impl Clock<'_> {
         Ok(reading)
     }
 
-    fn ask<T: DeserializeOwned>(&mut self, request: ClockRequest) -> Result<T> {
+    fn request<T: DeserializeOwned>(&mut self, request: ClockRequest) -> Result<T> {
         self.0.runner.ask(MachineRequest::Clock(request))
     }
 }
@@ -90,16 +90,16 @@ impl Clock<'_> {
 pub struct TimedReading {
     reading: Reading,
     before: ClockState,
-    took: Duration,
+    elapsed: Duration,
 }
 
 /// Returns how far a server's clock is from that of this machine. The server must support the Redis command `TIME`.
 pub async fn read_time(server: SocketAddr, timeout: Duration) -> Result<Reading> {
     let mut stream = tokio::time::timeout(timeout, TcpStream::connect(server)).await??;
-    let (asked_micros, start) = (true_micros(), Instant::now());
+    let (sent_micros, start) = (true_micros(), Instant::now());
     stream.write_all(b"*1\r\n$4\r\nTIME\r\n").await?;
     let micros = tokio::time::timeout(timeout, parse_time(BufReader::new(stream))).await??;
-    Ok(Reading::new(asked_micros, micros, start.elapsed()))
+    Ok(Reading::new(sent_micros, micros, start.elapsed()))
 }
 
 /// Reads an array of two strings, seconds and microseconds, and returns their sum in microseconds.

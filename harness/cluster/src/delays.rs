@@ -1,4 +1,4 @@
-//! Measures the delays that machines cause while clients work, besides waits for a processor.
+//! Measures the delays that machines cause while clients work, besides waits for a CPU.
 
 use std::path::Path;
 use std::time::Duration;

@@ -28,7 +28,7 @@ impl Disk<'_> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
         let node = &mut *self.node;
         node.has_new_disk = true;
-        node.has_damaged_disk = false;
+        node.has_corrupted_disk = false;
         node.keeps_corruption = false;
         node.is_rolled_back = false;
         node.runner.ask(MachineRequest::Erase)
@@ -61,7 +61,7 @@ impl Disk<'_> {
     pub fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
         let node = &mut *self.node;
         if let Some(exit) = node.ended()?
-            && node.excuse(exit)? == Some(ExpectedExit::BadDisk)
+            && node.explain_exit(exit)? == Some(ExpectedExit::BadDisk)
         {
             node.is_started = false;
         }
@@ -182,7 +182,7 @@ impl Disk<'_> {
         let change: Option<String> =
             self.node.runner.ask(MachineRequest::Corrupt { files, mode, seed, stream })?;
         self.node.keeps_corruption |= change.is_some() && is_kept;
-        self.node.has_damaged_disk = change.is_some() && !is_kept;
+        self.node.has_corrupted_disk = change.is_some() && !is_kept;
         Ok(change)
     }
 

@@ -15,16 +15,16 @@ use crate::probe::Probe;
 use crate::tasks::{JoinSet, join_all};
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
-const ANSWER: Duration = Duration::from_millis(100);
+const REPLY_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// What each node says of itself. Nodes that do not answer are absent.
+/// The role that each node reports. Nodes that do not answer are absent.
 pub type ReportedRoles = BTreeMap<String, Leadership>;
 
 /// Asks all of `nodes` at the same time, and again with `timeouts.connect` unless a majority answers.
 pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
-    let standings = ask_within(nodes.clone(), |_| ANSWER).await;
-    if standings.len() > nodes.len() / 2 {
-        standings
+    let roles = ask_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
+    if roles.len() > nodes.len() / 2 {
+        roles
     } else {
         ask_within(nodes, Probe::request_timeout).await
     }
@@ -34,10 +34,10 @@ pub async fn ask_within(
     nodes: BTreeMap<String, Probe>,
     timeout: fn(&Probe) -> Duration,
 ) -> ReportedRoles {
-    let asked = nodes
+    let queries = nodes
         .into_iter()
         .map(|(name, probe)| async move { Some((name, probe.role(timeout(&probe)).await.ok()?)) });
-    join_all(asked).await.into_iter().flatten().collect()
+    join_all(queries).await.into_iter().flatten().collect()
 }
 
 /// Asks nodes in the background which of them leads.
@@ -56,9 +56,9 @@ impl LeaderQuery {
 
     /// Returns the leader among `nodes` if a query has just found one, and otherwise keeps asking.
     pub fn poll(&mut self, cluster: &Cluster, nodes: &[String]) -> Result<String, &'static str> {
-        if let Some(Ok((standings, time))) = self.task.try_join_next() {
+        if let Some(Ok((roles, time))) = self.task.try_join_next() {
             self.has_been_answered = true;
-            self.leaders = cluster.leaders(&standings, nodes);
+            self.leaders = cluster.leaders(&roles, nodes);
             if let Some(leader) = self.leaders.first().filter(|_| time.elapsed() < Self::AGE_MAX) {
                 return Ok(leader.clone());
             }
@@ -90,16 +90,16 @@ async fn watch_role(probe: Probe, nodes: u32) {
     let (mut cost, mut due, mut epoch) = (Duration::MAX, Instant::now(), probe.journal.epoch());
     let mut quick_polls = 0_u8;
     loop {
-        let (name, asked) = (&probe.node.name, Instant::now());
+        let (name, sent_at) = (&probe.node.name, Instant::now());
         if epoch != probe.journal.epoch() {
             (epoch, quick_polls) = (probe.journal.epoch(), QUICK_POLLS);
         }
         let may_be_deposed = quick_polls > 0 && cost < TICK && probe.journal.leads(name);
-        if (asked >= due || may_be_deposed) && probe.journal.running_since(name).is_some() {
+        if (sent_at >= due || may_be_deposed) && probe.journal.running_since(name).is_some() {
             quick_polls = quick_polls.saturating_sub(1);
             if probe.role(probe.request_timeout()).await.is_ok() {
-                cost = cost.min(asked.elapsed());
-                due = asked + cost * nodes * COST_FACTOR;
+                cost = cost.min(sent_at.elapsed());
+                due = sent_at + cost * nodes * COST_FACTOR;
             }
         }
         sleep(TICK).await;
@@ -136,16 +136,17 @@ impl Cluster {
 
     /// Returns the nodes that claim to lead, the most credible one first: a partitioned node may have been deposed.
     /// Among the leaders of several roles, the order of `nodes` decides.
-    fn leaders(&self, standings: &ReportedRoles, nodes: &[String]) -> Vec<String> {
-        let reached = |name: &str| {
+    fn leaders(&self, roles: &ReportedRoles, nodes: &[String]) -> Vec<String> {
+        let reachable_count = |name: &str| {
             self.tested_nodes().filter(|(it, _)| self.links.connects(name, it)).count()
         };
         let rank = |name: &str| {
             nodes.iter().position(|it| self.nodes[name].probe.node.group().contains(it))
         };
-        let mut leaders: Vec<_> =
-            standings.keys().filter(|it| standings[*it].leads).cloned().collect();
-        leaders.sort_by_key(|it| (Reverse(reached(it)), rank(it), Reverse(standings[it].received)));
+        let mut leaders: Vec<_> = roles.keys().filter(|it| roles[*it].leads).cloned().collect();
+        leaders.sort_by_key(|it| {
+            (Reverse(reachable_count(it)), rank(it), Reverse(roles[it].received))
+        });
         leaders
     }
 

@@ -60,7 +60,7 @@ use crate::starvation::CpuWaitSample;
 use crate::tasks::join_all;
 
 /// How long a node may take to answer a new client.
-const GREETING_TIMEOUT: Duration = Duration::from_millis(250);
+const READY_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
 /// A leader stops after its followers. Otherwise it may pick one as its successor, and wait for it in vain.
 const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 
@@ -165,7 +165,7 @@ impl Cluster {
     }
 
     /// Kills nodes (SIGKILL), all before waiting for any of them. Returns how each ended, and
-    /// `None` for nodes that had ended by themselves, and were not about to restart. Restart policies rest until
+    /// `None` for nodes that had ended by themselves, and were not about to restart. Restart policies are suspended until
     /// [`Cluster::restart`].
     pub async fn kill(
         &mut self,
@@ -188,8 +188,8 @@ impl Cluster {
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
         self.finish_restarts(names).await?;
-        let asked = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
-        let kills = asked.map(|(name, node)| async {
+        let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
+        let kills = selected.map(|(name, node)| async {
             node.kill_by(order.clone()).await.map(|exit| (name.clone(), exit))
         });
         join_all(kills).await.into_iter().collect()
@@ -239,7 +239,7 @@ impl Cluster {
         if node.is_started { node.runner.order(order).await } else { Ok(None) }
     }
 
-    /// Returns how long each running node has waited for a processor since it was started.
+    /// Returns how long each running node has waited for a CPU since it was started.
     pub fn waits(&self) -> CpuWaitSample {
         let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.waited()?));
         self.tested_nodes().filter_map(waited).collect()
@@ -279,7 +279,7 @@ impl Cluster {
     pub async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
         self.check_space(true)?;
         let mut assertions = BTreeMap::new();
-        // A workload must not see the nodes go down, nor judge its own interruption.
+        // A workload must not see the nodes go down, nor report its own interruption.
         for node in self.nodes.values_mut().filter(|it| !it.receives_faults()) {
             node.kill().await?;
         }

@@ -45,7 +45,7 @@ impl Links {
 
     /// Drops all packets on `links`. This replaces an earlier partition of the same fault.
     pub fn partition(&mut self, fault: u64, links: &Grudge) -> Result<()> {
-        self.faults.cuts.insert(fault, links.clone());
+        self.faults.partitions.insert(fault, links.clone());
         self.apply_partitions()
     }
 
@@ -78,7 +78,7 @@ impl Links {
 
     pub(super) fn heal_partition(&mut self, fault: u64) -> Result<()> {
         // Hosts have no firewall in a run without partitions.
-        self.faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
+        self.faults.partitions.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
     }
 
     /// Drops the packets of one port on `links`, until [`Links::unblock_port`].
@@ -143,7 +143,7 @@ impl Links {
     /// among further nodes remain.
     pub fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
         let mut grudge = Grudge::isolate_each(fenced, all);
-        for (from, to) in self.faults.cuts.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
+        for (from, to) in self.faults.partitions.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
             if !all.iter().any(|it| it == from) {
                 grudge = grudge.union(&Grudge::one_way(&[from.to_owned()], &[to.to_owned()]));
             }
@@ -201,7 +201,7 @@ impl Links {
     }
 
     fn apply_partitions(&mut self) -> Result<()> {
-        self.network.set_cut(&self.faults.cut()).context("failed to change the partition")
+        self.network.set_cut(&self.faults.partition()).context("failed to change the partition")
     }
 
     fn apply_impairments(&mut self) -> Result<()> {

@@ -15,7 +15,7 @@ use crate::hosts::{Agent, NodeCall};
 /// The machine on which a node runs.
 #[derive(Clone, Debug)]
 pub(crate) enum Machine {
-    /// That of the harness.
+    /// The machine of the harness.
     Local,
     /// A host of the user.
     Host(Agent),
@@ -28,11 +28,9 @@ impl Shell for Machine {
             Machine::Local => {
                 Box::pin(async move { command::run_with(words, &environment, timeout).await })
             }
-            Machine::Host(agent) => Box::pin(agent.ask(NodeCall::Run {
-                environment,
-                words: words.to_vec(),
-                patience: timeout,
-            })),
+            Machine::Host(agent) => {
+                Box::pin(agent.ask(NodeCall::Run { environment, words: words.to_vec(), timeout }))
+            }
         }
     }
 }
@@ -43,11 +41,11 @@ impl Machine {
     pub(super) async fn read_clock(
         &self,
         client: SocketAddr,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Reading> {
         match self {
-            Machine::Local => clocks::read_time(client, patience).await,
-            Machine::Host(agent) => agent.ask(NodeCall::ReadClock { client, patience }).await,
+            Machine::Local => clocks::read_time(client, timeout).await,
+            Machine::Host(agent) => agent.ask(NodeCall::ReadClock { client, timeout }).await,
         }
     }
 }

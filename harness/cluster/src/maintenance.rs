@@ -8,15 +8,15 @@ use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
-use super::node::{Node, PANICKED};
+use super::node::{Node, PANIC_EXIT_CODE};
 use crate::tasks::join_all;
 
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
 /// answer.
-const START_DEADLINE: Duration = Duration::from_secs(3);
-/// How long a node may take for one answer, and the interval between two questions.
-const ANSWER: Duration = Duration::from_millis(250);
-const ASK_AGAIN: Duration = Duration::from_millis(5);
+const START_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a node may take for one answer, and the interval between two polls.
+const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Response of a node to the disk it was started on.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,29 +37,30 @@ impl Cluster {
         names: &[String],
     ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
         self.finish_restarts(names).await?;
-        let asked = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
-        let stops = asked.map(|(name, node)| async { Ok((name.clone(), node.terminate().await?)) });
+        let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
+        let stops =
+            selected.map(|(name, node)| async { Ok((name.clone(), node.terminate().await?)) });
         join_all(stops).await.into_iter().collect()
     }
 
     /// Sets the nodes whose next exit `fault` excuses.
     pub fn allow_exit(&mut self, fault: u64, names: &[String]) {
         for (name, node) in &mut self.nodes {
-            node.may_exit_by.remove(&fault);
-            node.may_exit_by.extend(names.contains(name).then_some(fault));
+            node.faults_allowing_exit.remove(&fault);
+            node.faults_allowing_exit.extend(names.contains(name).then_some(fault));
         }
     }
 
     /// Waits until each of these nodes answers or does not run. Returns one that does neither in time.
     pub async fn wait_for_starts(&mut self, names: &[String]) -> Result<Option<String>> {
-        let deadline = Instant::now() + START_DEADLINE;
+        let deadline = Instant::now() + START_TIMEOUT;
         for name in names {
             let node = self.node(name)?;
-            while node.is_running() && node.probe.answers(ANSWER).await.is_err() {
+            while node.is_running() && node.probe.answers(REPLY_TIMEOUT).await.is_err() {
                 if Instant::now() >= deadline {
                     return Ok(Some(name.clone()));
                 }
-                sleep(ASK_AGAIN).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         Ok(None)
@@ -85,15 +86,16 @@ impl Cluster {
         names: &[String],
     ) -> Result<BTreeMap<String, StartOutcome>> {
         self.restart(names).await?;
-        let deadline = Instant::now() + START_DEADLINE;
+        let deadline = Instant::now() + START_TIMEOUT;
         let watched = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
-        let steps =
-            watched.map(|(name, node)| async { Ok((name.clone(), watch(node, deadline).await?)) });
-        join_all(steps).await.into_iter().collect()
+        let outcomes = watched.map(|(name, node)| async {
+            Ok((name.clone(), await_start_outcome(node, deadline).await?))
+        });
+        join_all(outcomes).await.into_iter().collect()
     }
 }
 
-async fn watch(node: &mut Node, deadline: Instant) -> Result<StartOutcome> {
+async fn await_start_outcome(node: &mut Node, deadline: Instant) -> Result<StartOutcome> {
     while Instant::now() < deadline {
         match node.ended()? {
             Some(exit) if is_refusal(exit) => {
@@ -101,10 +103,10 @@ async fn watch(node: &mut Node, deadline: Instant) -> Result<StartOutcome> {
                 return Ok(StartOutcome::Refused(node.end_of_log()));
             }
             Some(_) => return Ok(StartOutcome::Unknown),
-            None if node.probe.answers(ANSWER).await.is_ok() => {
+            None if node.probe.answers(REPLY_TIMEOUT).await.is_ok() => {
                 return Ok(StartOutcome::Runs);
             }
-            None => sleep(ASK_AGAIN).await,
+            None => sleep(POLL_INTERVAL).await,
         }
     }
     Ok(StartOutcome::Unknown)
@@ -112,7 +114,7 @@ async fn watch(node: &mut Node, deadline: Instant) -> Result<StartOutcome> {
 
 /// Returns whether a node that ended like this refused to run with an error, rather than crashed.
 pub(super) fn is_refusal(exit: ExitEvidence) -> bool {
-    exit.code.is_some_and(|code| code != 0 && code != PANICKED)
+    exit.code.is_some_and(|code| code != 0 && code != PANIC_EXIT_CODE)
 }
 
 #[cfg(test)]
@@ -123,7 +125,7 @@ mod tests {
     fn a_refusal_is_an_exit_with_an_error_that_is_no_panic() {
         let exit = |code, signal| ExitEvidence { code, signal };
         assert!(is_refusal(exit(Some(255), None)));
-        for crash in [exit(Some(0), None), exit(Some(PANICKED), None), exit(None, Some(6))] {
+        for crash in [exit(Some(0), None), exit(Some(PANIC_EXIT_CODE), None), exit(None, Some(6))] {
             assert!(!is_refusal(crash), "{crash}");
         }
     }

@@ -26,7 +26,7 @@ use crate::tasks::JoinSet;
 /// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
 pub const VARIABLE: &str = "SCHISM_MARKS";
 pub(super) const FILE: &str = "marks";
-const SCRAPE_EVERY: Duration = Duration::from_secs(1);
+const SCRAPE_INTERVAL: Duration = Duration::from_secs(1);
 const METRICS_BYTES_MAX: u64 = 16 << 20;
 
 /// Returns the environment in which a node of the bundled store records marks in its directory `home`.
@@ -44,8 +44,8 @@ pub struct Scrapers {
 impl Scrapers {
     /// Starts a task for each node, if marks depend on metrics.
     pub fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
-        let signs = suite.cluster.target().info.marks.clone();
-        let names = signs.values().filter_map(|sign| match sign {
+        let sources = suite.cluster.target().info.marks.clone();
+        let names = sources.values().filter_map(|source| match source {
             MarkSource::Metric(name) => Some(name),
             MarkSource::Log(_) => None,
         });
@@ -72,9 +72,9 @@ async fn scrape(
     mut running: watch::Receiver<()>,
 ) -> Vec<Counter> {
     loop {
-        let is_last = timeout(SCRAPE_EVERY, running.changed()).await.is_ok();
+        let is_last = timeout(SCRAPE_INTERVAL, running.changed()).await.is_ok();
         // A node that does not answer is killed or paused.
-        if let Ok(Ok(metrics)) = timeout(SCRAPE_EVERY, get(&url, METRICS_BYTES_MAX)).await {
+        if let Ok(Ok(metrics)) = timeout(SCRAPE_INTERVAL, get(&url, METRICS_BYTES_MAX)).await {
             for counter in &mut counters {
                 counter.observe(&metrics);
             }
@@ -117,8 +117,8 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
     let mut marks = Marks::new();
     let mut names = Vec::new();
     let mut patterns = Vec::new();
-    for (name, sign) in target.info.marks.clone() {
-        let hits = match &sign {
+    for (name, source) in target.info.marks.clone() {
+        let hits = match &source {
             MarkSource::Log(pattern) => {
                 names.push(name.clone());
                 patterns.push(Regex::new(pattern)?);
@@ -128,7 +128,7 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
                 counters.iter().filter(|it| it.name == *name).map(|it| it.total).sum()
             }
         };
-        marks.insert(name, Hits { about: sign.to_string(), hits });
+        marks.insert(name, Hits { about: source.to_string(), hits });
     }
     // A spare node that never ran has no files.
     for home in &homes {

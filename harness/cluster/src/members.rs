@@ -1,8 +1,8 @@
 //! The members of a running cluster, their views of it, and the spare nodes that can join.
 //!
 //! ```text
-//! Spare -admit-> Joining -settled-> Member -let_leave-> Leaving -ended-> Spare
-//!   ^--- refused ---'                  '------ lose (killed, disk erased) ---^
+//! Spare -admit-> Joining -settled-> Member -mark_leaving-> Leaving -ended-> Spare
+//!   ^--- refused ---'                  '------ lose (killed, disk erased) ------^
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,9 +23,9 @@ use crate::probe::Probe;
 use crate::tasks::join_all;
 
 /// How long a node may take for one answer.
-const ANSWER: Duration = Duration::from_millis(500);
+const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What a node is to its cluster.
+/// The membership state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum MemberState {
     /// It is a member, or will be one after the first start.
@@ -33,7 +33,7 @@ pub enum MemberState {
     Member,
     /// It was started to join. If it was refused, its process has ended with this message.
     Joining(Option<String>),
-    /// It was asked to leave, or is taken out. It ends by itself when it is no member any more.
+    /// It was asked to leave, or is being removed. It ends by itself when it is no member any more.
     Leaving,
     /// It is no member, and does not run. If it was a member and left, this is how it ended.
     Spare(Option<ExitEvidence>),
@@ -84,7 +84,7 @@ impl Members<'_> {
     ) -> Result<MembershipSnapshot> {
         let (sites, target) = (self.0.plan.suite.sites(), self.0.target.clone());
         let datacentres = sites.into_iter().map(|(node, it)| (node, it.datacentre)).collect();
-        let mut now = MembershipSnapshot {
+        let mut snapshot = MembershipSnapshot {
             datacentres,
             busy: held,
             replicas: group.min_members,
@@ -97,21 +97,21 @@ impl Members<'_> {
                 let Configuration { keyspaces, weights, .. } =
                     api.configuration(&node.probe.node)?;
                 weight = weights.get(name).copied().unwrap_or(1);
-                now.replicas = keyspaces.values().map(|it| it.n).max().unwrap_or(1);
+                snapshot.replicas = keyspaces.values().map(|it| it.n).max().unwrap_or(1);
             }
             if let MemberState::Spare(_) = node.state {
-                now.spares.insert(name.clone(), weight);
+                snapshot.spares.insert(name.clone(), weight);
                 continue;
             }
-            now.weights.insert(name.clone(), weight);
+            snapshot.weights.insert(name.clone(), weight);
             if !node.is_running() {
-                now.busy.insert(name.clone());
+                snapshot.busy.insert(name.clone());
             }
         }
-        Ok(now)
+        Ok(snapshot)
     }
 
-    /// Returns what a node is to its cluster.
+    /// Returns the membership state of a node.
     pub fn state(&mut self, name: &str) -> Result<MemberState> {
         let node = self.0.node(name)?;
         node.update_state()?;
@@ -155,15 +155,15 @@ impl Members<'_> {
         Ok(())
     }
 
-    /// Notes that a member was asked to leave, or is to be taken out. It ends by itself when it is no
+    /// Notes that a member was asked to leave, or is to be removed. It ends by itself when it is no
     /// member any more.
-    pub fn let_leave(&mut self, name: &str) -> Result<()> {
+    pub fn mark_leaving(&mut self, name: &str) -> Result<()> {
         self.0.node(name)?.state = MemberState::Leaving;
         Ok(())
     }
 
     /// Notes that a member that was asked to leave stays.
-    pub fn let_stay(&mut self, name: &str) -> Result<()> {
+    pub fn cancel_leave(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         if node.state == MemberState::Leaving {
             node.state = MemberState::Member;
@@ -248,11 +248,11 @@ pub async fn survey(nodes: &NodeProbes) -> Result<MembershipSurvey> {
 /// Asks all `nodes` for their views while `subject` joins or leaves. Without epochs the most common view counts,
 /// except that of `subject`, which may be a cluster of its own.
 pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<MembershipSurvey> {
-    let asked = nodes.iter().map(async |(name, node)| {
-        let view = node.view(ANSWER).await;
+    let queries = nodes.iter().map(async |(name, node)| {
+        let view = node.view(REPLY_TIMEOUT).await;
         (name.clone(), view.map_err(|why| format!("{name} does not answer: {why:#}")))
     });
-    let views: BTreeMap<_, _> = join_all(asked).await.into_iter().collect();
+    let views: BTreeMap<_, _> = join_all(queries).await.into_iter().collect();
     let trusted = views.iter().filter(|(name, view)| {
         subject != Some(name.as_str()) || !view.as_ref().is_ok_and(|it| it.lacks_epoch)
     });
@@ -277,7 +277,7 @@ pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<
 }
 
 impl MembershipSurvey {
-    /// Whether all other nodes that have answered believe `member` to be down, and at least one does.
+    /// Whether all other nodes that have answered have marked `member` down, and at least one does.
     pub fn is_down(&self, member: &str) -> bool {
         let others = self.views.iter().filter(|(name, _)| *name != member);
         let mut entries =

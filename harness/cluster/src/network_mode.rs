@@ -1,9 +1,9 @@
 //! The network mode of a run: how nodes are isolated, by network namespaces or by relays on loopback.
 //!
-//! Suites and plans are the same on both network modes. Relays model a network less accurately
+//! Suites and plans are the same in both network modes. Relays model a network less accurately
 //! ([`sandbox::network::relays`] lists the differences), so namespaces are used wherever
 //! they work. That is tried, not guessed, and in a child process: a process that was refused
-//! halfway could use neither network_mode.
+//! halfway could use neither mode.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub enum NetworkMode {
     Relays,
 }
 
-/// The network mode on which a run takes place.
+/// The network mode that a run has entered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnteredNetwork {
     /// Name of the network mode in reports.
@@ -37,15 +37,15 @@ pub struct EnteredNetwork {
 }
 
 impl EnteredNetwork {
-    /// Waits until no other run of this machine uses `hosts`, and calls `waiting` for each that is in
+    /// Waits until no other run of this machine uses `hosts`, and calls `on_wait` for each that is in
     /// use. The harness stays outside any namespace, because it needs the machine's network.
     ///
     /// *Requires*: a single-threaded process.
     pub fn on_hosts(
         hosts: &BTreeMap<String, Host>,
-        waiting: impl Fn(&Host),
+        on_wait: impl Fn(&Host),
     ) -> Result<EnteredNetwork> {
-        hosts::turn::take(hosts, waiting)?;
+        hosts::turn::take(hosts, on_wait)?;
         isolation::stay_outside()?;
         Ok(EnteredNetwork { network_mode: "hosts".to_owned(), wanting: None })
     }

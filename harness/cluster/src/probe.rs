@@ -37,7 +37,7 @@ impl Probe {
     }
 
     pub(super) async fn passes_ready_check(&self, timeout: Duration) -> Result<()> {
-        self.bounded(timeout, self.target.ready(&self.node, timeout)).await
+        self.with_timeout(timeout, self.target.ready(&self.node, timeout)).await
     }
 
     pub async fn status(&self, timeout: Duration) -> Result<Status> {
@@ -46,7 +46,7 @@ impl Probe {
         let Some(replicas) = self.target.replicas() else {
             return self.passes_ready_check(timeout).await.map(|()| Status::default());
         };
-        self.bounded(timeout, replicas.status(&self.node, timeout)).await
+        self.with_timeout(timeout, replicas.status(&self.node, timeout)).await
     }
 
     pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
@@ -54,7 +54,7 @@ impl Probe {
         let Some(replicas) = self.target.replicas() else {
             return self.passes_ready_check(timeout).await.map(|()| ReplicaState::default());
         };
-        self.bounded(timeout, replicas.state(&self.node, timeout)).await
+        self.with_timeout(timeout, replicas.state(&self.node, timeout)).await
     }
 
     fn leader(&self) -> Result<&dyn Leader> {
@@ -62,14 +62,14 @@ impl Probe {
     }
 
     pub async fn role(&self, timeout: Duration) -> Result<Leadership> {
-        let asked = std::time::Instant::now();
-        let standing = self.bounded(timeout, self.leader()?.role(&self.node, timeout)).await?;
-        self.journal.record_role(&self.node.name, asked, standing.leads);
-        Ok(standing)
+        let sent_at = std::time::Instant::now();
+        let role = self.with_timeout(timeout, self.leader()?.role(&self.node, timeout)).await?;
+        self.journal.record_role(&self.node.name, sent_at, role.leads);
+        Ok(role)
     }
 
     pub async fn promote(&self, timeout: Duration) -> Result<()> {
-        self.bounded(timeout, self.leader()?.promote(&self.node, timeout)).await
+        self.with_timeout(timeout, self.leader()?.promote(&self.node, timeout)).await
     }
 
     pub(crate) fn membership(&self) -> &dyn MembershipApi {
@@ -77,7 +77,8 @@ impl Probe {
     }
 
     pub(crate) async fn view(&self, timeout: Duration) -> Result<View> {
-        let mut view = self.bounded(timeout, self.membership().view(&self.node, timeout)).await?;
+        let mut view =
+            self.with_timeout(timeout, self.membership().view(&self.node, timeout)).await?;
         // Each group has its own members, even if the server lists those of all groups.
         for other in self.node.groups.iter().filter(|it| !it.contains(&self.node.name)) {
             view.members.retain(|name, _| !other.contains(name));
@@ -87,7 +88,7 @@ impl Probe {
 
     pub async fn request(&self, change: &Change, timeout: Duration) -> Result<(), ChangeError> {
         let call = async { Ok(self.membership().request(&self.node, change, timeout).await) };
-        let result = self.bounded(timeout, Box::pin(call)).await;
+        let result = self.with_timeout(timeout, Box::pin(call)).await;
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
@@ -110,7 +111,11 @@ impl Probe {
 
     /// Keeps a target that ignores `timeout` from blocking the run. A call may consist of a command
     /// and a few requests.
-    async fn bounded<T>(&self, timeout: Duration, call: BoxFuture<'_, Result<T>>) -> Result<T> {
+    async fn with_timeout<T>(
+        &self,
+        timeout: Duration,
+        call: BoxFuture<'_, Result<T>>,
+    ) -> Result<T> {
         let command_timeout = self.node.timeouts.command().max(self.health_timeout);
         let limit = command_timeout + timeout.max(self.request_timeout()) * 4;
         let result = tokio::time::timeout(limit, call).await;

@@ -1,9 +1,9 @@
-//! Waits until the replicas are at rest, by asking the nodes instead of sleeping for a fixed time.
+//! Waits until the replicas are quiescent, by asking the nodes instead of sleeping for a fixed time.
 //!
-//! At rest means: every node answers, none reports background work such as hints to deliver, and all
+//! Quiescent means: every node answers, none reports background work such as hints to deliver, and all
 //! replicas of a shard have the same digest. This must hold at two times, because a write
 //! that is being sent from one node to another is not visible to a single check. Only then are
-//! final reads conclusive. A cluster that never comes to rest is read too, but then the run is not
+//! final reads conclusive. A cluster that never becomes quiescent is read too, but then the run is not
 //! `Valid`.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,11 +17,11 @@ use crate::probe::Probe;
 /// The state of one node, or why it did not answer.
 pub(crate) type ReplicaReply = Result<ReplicaState, String>;
 
-/// Returns why the cluster is not at rest, or `None` if it is.
-pub(crate) fn unrest(answers: &BTreeMap<String, ReplicaReply>) -> Option<String> {
+/// Returns why the cluster is not quiescent, or `None` if it is.
+pub(crate) fn find_divergence(replies: &BTreeMap<String, ReplicaReply>) -> Option<String> {
     let mut roots = BTreeMap::<&str, BTreeSet<&str>>::new();
-    for (node, answer) in answers {
-        let digests = match answer {
+    for (node, reply) in replies {
+        let digests = match reply {
             Ok(ReplicaState { busy: None, digests, .. }) => digests,
             Ok(ReplicaState { busy: Some(work), .. }) => return Some(format!("{node} {work}")),
             Err(why) => return Some(format!("{node} does not answer: {why}")),
@@ -38,33 +38,33 @@ pub(crate) fn unrest(answers: &BTreeMap<String, ReplicaReply>) -> Option<String>
     })
 }
 
-/// Waits until the cluster has been at rest for `settle`, for at most `patience` plus `settle`.
+/// Waits until the cluster has been quiescent for `settle`, for at most `timeout` plus `settle`.
 ///
-/// Returns how long that took, or after a timeout why the cluster was not at rest.
+/// Returns how long that took, or after a timeout why the cluster was not quiescent.
 pub async fn quiesce(
     nodes: &BTreeMap<String, Probe>,
-    patience: Duration,
+    timeout: Duration,
     settle: Duration,
 ) -> Result<Duration, String> {
     let start = Instant::now();
-    let mut rest: Option<Instant> = None;
+    let mut quiescent_since: Option<Instant> = None;
     loop {
-        let mut answers = BTreeMap::new();
+        let mut replies = BTreeMap::new();
         for (name, node) in nodes {
-            let mut answer = ask(node).await;
+            let mut reply = query_replica(node).await;
             // The service under test may never stop writing to its own database.
-            if let (Ok(state), true) = (&mut answer, node.node.group().is_dependency()) {
+            if let (Ok(state), true) = (&mut reply, node.node.group().is_dependency()) {
                 state.digests.clear();
             }
-            answers.insert(name.clone(), answer);
+            replies.insert(name.clone(), reply);
         }
-        match unrest(&answers) {
-            None if rest.get_or_insert_with(Instant::now).elapsed() >= settle => {
+        match find_divergence(&replies) {
+            None if quiescent_since.get_or_insert_with(Instant::now).elapsed() >= settle => {
                 return Ok(start.elapsed());
             }
             None => {}
-            Some(why) if start.elapsed() > patience => return Err(why),
-            Some(_) => rest = None,
+            Some(why) if start.elapsed() > timeout => return Err(why),
+            Some(_) => quiescent_since = None,
         }
         sleep(Duration::from_millis(50)).await;
     }
@@ -74,14 +74,15 @@ pub async fn quiesce(
 pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
     let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
     for (name, node) in nodes.iter().filter(|(_, it)| it.node.group().is_dependency()) {
-        let answer = ask(node).await;
-        roles.entry(&node.node.group().name).or_default().insert(name.clone(), answer);
+        let reply = query_replica(node).await;
+        roles.entry(&node.node.group().name).or_default().insert(name.clone(), reply);
     }
-    let why = roles.iter().find_map(|(role, it)| Some(format!("role {role}: {}", unrest(it)?)));
+    let why =
+        roles.iter().find_map(|(role, it)| Some(format!("role {role}: {}", find_divergence(it)?)));
     why.map_or(Ok(()), Err)
 }
 
-async fn ask(node: &Probe) -> ReplicaReply {
+async fn query_replica(node: &Probe) -> ReplicaReply {
     node.replica_state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
 }
 
@@ -91,7 +92,7 @@ mod tests {
 
     use super::*;
 
-    fn answer(
+    fn reply(
         [hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4],
         root: &str,
     ) -> ReplicaState {
@@ -100,24 +101,25 @@ mod tests {
         ReplicaState { busy: quiet.pending(), digests, position: None }
     }
 
-    fn of(answers: [ReplicaReply; 2]) -> BTreeMap<String, ReplicaReply> {
-        ["n1".to_owned(), "n2".to_owned()].into_iter().zip(answers).collect()
+    fn of(replies: [ReplicaReply; 2]) -> BTreeMap<String, ReplicaReply> {
+        ["n1".to_owned(), "n2".to_owned()].into_iter().zip(replies).collect()
     }
 
     #[test]
     fn equal_roots_without_hints_are_rest() {
-        assert_eq!(unrest(&of([Ok(answer([0; 4], "a")), Ok(answer([0; 4], "a"))])), None);
+        assert_eq!(find_divergence(&of([Ok(reply([0; 4], "a")), Ok(reply([0; 4], "a"))])), None);
     }
 
     #[test]
     fn what_is_pending_or_missed_or_silent_or_lags_or_differs_is_unrest() {
-        let why = |other| unrest(&of([Ok(answer([0; 4], "a")), other])).expect("not at rest");
-        assert_eq!(why(Ok(answer([2, 0, 0, 0], "a"))), "n2 has 2 hints to hand over");
-        assert_eq!(why(Ok(answer([0, 0, 1, 0], "a"))), "n2 has marked 1 nodes down");
-        assert_eq!(why(Ok(answer([0, 3, 0, 0], "a"))), "n2 waits for 3 late answers");
+        let why =
+            |other| find_divergence(&of([Ok(reply([0; 4], "a")), other])).expect("not at rest");
+        assert_eq!(why(Ok(reply([2, 0, 0, 0], "a"))), "n2 has 2 hints to hand over");
+        assert_eq!(why(Ok(reply([0, 0, 1, 0], "a"))), "n2 has marked 1 nodes down");
+        assert_eq!(why(Ok(reply([0, 3, 0, 0], "a"))), "n2 waits for 3 late answers");
         let lags = "n2 has yet to sync with 4 replicas";
-        assert_eq!(why(Ok(answer([0, 0, 0, 4], "a"))), lags);
+        assert_eq!(why(Ok(reply([0, 0, 0, 4], "a"))), lags);
         assert_eq!(why(Err("refused".to_owned())), "n2 does not answer: refused");
-        assert_eq!(why(Ok(answer([0; 4], "b"))), "replicas of set/n1,n2 show 2 Merkle roots");
+        assert_eq!(why(Ok(reply([0; 4], "b"))), "replicas of set/n1,n2 show 2 Merkle roots");
     }
 }

@@ -32,7 +32,7 @@ pub struct DiskFull {
 }
 
 impl DiskFull {
-    /// Returns the cause of `error` if that is a failed write to a full disk. It keeps the error's text.
+    /// Returns a `DiskFull` if the cause of `error` is a failed write to a full disk. It keeps the error's text.
     pub fn behind(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
         let mut causes = error.chain().filter_map(|it| it.downcast_ref::<io::Error>());
         let evidence = error.to_string();

@@ -28,7 +28,7 @@ use super::probe::Probe;
 use super::{Cluster, Links, catch_up};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
-const CATCH_UP_PAIR: Duration = Duration::from_millis(40);
+const CATCH_UP_PER_PAIR: Duration = Duration::from_millis(40);
 
 impl Cluster {
     /// Builds the network and starts every node of `plan`. Returns when all of them answer.
@@ -154,7 +154,7 @@ impl Cluster {
     pub fn caught_up(&self) -> impl Future<Output = Result<()>> + use<> {
         let probes = self.probes();
         let pairs = self.nodes.len() * self.nodes.len() / 2;
-        let deadline = self.timeouts.startup() + CATCH_UP_PAIR * pairs as u32;
+        let deadline = self.timeouts.startup() + CATCH_UP_PER_PAIR * pairs as u32;
         let is_on_hosts = matches!(self.links.network, Network::Hosts(_));
         let hint = if is_on_hosts { " (the hosts must reach each other's ports)" } else { "" };
         async move {
@@ -168,7 +168,7 @@ impl Cluster {
     async fn prepare(&self, probe: Probe, mut launch: Launch, directory: PathBuf) -> Result<Node> {
         let plan = &*self.plan;
         let name = probe.node.name.as_str();
-        let failed = || format!("failed to prepare node {name}");
+        let error_context = || format!("failed to prepare node {name}");
         if self.records_events
             && let Some(inspector) = probe.target.inspector()
         {
@@ -189,8 +189,8 @@ impl Cluster {
         let patterns =
             launch.fail_on_log.into_iter().chain(plan.suite.cluster.own_target().fail_on_log);
         launch.fail_on_log = patterns.unique().collect();
-        fatal_patterns(&launch.fail_on_log).with_context(failed)?;
-        let setup = instance_setup(plan, &probe, launch.clone()).with_context(failed)?;
+        fatal_patterns(&launch.fail_on_log).with_context(error_context)?;
+        let setup = instance_setup(plan, &probe, launch.clone()).with_context(error_context)?;
         let runner = if let Network::Hosts(hosts) = &self.links.network {
             setup
                 .files
@@ -201,7 +201,7 @@ impl Cluster {
         } else {
             let network =
                 self.links.network.namespace(name).map(|it| it.try_clone_to_owned()).transpose()?;
-            let rootfs = self.mount_image(&probe.node, &launch).with_context(failed)?;
+            let rootfs = self.mount_image(&probe.node, &launch).with_context(error_context)?;
             NodeRunner::Local(Box::new(Instance::create(setup, network, rootfs)?))
         };
         let mut node = Node::new(probe, launch, runner, directory);

@@ -1,7 +1,7 @@
-//! Measures how long nodes waited for a processor and how slow the disk was, which are caused by
+//! Measures how long nodes waited for a CPU and how slow the disk was, which are caused by
 //! the machine, not by the store.
 //!
-//! The kernel counts, for each thread, how long it was ready to run but waited for a processor.
+//! The kernel counts, for each thread, how long it was ready to run but waited for a CPU.
 //! Repeated samples of these counts show how long a node waited in total and at a stretch:
 //! consecutive samples between which it did almost nothing but wait belong to one stretch. The
 //! counts begin at zero when a node is restarted. Source: `Documentation/scheduler/sched-stats.rst`
@@ -19,7 +19,7 @@ use super::stall_watch::StallWatch;
 
 /// Share of the time between two samples that a node must have waited for them to belong to one
 /// stretch.
-const MOST: f64 = 0.8;
+const STRETCH_SHARE_MIN: f64 = 0.8;
 
 /// A sample of all running nodes: process id, and how long that process has waited so far.
 pub(crate) type CpuWaitSample = BTreeMap<String, (i32, Duration)>;
@@ -45,8 +45,8 @@ impl LostTime {
     }
 
     /// Adds a sample that the caller has taken, and returns the period since the start.
-    pub fn add(&mut self, counts: CpuWaitSample) -> Period {
-        let lost = self.waits.add(counts) + self.stalls.total();
+    pub fn add(&mut self, sample: CpuWaitSample) -> Period {
+        let lost = self.waits.add(sample) + self.stalls.total();
         let length = self.start.elapsed();
         Period::new(length, lost.min(length))
     }
@@ -61,8 +61,8 @@ struct CpuWaits {
 
 impl CpuWaits {
     /// Adds a sample, and returns the largest total, which does not depend on how often one is taken.
-    fn add(&mut self, counts: CpuWaitSample) -> Duration {
-        for (node, (process, waited)) in counts {
+    fn add(&mut self, sample: CpuWaitSample) -> Duration {
+        for (node, (process, waited)) in sample {
             let before = self.last.insert(node.clone(), (process, waited));
             let before = before.filter(|(earlier, _)| *earlier == process).unwrap_or_default().1;
             *self.totals.entry(node).or_default() += waited.saturating_sub(before);
@@ -71,13 +71,13 @@ impl CpuWaits {
     }
 }
 
-/// How long each node has waited for a processor.
+/// How long each node has waited for a CPU.
 #[derive(Debug, Default)]
 pub struct Starvation {
     /// Time from the first sample to the last.
-    of: Duration,
+    sampled: Duration,
     last: Option<(Duration, CpuWaitSample)>,
-    nodes: BTreeMap<String, Wait>,
+    nodes: BTreeMap<String, NodeWait>,
     /// The other delays of machines.
     pub delays: MachineDelays,
     /// The longest time for which the harness did not run.
@@ -87,39 +87,41 @@ pub struct Starvation {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Wait {
+struct NodeWait {
     sum: Duration,
     /// Length of the current stretch.
-    open: Duration,
+    current_stretch: Duration,
     longest: Duration,
 }
 
 impl Starvation {
-    /// Adds the sample `counts`, taken at `now`. The origin of `now` must be the same for all
+    /// Adds the sample `sample`, taken at `now`. The origin of `now` must be the same for all
     /// samples.
-    pub fn look(&mut self, now: Duration, counts: CpuWaitSample) {
-        if let Some((then, before)) = &self.last {
-            let between = now.saturating_sub(*then);
-            self.of += between;
-            for (node, (process, waited)) in &counts {
-                let Some((_, until)) = before.get(node).filter(|(same, _)| same == process) else {
+    pub fn look(&mut self, now: Duration, sample: CpuWaitSample) {
+        if let Some((last_time, before)) = &self.last {
+            let interval = now.saturating_sub(*last_time);
+            self.sampled += interval;
+            for (node, (process, waited)) in &sample {
+                let Some((_, waited_before)) = before.get(node).filter(|(same, _)| same == process)
+                else {
                     continue;
                 };
                 self.nodes
                     .entry(node.clone())
                     .or_default()
-                    .add(waited.saturating_sub(*until), between);
+                    .add(waited.saturating_sub(*waited_before), interval);
             }
         }
-        self.last = Some((now, counts));
+        self.last = Some((now, sample));
     }
 
     /// Returns the totals in the format of the history.
     pub fn note(&self) -> Starved {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        let wait = |it: &Wait| CpuWait { total_ms: millis(it.sum), longest_ms: millis(it.longest) };
+        let wait =
+            |it: &NodeWait| CpuWait { total_ms: millis(it.sum), longest_ms: millis(it.longest) };
         Starved {
-            sampled_ms: millis(self.of),
+            sampled_ms: millis(self.sampled),
             nodes: self.nodes.iter().map(|(node, it)| (node.clone(), wait(it))).collect(),
             slowest_sync_ms: self.delays.sync.map(millis),
             latest_host_ms: self.delays.link.map(millis),
@@ -129,14 +131,14 @@ impl Starvation {
     }
 }
 
-impl Wait {
-    fn add(&mut self, waited: Duration, between: Duration) {
+impl NodeWait {
+    fn add(&mut self, waited: Duration, interval: Duration) {
         self.sum += waited;
-        let goes_on = waited >= between.mul_f64(MOST);
-        self.open = if goes_on { self.open + waited } else { waited };
-        self.longest = self.longest.max(self.open);
-        if !goes_on {
-            self.open = Duration::ZERO;
+        let is_continuous = waited >= interval.mul_f64(STRETCH_SHARE_MIN);
+        self.current_stretch = if is_continuous { self.current_stretch + waited } else { waited };
+        self.longest = self.longest.max(self.current_stretch);
+        if !is_continuous {
+            self.current_stretch = Duration::ZERO;
         }
     }
 }
@@ -153,9 +155,9 @@ mod tests {
         for (n1, n2, longest_ms) in
             [((1, 100), (2, 0), 100), ((1, 100), (2, 80), 100), ((3, 30), (2, 90), 130)]
         {
-            let counts = [("n1", n1), ("n2", n2)]
+            let sample = [("n1", n1), ("n2", n2)]
                 .map(|(node, (pid, ms))| (node.to_owned(), (pid, Duration::from_millis(ms))));
-            assert_eq!(waits.add(counts.into()).as_millis(), longest_ms);
+            assert_eq!(waits.add(sample.into()).as_millis(), longest_ms);
         }
     }
 

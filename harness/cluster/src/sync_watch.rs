@@ -46,8 +46,8 @@ fn slowest_sync(directory: &Path, stopped: &watch::Receiver<bool>) -> Option<Dur
     // Removed at once, so that an interrupted run leaves no file. The open handle stays usable.
     let _ = fs::remove_file(path);
     let mut slowest = None;
-    while let Ok(took) = sync(&mut file) {
-        slowest = slowest.max(Some(took));
+    while let Ok(elapsed) = sync(&mut file) {
+        slowest = slowest.max(Some(elapsed));
         if !matches!(stopped.has_changed(), Ok(false)) {
             break;
         }

@@ -1,6 +1,6 @@
 //! Tokio's tasks and the joins of `futures`, with their types erased.
 //!
-//! The originals are instantiated for every future, with about 200 functions each time. This crate compiles last
+//! The originals are instantiated for every future, with about 200 functions each time. The harness compiles last
 //! and alone, and its tasks wait for servers, so an allocation for each is the better trade.
 
 use std::any::Any;

@@ -61,14 +61,14 @@ impl Fault for ClientPartition {
 
     fn draw(
         spec: &ClientPartitionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
         // Like any partition, it may affect nodes that other faults hold.
         let nodes =
-            if spec.nodes.is_empty() { scene.suite.client_nodes() } else { spec.nodes.clone() };
-        ProcessSpec { nodes, ..spec.process() }.draw_group(&scene.unreserved(), rng, act)
+            if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
+        ProcessSpec { nodes, ..spec.process() }.draw_group(&cx.unreserved(), rng, act)
     }
 
     fn describe_act(act: &ClientPartitionAct) -> ActInfo {

@@ -1,10 +1,10 @@
-//! Faults that make the wall clock of a node wrong.
+//! Faults that skew the wall clock of a node.
 //!
-//! The node keeps running. If it is killed and restarted during the fault, its clock stays wrong.
+//! The node keeps running. If it is killed and restarted during the fault, its clock stays skewed.
 //! The harness asks the node for its time repeatedly until the fault ends, because one reading can
 //! miss the effect: a drift is small at first, a strobe may show the right time at that moment, and
 //! the node may be killed or paused most of the time. Nothing else waits for these readings.
-//! For an external target, the harness counts how often it was shown a wrong time instead.
+//! For an external target, the harness counts how often it was shown a skewed time instead.
 //!
 //! The skews of overlapping faults add up. The evidence of each covers only its own part of the error.
 
@@ -28,7 +28,7 @@ fault_options! {
     }
 }
 
-/// A node with a wrong clock.
+/// A clock skew of one node in a plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct ClockSkewAct {
@@ -40,9 +40,9 @@ pub struct ClockSkewAct {
 
 affects!(ClockSkewAct.node);
 
-/// A wrong clock.
+/// The `clock` fault, and the state of one active skew.
 pub struct Clock {
-    wrong: ClockSkewAct,
+    act: ClockSkewAct,
     /// `None`: the skew was not applied.
     slot: Option<SkewSlot>,
     /// A reading in progress.
@@ -82,8 +82,8 @@ impl Fault for Clock {
                 .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
         }
         for (number, skew) in spec.skews.iter().enumerate() {
-            let late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
-            if late || skew.is_none() {
+            let is_too_late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
+            if is_too_late || skew.is_none() {
                 let at = [&below("skews")[..], &[number.into()]].concat();
                 return Err(ValidationError::at(
                     &at,
@@ -94,24 +94,24 @@ impl Fault for Clock {
         Ok(())
     }
 
-    /// Skips nodes whose clock is already wrong.
+    /// Skips nodes whose clock is already skewed.
     fn draw(
         spec: &ClockSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let all = scene.suite.node_names();
+        let all = cx.suite.node_names();
         let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
         let is_skewed = |node: &String| {
-            scene.planned.iter().filter(|other| scene.meets(other)).any(|other| {
-                let may_be_any = scene.follows_leader || other.leader.is_some();
+            cx.planned.iter().filter(|other| cx.meets(other)).any(|other| {
+                let may_be_any = cx.follows_leader || other.leader.is_some();
                 other.act.data::<Clock>().is_some_and(|clock| may_be_any || clock.node == *node)
             })
         };
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
         let wanted = spec.at_once.of(candidates.len());
         let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
-        let act = |node| scene.whole(ClockSkewAct { node, skew: skew.clone() });
+        let act = |node| cx.whole(ClockSkewAct { node, skew: skew.clone() });
         let acts: Vec<_> = free.take(wanted).map(act).collect();
         if acts.len() == wanted { acts } else { Vec::new() }
     }
@@ -120,20 +120,20 @@ impl Fault for Clock {
         ActInfo::new(act, format!("{}: {}", act.node, act.skew))
     }
 
-    fn nemesis(wrong: ClockSkewAct) -> Clock {
-        Clock { wrong, slot: None, reading: None, is_counted: false, start: Instant::now() }
+    fn nemesis(act: ClockSkewAct) -> Clock {
+        Clock { act, slot: None, reading: None, is_counted: false, start: Instant::now() }
     }
 }
 
 /// How long the last reading of a clock may delay the next step of the run.
 const LAST_READING_TIMEOUT: Duration = Duration::from_millis(20);
 
-const NOT_SHOWN: &str = "a clock fault did not reach the server: no process on the target's `port` got a skewed \
+const SKEW_NOT_READ: &str = "a clock fault did not reach the server: no process on the target's `port` got a skewed \
     time from the C library or the vDSO. The server did not read its wall clock during the fault, or reads it by direct \
     system calls; lengthen the fault, check `port`, or remove the fault";
 
 /// Returns how far `skew` has been ahead at most, when it has lasted for `time`.
-fn ms_ahead(skew: &Skew, time: Duration) -> u64 {
+fn max_ahead_ms(skew: &Skew, time: Duration) -> u64 {
     let micros = match *skew {
         Skew::Offset { by } | Skew::Jump { by, .. } => by.as_micros(),
         Skew::Strobe { by, back_to, .. } => by.max(back_to).as_micros(),
@@ -144,30 +144,30 @@ fn ms_ahead(skew: &Skew, time: Duration) -> u64 {
 
 impl Clock {
     /// Records the reading in progress, if it is finished within `limit`.
-    async fn note(
+    async fn record_reading(
         &mut self,
         slot: SkewSlot,
         limit: Duration,
         cx: &mut FaultContext<'_>,
     ) -> Result<()> {
         let Some(reading) = &mut self.reading else { return Ok(()) };
-        let Ok(seen) = timeout(limit, reading).await else { return Ok(()) };
+        let Ok(measured) = timeout(limit, reading).await else { return Ok(()) };
         self.reading = None;
         // The node may be killed or paused. A later reading will succeed.
-        let Ok(Ok(seen)) = seen else { return Ok(()) };
-        let seen = cx.cluster.clock(&self.wrong.node)?.attribute(&seen, slot)?;
+        let Ok(Ok(measured)) = measured else { return Ok(()) };
+        let measured = cx.cluster.clock(&self.act.node)?.attribute(&measured, slot)?;
         let is_first = cx.evidence.notes().is_empty();
         cx.evidence
-            .note(if is_first { "clock at first" } else { "clock at last" }, seen.to_string());
-        let was_wrong = cx.evidence.shows_effect();
-        cx.evidence.set_effective(was_wrong || seen.is_wrong());
+            .note(if is_first { "clock at first" } else { "clock at last" }, measured.to_string());
+        let was_skewed = cx.evidence.shows_effect();
+        cx.evidence.set_effective(was_skewed || measured.is_wrong());
         Ok(())
     }
 
     /// Records how often an external server has read the skew.
-    fn note_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
-        let failure = cx.cluster.clock(&self.wrong.node)?.patch()?;
-        let Some(reads) = cx.cluster.clock(&self.wrong.node)?.skewed_reads(slot)? else {
+    fn record_skewed_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
+        let failure = cx.cluster.clock(&self.act.node)?.patch()?;
+        let Some(reads) = cx.cluster.clock(&self.act.node)?.skewed_reads(slot)? else {
             return Ok(());
         };
         cx.evidence.set_effective(reads > 0);
@@ -175,7 +175,7 @@ impl Clock {
         if reads == 0 {
             let why =
                 failure.map(|it| format!("a clock fault failed to patch the server's vDSO: {it}"));
-            let why = why.as_deref().unwrap_or(NOT_SHOWN);
+            let why = why.as_deref().unwrap_or(SKEW_NOT_READ);
             cx.evidence.note(checker::FaultWindow::REASON, why);
             cx.evidence.note_unchecked(why);
         }
@@ -186,7 +186,7 @@ impl Clock {
 #[async_trait]
 impl Nemesis for Clock {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let ClockSkewAct { node, skew } = &self.wrong;
+        let ClockSkewAct { node, skew } = &self.act;
         self.slot = cx.cluster.clock(node)?.add(skew)?;
         let Some(slot) = self.slot else {
             let why = format!("{node} already had {SKEWS_MAX} clock faults, which is the limit");
@@ -202,27 +202,27 @@ impl Nemesis for Clock {
 
     async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let Some(slot) = self.slot else { return Ok(()) };
-        self.note(slot, Duration::ZERO, &mut cx).await?;
+        self.record_reading(slot, Duration::ZERO, &mut cx).await?;
         if self.is_counted {
-            cx.cluster.clock(&self.wrong.node)?.patch()?;
+            cx.cluster.clock(&self.act.node)?.patch()?;
         } else if self.reading.is_none() {
-            self.reading = Some(cx.cluster.clock(&self.wrong.node)?.read()?);
+            self.reading = Some(cx.cluster.clock(&self.act.node)?.read()?);
         }
         Ok(())
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         let Some(slot) = self.slot else { return Ok(Healed::Over) };
-        self.note(slot, LAST_READING_TIMEOUT, &mut cx).await?;
-        self.note_reads(slot, &mut cx)?;
+        self.record_reading(slot, LAST_READING_TIMEOUT, &mut cx).await?;
+        self.record_skewed_reads(slot, &mut cx)?;
         if cx.evidence.notes().is_empty() {
             cx.evidence.note("clock", "not read: the node never answered");
             cx.evidence.note_unchecked("a clock fault was not confirmed: its node never answered");
         }
-        let ClockSkewAct { node, skew } = &self.wrong;
+        let ClockSkewAct { node, skew } = &self.act;
         cx.cluster.clock(node)?.remove(slot)?;
         let lasted = self.start.elapsed();
-        let ahead_ms = ms_ahead(skew, lasted);
+        let ahead_ms = max_ahead_ms(skew, lasted);
         if ahead_ms > 0 {
             // The checker needs a bound for the whole clock. The fault that ends first still sees all others.
             let others_ms =

@@ -167,13 +167,13 @@ impl Fault for Command {
 
     fn draw(
         spec: &CommandSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let mut commands = spec.commands(scene.suite);
+        let mut commands = spec.commands(cx.suite);
         commands.shuffle(rng);
         let run = commands.pop().unwrap_or_default();
-        spec.process().draw_group(scene, rng, |nodes| spec.act(run, nodes))
+        spec.process().draw_group(cx, rng, |nodes| spec.act(run, nodes))
     }
 
     fn describe_act(act: &CommandAct) -> ActInfo {
@@ -205,7 +205,7 @@ impl Command {
                 // A command that has failed may still have had an effect.
                 _ => (undo, timeout, Duration::ZERO),
             };
-            calls.push(call(node, command, timeout, retry_for));
+            calls.push(run_with_retries(node, command, timeout, retry_for));
         }
         self.stage = stage;
         self.task.spawn(join_all(calls));
@@ -327,10 +327,11 @@ impl Nemesis for Command {
     }
 
     fn progress(&self) -> FaultProgress {
-        let lasts = self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
+        let has_lasting_effect =
+            self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
         match self.stage {
             Stage::Running | Stage::Confirming => FaultProgress::Applying,
-            Stage::Active if lasts => FaultProgress::Active,
+            Stage::Active if has_lasting_effect => FaultProgress::Active,
             _ => FaultProgress::Complete,
         }
     }
@@ -347,7 +348,7 @@ impl Nemesis for Command {
 }
 
 /// Runs `command` until it succeeds or `retry_for` has passed, and at least once.
-async fn call(
+async fn run_with_retries(
     node: NodeContext,
     command: Vec<String>,
     timeout: Duration,

@@ -1,6 +1,6 @@
-//! Faults that damage files of a node: a flipped bit or a missing end, found at the next start.
+//! Faults that corrupt files of a node: a flipped bit or a missing end, found at the next start.
 //!
-//! Data that was durable is lost on one node, without any error. The node is started on the damaged
+//! Data that was durable is lost on one node, without any error. The node is started on the corrupted
 //! files and may react as it likes, except that it must not return values that were never written.
 //! At the end its disk is replaced, and the node fetches its data from the other replicas. As with
 //! a wipe, no second disk may be lost before that is done.
@@ -22,38 +22,38 @@ fault_options! {
         pub files: String,
         /// How the file is corrupted; default: bit-flip. A truncated log looks like one whose last write was torn,
         /// so acknowledged writes may be lost.
-        #[serde(default, skip_serializing_if = "is_usual")]
+        #[serde(default, skip_serializing_if = "is_default")]
         pub mode: Decay,
     }
 }
 
-/// A node with a damaged disk.
+/// The corruption of one node's disk in a plan.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CorruptionAct {
     /// Name of the node.
     pub node: String,
-    /// Damages only files whose names begin with this. Empty: any.
+    /// Corrupts only files whose names begin with this. Empty: any.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub files: String,
-    /// How the file is damaged.
-    #[serde(default, skip_serializing_if = "is_usual")]
+    /// How the file is corrupted.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub mode: Decay,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]
-fn is_usual(mode: &Decay) -> bool {
+fn is_default(mode: &Decay) -> bool {
     *mode == Decay::default()
 }
 
 affects!(CorruptionAct.node);
 
-/// A disk that is damaged, and later replaced.
+/// The `corruption` fault: corrupts a file, and later replaces the disk.
 pub struct Corruption {
-    rot: CorruptionAct,
-    owns_kill: bool,
-    /// Whether there was anything to damage.
-    is_damaged: bool,
+    act: CorruptionAct,
+    has_killed: bool,
+    /// Whether there was a file to corrupt.
+    is_corrupted: bool,
 }
 
 impl Fault for Corruption {
@@ -74,7 +74,7 @@ impl Fault for Corruption {
         ..FaultInfo::DEFAULT
     };
 
-    /// Applies the rules of a wipe, because the damaged disk is replaced at the end.
+    /// Applies the rules of a wipe, because the corrupted disk is replaced at the end.
     fn validate(
         _: &CorruptionSpec,
         suite: &Suite,
@@ -85,22 +85,22 @@ impl Fault for Corruption {
 
     fn draw(
         spec: &CorruptionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let victims = spec.process().victims(scene, rng).into_iter();
-        let rot = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        victims.map(|node| scene.whole(rot(node))).collect()
+        let victims = spec.process().victims(cx, rng).into_iter();
+        let act = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
+        victims.map(|node| cx.whole(act(node))).collect()
     }
 
-    fn nemesis(rot: CorruptionAct) -> Corruption {
-        Corruption { rot, owns_kill: false, is_damaged: false }
+    fn nemesis(act: CorruptionAct) -> Corruption {
+        Corruption { act, has_killed: false, is_corrupted: false }
     }
 }
 
 impl Corruption {
     fn node(&self) -> &[String] {
-        std::slice::from_ref(&self.rot.node)
+        std::slice::from_ref(&self.act.node)
     }
 }
 
@@ -108,42 +108,42 @@ impl Corruption {
 impl Nemesis for Corruption {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exit = cx.cluster.kill(self.node()).await?.into_values().next().flatten();
-        self.owns_kill = exit.is_some();
+        self.has_killed = exit.is_some();
         let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
         cx.evidence.note("exit", outcome);
-        if self.owns_kill {
-            let CorruptionAct { node, files, mode } = &self.rot;
+        if self.has_killed {
+            let CorruptionAct { node, files, mode } = &self.act;
             let pattern =
                 if files.contains(['*', '?']) { files.clone() } else { format!("{files}*") };
-            let damage =
+            let change =
                 cx.cluster.disk(node)?.corrupt(cx.fault, pattern, (*mode).into(), false)?;
-            self.is_damaged = damage.is_some();
-            cx.evidence.set_effective(self.is_damaged);
-            if !self.is_damaged {
+            self.is_corrupted = change.is_some();
+            cx.evidence.set_effective(self.is_corrupted);
+            if !self.is_corrupted {
                 cx.evidence.note(
                     checker::FaultWindow::REASON,
                     format!("no file with content matches `{files}`"),
                 );
             }
-            cx.evidence.note("corrupted", damage.unwrap_or_else(|| "nothing".to_owned()));
+            cx.evidence.note("corrupted", change.unwrap_or_else(|| "nothing".to_owned()));
             cx.cluster.restart(self.node()).await?;
         }
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.owns_kill {
+        if !self.has_killed {
             return Ok(Healed::Over);
         }
-        if !self.is_damaged {
-            // The node was started on an undamaged disk. If it has ended since, that is a crash
+        if !self.is_corrupted {
+            // The node was started on an intact disk. If it has ended since, that is a crash
             // of the store.
             return Ok(Healed::Started(self.node().to_vec()));
         }
-        let ran_on = cx.cluster.kill(self.node()).await?.into_values().any(|it| it.is_some());
-        let found = if ran_on { "it ran on" } else { "it refused to go on" };
-        cx.evidence.note(Evidence::ON_CORRUPTED_DISK, found);
-        cx.cluster.disk(&self.rot.node)?.erase()?;
+        let kept_running = cx.cluster.kill(self.node()).await?.into_values().any(|it| it.is_some());
+        let outcome = if kept_running { "it ran on" } else { "it refused to go on" };
+        cx.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome);
+        cx.cluster.disk(&self.act.node)?.erase()?;
         Healed::restart(self.node(), cx.cluster).await
     }
 }

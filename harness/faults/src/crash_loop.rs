@@ -46,10 +46,10 @@ impl Fault for CrashLoop {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> CrashLoop {
@@ -66,7 +66,7 @@ impl CrashLoop {
             self.kills += 1;
             cx.cluster.restart(&self.node).await?;
         }
-        // The first kill is an ordinary one. The effect of a storm is kills during a start.
+        // The first kill is an ordinary one. The effect of a crash loop is kills during a start.
         cx.evidence.set_effective(self.kills > 1);
         cx.evidence.note("kills", self.kills);
         Ok(())

@@ -200,19 +200,19 @@ impl Fault for CrashPoint {
             );
         }
         let command = Templates::example(suite, &act.node).command("run", &act.run);
-        command.map(drop).or_else(|mistake| refuse("run", &mistake.message))
+        command.map(drop).or_else(|error| refuse("run", &error.message))
     }
 
     fn draw(
         spec: &CrashPointSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         // Favours early operations, because later ones may never come.
         let last = 1_u64 << rng.random_range(1..=4_u32);
         let nth = rng.random_range(1..=last);
-        let nodes = spec.process().victims(scene, rng).into_iter();
-        nodes.map(|node| scene.whole(spec.act(node, nth))).collect()
+        let nodes = spec.process().victims(cx, rng).into_iter();
+        nodes.map(|node| cx.whole(spec.act(node, nth))).collect()
     }
 
     fn describe_act(act: &CrashPointAct) -> ActInfo {

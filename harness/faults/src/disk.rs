@@ -45,12 +45,13 @@ pub enum DiskError {
 
 impl DiskError {
     /// Returns why the parameter is invalid.
-    fn problem(self) -> Option<&'static str> {
+    fn find_invalid_parameter(self) -> Option<&'static str> {
         match self {
-            DiskError::FailingWrites(share) | DiskError::FailingSyncs(share) => (!(share > 0.0
-                && share <= 1.0))
-                .then_some("must be a fraction above 0 and at most 1"),
-            DiskError::SlowSyncs(longer) => longer.is_zero().then_some("must be greater than zero"),
+            DiskError::FailingWrites(fraction) | DiskError::FailingSyncs(fraction) => {
+                (!(fraction > 0.0 && fraction <= 1.0))
+                    .then_some("must be a fraction above 0 and at most 1")
+            }
+            DiskError::SlowSyncs(delay) => delay.is_zero().then_some("must be greater than zero"),
             DiskError::Full => None,
         }
     }
@@ -59,10 +60,10 @@ impl DiskError {
 impl std::fmt::Display for DiskError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            DiskError::FailingWrites(share) => write!(f, "{}% of writes fail", share * 100.0),
-            DiskError::FailingSyncs(share) => write!(f, "{}% of syncs fail", share * 100.0),
+            DiskError::FailingWrites(fraction) => write!(f, "{}% of writes fail", fraction * 100.0),
+            DiskError::FailingSyncs(fraction) => write!(f, "{}% of syncs fail", fraction * 100.0),
             DiskError::Full => f.write_str("disk full"),
-            DiskError::SlowSyncs(longer) => write!(f, "syncs take {longer:?} longer"),
+            DiskError::SlowSyncs(delay) => write!(f, "syncs take {delay:?} longer"),
         }
     }
 }
@@ -91,7 +92,7 @@ affects!(DiskAct.node);
 
 /// A faulty disk.
 pub struct Disk {
-    what: DiskAct,
+    act: DiskAct,
     /// Failures and slow fsyncs counted before the fault began.
     before: [u64; 2],
 }
@@ -125,11 +126,11 @@ impl Fault for Disk {
 
     fn validate(spec: &DiskSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
         let error = [at, &["error".into()]].concat();
-        if let Some(why) = spec.error.problem() {
+        if let Some(why) = spec.error.find_invalid_parameter() {
             return Err(ValidationError::at(&error, why));
         }
-        if let DiskError::SlowSyncs(longer) = spec.error
-            && longer > spec.lasting
+        if let DiskError::SlowSyncs(delay) = spec.error
+            && delay > spec.lasting
         {
             return Err(ValidationError::at(
                 &error,
@@ -141,27 +142,27 @@ impl Fault for Disk {
 
     fn draw(
         spec: &DiskSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let DiskSpec { error, power_loss, .. } = *spec;
-        let victims = spec.process().victims(scene, rng).into_iter();
-        victims.map(|node| scene.whole(DiskAct { node, error, power_loss })).collect()
+        let victims = spec.process().victims(cx, rng).into_iter();
+        victims.map(|node| cx.whole(DiskAct { node, error, power_loss })).collect()
     }
 
     fn describe_act(act: &DiskAct) -> ActInfo {
         ActInfo::new(act, act.to_string())
     }
 
-    fn nemesis(what: DiskAct) -> Disk {
-        Disk { what, before: [0; 2] }
+    fn nemesis(act: DiskAct) -> Disk {
+        Disk { act, before: [0; 2] }
     }
 }
 
 impl Disk {
     /// Returns how many operations have failed and how many were slow since the node's first start.
     fn hits(&self, cx: &mut FaultContext<'_>) -> Result<[u64; 2]> {
-        let hits = cx.cluster.disk(&self.what.node)?.hits()?;
+        let hits = cx.cluster.disk(&self.act.node)?.hits()?;
         Ok([hits.failures(), hits.slow_syncs])
     }
 }
@@ -170,25 +171,25 @@ impl Disk {
 impl Nemesis for Disk {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         self.before = self.hits(&mut cx)?;
-        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders(self.what.error))
+        cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &orders(self.act.error))
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
-        let node = std::slice::from_ref(&self.what.node);
+        let node = std::slice::from_ref(&self.act.node);
         let mut exits = None;
-        if self.what.power_loss {
+        if self.act.power_loss {
             exits = Some(cx.cluster.power_off(node).await?);
         }
         // The orders are withdrawn before the counts are read. Otherwise a node that was
         // refused an operation in between would keep running.
-        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &Orders::default())?;
+        cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &Orders::default())?;
         let now = self.hits(&mut cx)?;
         let [failed, slow] = [0, 1].map(|kind| now[kind].saturating_sub(self.before[kind]));
         cx.evidence.set_effective(failed + slow > 0);
         cx.evidence.note("operations that failed", failed);
         cx.evidence.note("syncs that were slow", slow);
         if failed + slow == 0 {
-            let error = self.what.error;
+            let error = self.act.error;
             cx.evidence.note_unchecked(&format!(
                 "a disk fault ({error}) affected no operation in the server's data directory"
             ));
@@ -200,7 +201,7 @@ impl Nemesis for Disk {
             let exit = exits.into_values().next().flatten();
             let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
             cx.evidence.note("switched off", ended);
-            let lost = discard_unsynced(&mut cx, &self.what.node)?;
+            let lost = discard_unsynced(&mut cx, &self.act.node)?;
             cx.evidence.note("without power", lost);
             return Healed::restart(node, cx.cluster).await;
         }
@@ -210,11 +211,11 @@ impl Nemesis for Disk {
 
 /// Returns the orders that cause this error.
 fn orders(error: DiskError) -> Orders {
-    let sound = Orders::default();
+    let no_faults = Orders::default();
     match error {
-        DiskError::FailingWrites(failing_writes) => Orders { failing_writes, ..sound },
-        DiskError::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..sound },
-        DiskError::Full => Orders { full: 1.0, ..sound },
-        DiskError::SlowSyncs(slow_syncs) => Orders { slow_syncs, ..sound },
+        DiskError::FailingWrites(failing_writes) => Orders { failing_writes, ..no_faults },
+        DiskError::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..no_faults },
+        DiskError::Full => Orders { full: 1.0, ..no_faults },
+        DiskError::SlowSyncs(slow_syncs) => Orders { slow_syncs, ..no_faults },
     }
 }

@@ -87,7 +87,7 @@ impl Fault for FileCorruption {
         suite: &Suite,
         at: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
+        let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
             if let Ok(BoundSpec { spec, follows_leader, role, .. }) =
                 BoundSpec::new(fault, suite, None, at)
@@ -96,7 +96,8 @@ impl Fault for FileCorruption {
                 if !follows_leader {
                     corrupted.extend(other.candidates(suite).nodes);
                 } else if other.every.is_none() {
-                    unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
+                    leader_candidates
+                        .push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
                 } else {
                     return Err(ValidationError::at(
                         at,
@@ -126,7 +127,7 @@ impl Fault for FileCorruption {
             replica_groups(suite).into_iter().filter(|_| suite.cluster.nodes > 1)
         {
             let count = nodes.iter().filter(|it| corrupted.contains(it)).count()
-                + unknown
+                + leader_candidates
                     .iter()
                     .filter(|candidates| nodes.iter().any(|it| candidates.contains(it)))
                     .count();
@@ -144,14 +145,14 @@ impl Fault for FileCorruption {
 
     fn draw(
         spec: &FileCorruptionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        spec.candidates(scene.suite)
-            .victims(scene, rng)
+        spec.candidates(cx.suite)
+            .victims(cx, rng)
             .into_iter()
-            .map(|node| scene.whole(act(node)))
+            .map(|node| cx.whole(act(node)))
             .collect()
     }
 

@@ -87,13 +87,13 @@ impl Fault for Hold {
 
     fn draw(
         spec: &HoldSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let nodes = shuffled(&candidates(spec, scene.suite), rng);
+        let nodes = shuffled(&candidates(spec, cx.suite), rng);
         let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
-            let peers = peers(spec, scene.suite, node);
-            scene.whole(HoldAct { node: node.clone(), peers, direction: spec.direction })
+            let peers = peers(spec, cx.suite, node);
+            cx.whole(HoldAct { node: node.clone(), peers, direction: spec.direction })
         });
         acts.collect()
     }

@@ -1,7 +1,7 @@
-//! Faults that impair links without cutting them: delay, loss, duplication, reordering, corruption,
+//! Faults that impair links without blocking them: delay, loss, duplication, reordering, corruption,
 //! or a limited rate.
 //!
-//! The affected links are given by the shape of a partition: the links that it would cut are
+//! The affected links are given by the shape of a partition: the links that it would block are
 //! impaired. So one node can be hard to reach, or only one direction of a link can be bad. If two
 //! faults impair the same link, their impairments add up.
 
@@ -94,7 +94,7 @@ impl ImpairSpec {
 
 /// An impairment of links.
 pub struct Impair {
-    what: Impaired,
+    act: Impaired,
     /// What the links had carried before the fault began.
     before: LinkStatistics,
 }
@@ -166,13 +166,13 @@ impl Fault for Impair {
 
     fn draw(
         spec: &ImpairSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
         let selection = spec.selection();
-        let links = selection.draw(selection.shapes.first().and(Some(shape)), scene, rng);
-        vec![scene.whole(Impaired { links, how: spec.impairment() })]
+        let links = selection.draw(selection.shapes.first().and(Some(shape)), cx, rng);
+        vec![cx.whole(Impaired { links, how: spec.impairment() })]
     }
 
     fn describe_options(spec: &ImpairSpec) -> OptionsInfo {
@@ -191,8 +191,8 @@ impl Fault for Impair {
         }
     }
 
-    fn nemesis(what: Impaired) -> Impair {
-        Impair { what, before: LinkStatistics::new() }
+    fn nemesis(act: Impaired) -> Impair {
+        Impair { act, before: LinkStatistics::new() }
     }
 }
 
@@ -200,13 +200,13 @@ impl Fault for Impair {
 impl Nemesis for Impair {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.before = cx.cluster.links().carried();
-        cx.cluster.links().impair(cx.fault, &self.what)
+        cx.cluster.links().impair(cx.fault, &self.act)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let after = cx.cluster.links().carried();
         cx.cluster.links().heal(cx.fault)?;
-        measure_links(&self.what, &self.before, &after, cx.evidence);
+        measure_links(&self.act, &self.before, &after, cx.evidence);
         Ok(Healed::Over)
     }
 }

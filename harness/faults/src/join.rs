@@ -1,6 +1,6 @@
 //! Lets a spare node join the running cluster.
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
 pub struct Join;
@@ -14,11 +14,11 @@ impl Fault for Join {
         name: "join",
         about: "A spare node joins the running cluster with an empty data directory. \
             `cluster.spares` sets how many nodes start outside the cluster.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "join: { at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
         selects: NodeSelection::Spare,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("join", 16, "at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
@@ -35,14 +35,14 @@ impl Fault for Join {
 
     fn draw(
         spec: &MemberSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
+        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![now.spare(act)?])
+    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
+        Ok(vec![members.spare(act)?])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

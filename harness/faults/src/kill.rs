@@ -35,10 +35,10 @@ impl Fault for Kill {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_group(scene, rng, |nodes| nodes)
+        spec.draw_group(cx, rng, |nodes| nodes)
     }
 
     fn describe_options(spec: &ProcessSpec) -> OptionsInfo {

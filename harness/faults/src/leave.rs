@@ -1,6 +1,6 @@
 //! Decommissions a member of the running cluster.
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
 pub struct Leave;
@@ -15,11 +15,11 @@ impl Fault for Leave {
         about: "A node is decommissioned: it hands off its keys, leaves the running cluster and \
             exits. It then becomes a spare node, which can join again. A node never leaves \
             if a keyspace needs it for its `n` replicas.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
         selects: NodeSelection::ONE_MEMBER,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
         offers: &[("leave", 12, "at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
@@ -35,14 +35,14 @@ impl Fault for Leave {
 
     fn draw(
         spec: &MemberSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
+        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![now.dispensable(act).ok_or("no member can leave now")?.clone()])
+    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
+        Ok(vec![members.dispensable(act).ok_or("no member can leave now")?.clone()])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

@@ -1,19 +1,19 @@
 //! Faults that lose a whole data centre for good, and rebuild it with empty disks.
 //!
-//! The members that are left take the lost ones out. They must be more than half of all, so of two
+//! The members that are left remove the lost ones. They must be more than half of all, so of two
 //! data centres only the smaller one can be lost. No store could keep a write
 //! whose copies were all in the lost one. Therefore such a data centre is never lost: with
 //! `w: LOCAL_QUORUM`, that is one where clients write.
 //!
 //! All its nodes are killed at once, and their data is deleted. Then the harness does what an operator
-//! does: it has the others take out one lost member after the other, and starts the same nodes again
+//! does: it has the others remove one lost member after the other, and starts the same nodes again
 //! with empty directories, one after the other, so that they join.
 //!
 //! ```text
 //! Surveying ──► Removing ──► Joining (n5) ──► Joining (n6) ──► Over
 //! ```
 //!
-//! As with every change of members, what was begun is not undone at the planned end of the fault, which
+//! As with every membership change, what was begun is not undone at the planned end of the fault, which
 //! then lasts until the data centre is complete again.
 
 use std::collections::VecDeque;
@@ -32,7 +32,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::membership::{
-    Change, DECISION, MembershipChange, POLL_INTERVAL, UNANSWERED, before, meets_change,
+    Change, MembershipChange, NO_REPLY_YET, POLL_INTERVAL, REQUEST_TIMEOUT,
+    overlaps_membership_change, survey_before_change,
 };
 use super::prelude::*;
 
@@ -67,13 +68,13 @@ impl DatacentreSpec {
         let all = suite.cluster.datacentres.keys();
         let named =
             |name: &&String| self.datacentres.is_empty() || self.datacentres.contains(*name);
-        all.filter(named).filter(|name| obstacle(suite, name).is_none()).cloned().collect()
+        all.filter(named).filter(|name| why_not_losable(suite, name).is_none()).cloned().collect()
     }
 }
 
-/// Returns why a data centre cannot be lost: too few members would be left to take the others out, or
+/// Returns why a data centre cannot be lost: too few members would be left to remove the others, or
 /// some writes would be gone.
-fn obstacle(suite: &Suite, datacentre: &str) -> Option<String> {
+fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     let nodes = &suite.cluster.datacentres[datacentre];
     if let Err(why) = keeps_majority(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
@@ -109,13 +110,13 @@ fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
 affects!(LostDatacentre.nodes);
 
 pub struct LoseDatacentre {
-    what: LostDatacentre,
+    act: LostDatacentre,
     stage: Stage,
     /// What the removal waits for.
     waits_for: watch::Sender<String>,
     /// The nodes that have yet to join again.
     lost: VecDeque<String>,
-    begun: Instant,
+    started_at: Instant,
 }
 
 impl Fault for LoseDatacentre {
@@ -148,13 +149,13 @@ impl Fault for LoseDatacentre {
         for (index, name) in spec.datacentres.iter().enumerate() {
             let at = [at, &["datacentres".into(), index.into()]].concat();
             known_datacentre(suite, name, &at)?;
-            if let Some(why) = obstacle(suite, name) {
+            if let Some(why) = why_not_losable(suite, name) {
                 return Err(ValidationError::at(&at, why));
             }
         }
         if spec.candidates(suite).is_empty() {
             let centres = &suite.cluster.datacentres;
-            let why = centres.keys().next().and_then(|name| obstacle(suite, name));
+            let why = centres.keys().next().and_then(|name| why_not_losable(suite, name));
             let why = why.unwrap_or_else(|| "the cluster has no data centres".to_owned());
             return Err(ValidationError::at(at, why)
                 .help("for example: datacentres: { east: [n1], west: [n2], north: [n3] }"));
@@ -164,34 +165,36 @@ impl Fault for LoseDatacentre {
 
     fn draw(
         spec: &DatacentreSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        if meets_change(scene) {
+        if overlaps_membership_change(cx) {
             return Vec::new();
         }
-        let is_held = |node: &String| {
-            scene.planned.iter().any(|other| other.may_hold(node) && scene.meets(other))
-        };
-        let lost = shuffled(&spec.candidates(scene.suite), rng).into_iter().map(|datacentre| {
-            let nodes = scene.suite.cluster.datacentres[&datacentre].clone();
+        let is_held =
+            |node: &String| cx.planned.iter().any(|other| other.may_hold(node) && cx.meets(other));
+        let lost = shuffled(&spec.candidates(cx.suite), rng).into_iter().map(|datacentre| {
+            let nodes = cx.suite.cluster.datacentres[&datacentre].clone();
             LostDatacentre { datacentre, nodes }
         });
         let free = lost.filter(|lost| !lost.nodes.iter().any(is_held));
-        free.take(1).map(|lost| scene.whole(lost)).collect()
+        free.take(1).map(|lost| cx.whole(lost)).collect()
     }
 
-    fn choose(act: &LostDatacentre, now: &MembershipSnapshot) -> Result<LostDatacentre, String> {
-        keeps_majority(now.weights.keys(), &act.nodes).map(|()| act.clone())
+    fn choose(
+        act: &LostDatacentre,
+        members: &MembershipSnapshot,
+    ) -> Result<LostDatacentre, String> {
+        keeps_majority(members.weights.keys(), &act.nodes).map(|()| act.clone())
     }
 
     fn describe_act(act: &LostDatacentre) -> ActInfo {
         ActInfo::new(act, act.to_string())
     }
 
-    fn nemesis(what: LostDatacentre) -> LoseDatacentre {
-        let (waits_for, lost) = (watch::Sender::new(UNANSWERED.to_owned()), VecDeque::new());
-        LoseDatacentre { what, stage: Stage::Over, waits_for, lost, begun: Instant::now() }
+    fn nemesis(act: LostDatacentre) -> LoseDatacentre {
+        let (waits_for, lost) = (watch::Sender::new(NO_REPLY_YET.to_owned()), VecDeque::new());
+        LoseDatacentre { act, stage: Stage::Over, waits_for, lost, started_at: Instant::now() }
     }
 }
 
@@ -199,7 +202,7 @@ impl Fault for LoseDatacentre {
 enum Stage {
     /// The members are asked for their map before the loss.
     Surveying(JoinHandle<Result<MembershipSurvey, String>>),
-    /// The other members take the lost ones out.
+    /// The other members remove the lost ones.
     Removing(JoinHandle<View>),
     /// One node joins with an empty directory. Its evidence is its own.
     Joining(Box<MembershipChange>, Evidence),
@@ -217,10 +220,10 @@ impl Drop for LoseDatacentre {
 }
 
 impl LoseDatacentre {
-    /// Kills all nodes of the data centre at once, deletes their data, and has them taken out.
+    /// Kills all nodes of the data centre at once, deletes their data, and starts their removal.
     async fn lose(&mut self, before: &MembershipSurvey, cx: &mut FaultContext<'_>) -> Result<()> {
-        self.begun = Instant::now();
-        let exits = cx.cluster.members().lose_all(&self.what.nodes).await?;
+        self.started_at = Instant::now();
+        let exits = cx.cluster.members().lose_all(&self.act.nodes).await?;
         if exits.is_empty() {
             cx.evidence.note("not applied", "none of its nodes was running");
             self.stage = Stage::Over;
@@ -231,8 +234,8 @@ impl LoseDatacentre {
         cx.evidence.note_each("exit", &outcome);
         self.lost = exits.into_keys().collect();
         let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
-        self.stage = Stage::Removing(spawn(remove(
-            cx.cluster.members().peers_of(&self.what.nodes[0]),
+        self.stage = Stage::Removing(spawn(remove_lost_members(
+            cx.cluster.members().peers_of(&self.act.nodes[0]),
             lost,
             waits_for,
         )));
@@ -242,7 +245,7 @@ impl LoseDatacentre {
     /// Lets the next lost node join, or ends the fault if there is none.
     async fn rebuild(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         let Some(node) = self.lost.pop_front() else {
-            cx.evidence.note("ms until it was rebuilt", millis(self.begun.elapsed()));
+            cx.evidence.note("ms until it was rebuilt", millis(self.started_at.elapsed()));
             self.stage = Stage::Over;
             return Ok(());
         };
@@ -258,8 +261,9 @@ impl LoseDatacentre {
 #[async_trait]
 impl Nemesis for LoseDatacentre {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.stage =
-            Stage::Surveying(spawn(before(cx.cluster.members().peers_of(&self.what.nodes[0]))));
+        self.stage = Stage::Surveying(spawn(survey_before_change(
+            cx.cluster.members().peers_of(&self.act.nodes[0]),
+        )));
         Ok(())
     }
 
@@ -269,15 +273,15 @@ impl Nemesis for LoseDatacentre {
                 Ok(before) => self.lose(&before, &mut cx).await?,
                 Err(why) => {
                     self.waits_for.send_replace(why);
-                    self.stage = Stage::Surveying(spawn(before(
-                        cx.cluster.members().peers_of(&self.what.nodes[0]),
+                    self.stage = Stage::Surveying(spawn(survey_before_change(
+                        cx.cluster.members().peers_of(&self.act.nodes[0]),
                     )));
                 }
             },
             Stage::Removing(task) if task.is_finished() => {
                 let after = task.await?;
                 cx.evidence.set_effective(true);
-                cx.evidence.note("ms until it was taken out", millis(self.begun.elapsed()));
+                cx.evidence.note("ms until it was taken out", millis(self.started_at.elapsed()));
                 cx.evidence.note("epoch without it", after.epoch);
                 cx.cluster.members().record_members(&after)?;
                 self.rebuild(&mut cx).await?;
@@ -336,8 +340,12 @@ impl Nemesis for LoseDatacentre {
 
 /// Has the members declare those `lost` dead, and waits until none of them is a member. Returns the
 /// map that all members use then.
-async fn remove(nodes: NodeProbes, lost: Vec<String>, waits_for: watch::Sender<String>) -> View {
-    // Each request goes to another member, because one that is paused or cut off decides nothing.
+async fn remove_lost_members(
+    nodes: NodeProbes,
+    lost: Vec<String>,
+    waits_for: watch::Sender<String>,
+) -> View {
+    // Each request goes to another member, because one that is paused or partitioned decides nothing.
     let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
     loop {
         let why = match members::survey(&nodes).await {
@@ -353,7 +361,7 @@ async fn remove(nodes: NodeProbes, lost: Vec<String>, waits_for: watch::Sender<S
                         .take(nodes.len())
                         .find(|(name, _)| survey.latest.has_member(name));
                     let (_, via) = next.expect("more than half of the members are left");
-                    match via.request(&request, DECISION).await {
+                    match via.request(&request, REQUEST_TIMEOUT).await {
                         Ok(()) => format!("{member} has just been declared dead"),
                         Err(why) => why.to_string(),
                     }

@@ -16,9 +16,9 @@ use super::prelude::*;
 pub struct OutOfFiles {
     node: String,
     /// Whether the limit is lowered.
-    is_short: bool,
+    is_limit_lowered: bool,
     /// Whether a new client was refused, or got no answer.
-    is_closed: bool,
+    refuses_clients: bool,
 }
 
 impl Fault for OutOfFiles {
@@ -39,30 +39,31 @@ impl Fault for OutOfFiles {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> OutOfFiles {
-        OutOfFiles { node, is_short: false, is_closed: false }
+        OutOfFiles { node, is_limit_lowered: false, refuses_clients: false }
     }
 }
 
 impl OutOfFiles {
     /// Lowers the limit to the files in use, and checks whether a new client is served.
-    async fn shut(&mut self, cx: FaultContext<'_>) -> Result<()> {
+    async fn lower_limit(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let Some(FilesEvidence { open, limit }) = cx.cluster.node(&self.node)?.deny_files().await?
         else {
             return Ok(());
         };
-        self.is_short = true;
+        self.is_limit_lowered = true;
         cx.evidence.note("files open", open);
         cx.evidence.note("soft limit", limit);
-        self.is_closed = !cx.cluster.node(&self.node)?.answers_new_client().await;
-        cx.evidence.set_effective(self.is_closed);
-        cx.evidence.note("a new client", if self.is_closed { "not served" } else { "served" });
+        self.refuses_clients = !cx.cluster.node(&self.node)?.answers_new_client().await;
+        cx.evidence.set_effective(self.refuses_clients);
+        cx.evidence
+            .note("a new client", if self.refuses_clients { "not served" } else { "served" });
         Ok(())
     }
 }
@@ -70,16 +71,16 @@ impl OutOfFiles {
 #[async_trait]
 impl Nemesis for OutOfFiles {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.shut(cx).await
+        self.lower_limit(cx).await
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        if self.is_closed { Ok(()) } else { self.shut(cx).await }
+        if self.refuses_clients { Ok(()) } else { self.lower_limit(cx).await }
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let runs = cx.cluster.node(&self.node)?.allow_files()?;
-        if self.is_short && runs {
+        let is_running = cx.cluster.node(&self.node)?.allow_files()?;
+        if self.is_limit_lowered && is_running {
             // The node was not restarted, but must serve new clients again before the fault is
             // over.
             return Ok(Healed::Started(vec![self.node.clone()]));

@@ -1,8 +1,8 @@
 //! Faults that drop packets between some nodes.
 //!
-//! Partitions may overlap: a link is cut while any fault in force cuts it. The shape determines how
-//! a partition looks, and the seed which nodes are on which side. Most shapes are cut and healed at
-//! once. A `swizzle` cuts nodes off one after another and reconnects them in another order, so that
+//! Partitions may overlap: a link is blocked while any active fault blocks it. The shape determines how
+//! a partition looks, and the seed which nodes are on which side. Most shapes are applied and healed at
+//! once. A `swizzle` isolates nodes one after another and reconnects them in another order, so that
 //! the network changes all the time. Source: the partitions of Jepsen's `jepsen.nemesis`, including
 //! the name `swizzle`.
 
@@ -49,7 +49,7 @@ impl PartitionSpec {
     }
 }
 
-/// Cuts nodes off one after another during the first third of `lasting`, and reconnects them in
+/// Isolates nodes one after another during the first third of `lasting`, and reconnects them in
 /// another order during the last third.
 fn swizzle(
     nodes: &[String],
@@ -58,22 +58,23 @@ fn swizzle(
     rng: &mut ChaCha8Rng,
 ) -> Vec<TimedAct<Grudge>> {
     let victims = &shuffled(nodes, rng)[..=nodes.len() / 2];
-    let back = shuffled(victims, rng);
+    let heal_order = shuffled(victims, rng);
     let step = lasting / 3 / victims.len() as u32;
-    let off = victims.iter().zip(0..);
-    off.map(|(node, number)| {
-        let after = step * number;
-        let turn = back.iter().position(|it| it == node).unwrap_or(0) as u32;
-        let stays = lasting.saturating_sub(after + step * turn);
-        TimedAct { after, lasting: stays, act: Grudge::isolate(node, all) }
-    })
-    .collect()
+    let numbered = victims.iter().zip(0..);
+    numbered
+        .map(|(node, number)| {
+            let after = step * number;
+            let heal_position = heal_order.iter().position(|it| it == node).unwrap_or(0) as u32;
+            let duration = lasting.saturating_sub(after + step * heal_position);
+            TimedAct { after, lasting: duration, act: Grudge::isolate(node, all) }
+        })
+        .collect()
 }
 
 /// An active partition.
 pub struct Partition {
     grudge: Grudge,
-    /// The counters before the cut began.
+    /// The counters before the partition began.
     before: DroppedPackets,
 }
 
@@ -137,30 +138,30 @@ impl Fault for Partition {
 
     fn draw(
         spec: &PartitionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
         let all = spec
             .selection()
-            .subset(scene.suite, scene.follows_leader)
-            .unwrap_or_else(|| scene.suite.node_names());
+            .subset(cx.suite, cx.follows_leader)
+            .unwrap_or_else(|| cx.suite.node_names());
         if let Some(key) = primaries_of {
-            let configuration = configuration::at(scene.suite, scene.planned, scene.window.at);
-            let alone = scene
+            let configuration = configuration::at(cx.suite, cx.planned, cx.window.at);
+            let primaries = cx
                 .suite
                 .cluster
                 .target()
                 .keyspaces()
                 .map_or_default(|it| it.primaries(&configuration, key));
-            return vec![scene.whole(spec.direction.between(&alone, &all))];
+            return vec![cx.whole(spec.direction.between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
                 let nodes = if spec.nodes.is_empty() { &all } else { &spec.nodes };
-                swizzle(nodes, &all, scene.window.lasting, rng)
+                swizzle(nodes, &all, cx.window.lasting, rng)
             }
-            shape => vec![scene.whole(spec.selection().draw(shape, scene, rng))],
+            shape => vec![cx.whole(spec.selection().draw(shape, cx, rng))],
         }
     }
 

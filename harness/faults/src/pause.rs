@@ -27,10 +27,10 @@ impl Fault for Pause {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_group(scene, rng, |nodes| nodes)
+        spec.draw_group(cx, rng, |nodes| nodes)
     }
 
     fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
@@ -70,6 +70,6 @@ impl Nemesis for Pause {
     }
 }
 
-fn describe(seen: Option<StateEvidence>) -> String {
-    seen.map_or_else(|| NOT_RUNNING.to_owned(), |seen| seen.states)
+fn describe(evidence: Option<StateEvidence>) -> String {
+    evidence.map_or_else(|| NOT_RUNNING.to_owned(), |evidence| evidence.states)
 }

@@ -86,11 +86,11 @@ impl Fault for PortPartition {
 
     fn draw(
         spec: &PortPartitionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let links = spec.selection().draw(spec.shapes.choose(rng).copied(), scene, rng);
-        vec![scene.whole(PortPartitionAct { links, port: spec.port })]
+        let links = spec.selection().draw(spec.shapes.choose(rng).copied(), cx, rng);
+        vec![cx.whole(PortPartitionAct { links, port: spec.port })]
     }
 
     fn describe_options(spec: &PortPartitionSpec) -> OptionsInfo {

@@ -41,10 +41,10 @@ impl Fault for PowerLoss {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_group(scene, rng, |nodes| nodes)
+        spec.draw_group(cx, rng, |nodes| nodes)
     }
 
     fn nemesis(nodes: Vec<String>) -> PowerLoss {

@@ -1,6 +1,6 @@
 //! Isolates a member, and removes it from the cluster as if it were dead.
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
 pub struct Remove;
@@ -17,11 +17,11 @@ impl Fault for Remove {
             first to one member, and must exit by itself. It then becomes a spare node. \
             Every keyspace needs `w: 2` or more, because with `w: 1` a partitioned member \
             keeps acknowledging writes.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "remove: { at: 2s, lasting: 15s }",
         requires: &[Capability::Membership],
         selects: NodeSelection::ONE_MEMBER,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
         offers: &[("remove", 12, "at: 500ms, lasting: 8s")],
         ..FaultInfo::DEFAULT
@@ -38,14 +38,14 @@ impl Fault for Remove {
 
     fn draw(
         spec: &MemberSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
+        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![now.dispensable(act).ok_or("no member can be removed now")?.clone()])
+    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
+        Ok(vec![members.dispensable(act).ok_or("no member can be removed now")?.clone()])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

@@ -5,7 +5,7 @@ use std::{fmt, slice};
 use itertools::Itertools as _;
 use plan::fault::members::keeps_majority;
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
 /// A member that is killed and loses its disk, and the spare node that takes its place.
@@ -38,11 +38,11 @@ impl Fault for Replace {
         about: "A member is killed and loses its data permanently, and a spare node takes its \
             place. The lost member is a spare node then. Every keyspace needs `w: 2` or \
             more, because a lost disk may have the only copy of a write otherwise.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "replace: { every: 5s, lasting: 5s }",
         requires: &[Capability::Membership],
         selects: NodeSelection::ONE_MEMBER,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("replace", 12, "at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
@@ -60,25 +60,25 @@ impl Fault for Replace {
 
     fn draw(
         spec: &MemberSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |lost, rng| Replacement {
+        membership::draw_change(&spec.nodes, cx, rng, |lost, rng| Replacement {
             lost,
-            by: shuffled(&scene.suite.node_names(), rng),
+            by: shuffled(&cx.suite.node_names(), rng),
         })
     }
 
-    fn choose(act: &Replacement, now: &MembershipSnapshot) -> Result<Replacement, String> {
+    fn choose(act: &Replacement, members: &MembershipSnapshot) -> Result<Replacement, String> {
         let Replacement { lost, by } = act;
-        now.spare(by)?;
-        now.free_members(lost).next().ok_or("no member can be lost now")?;
-        let spares = by.iter().filter(|node| now.spares.contains_key(*node));
-        let mut pairs = now.free_members(lost).cartesian_product(spares);
-        let (lost, by) = pairs.find(|(lost, by)| now.can_replace(lost, by)).ok_or(
+        members.spare(by)?;
+        members.free_members(lost).next().ok_or("no member can be lost now")?;
+        let spares = by.iter().filter(|node| members.spares.contains_key(*node));
+        let mut pairs = members.free_members(lost).cartesian_product(spares);
+        let (lost, by) = pairs.find(|(lost, by)| members.can_replace(lost, by)).ok_or(
             "each spare node has weight 0 or is in another data centre, so too few would hold keys",
         )?;
-        keeps_majority(now.weights.keys(), slice::from_ref(lost))?;
+        keeps_majority(members.weights.keys(), slice::from_ref(lost))?;
         Ok(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] })
     }
 

@@ -97,11 +97,11 @@ impl Fault for Reset {
 
     fn draw(
         spec: &ResetSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let links = spec.selection().draw(None, scene, rng);
-        vec![scene.whole(ResetAct { links, port: spec.port })]
+        let links = spec.selection().draw(None, cx, rng);
+        vec![cx.whole(ResetAct { links, port: spec.port })]
     }
 
     fn describe_act(act: &ResetAct) -> ActInfo {

@@ -47,7 +47,7 @@ affects!(Restart.nodes);
 /// A rolling restart.
 pub struct RollingRestart {
     /// The nodes that have yet to be restarted, the next one last.
-    left: Vec<String>,
+    pending: Vec<String>,
     program: Option<String>,
     /// The node that is shutting down, and since when.
     stopping: Option<(String, Instant)>,
@@ -56,7 +56,7 @@ pub struct RollingRestart {
     /// What the next restart waits for.
     waits_for: watch::Sender<String>,
     exits: BTreeMap<String, String>,
-    took: BTreeMap<String, Value>,
+    recovery_ms: BTreeMap<String, Value>,
     executables: BTreeMap<String, String>,
 }
 
@@ -115,17 +115,15 @@ impl Fault for RollingRestart {
 
     fn draw(
         spec: &RestartSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let nodes = shuffled(
-            &ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(scene, rng),
-            rng,
-        );
+        let nodes =
+            shuffled(&ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(cx, rng), rng);
         if nodes.is_empty() {
             return Vec::new();
         }
-        vec![scene.whole(Restart { nodes, program: spec.program.clone() })]
+        vec![cx.whole(Restart { nodes, program: spec.program.clone() })]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {
@@ -136,18 +134,18 @@ impl Fault for RollingRestart {
         ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.to_string()) }
     }
 
-    fn nemesis(what: Restart) -> RollingRestart {
-        let Restart { nodes: mut left, program } = what;
-        left.reverse();
+    fn nemesis(act: Restart) -> RollingRestart {
+        let Restart { nodes: mut pending, program } = act;
+        pending.reverse();
         let (last, waits_for) = (None, watch::Sender::default());
         RollingRestart {
-            left,
+            pending,
             program,
             stopping: None,
             last,
             waits_for,
             exits: BTreeMap::new(),
-            took: BTreeMap::new(),
+            recovery_ms: BTreeMap::new(),
             executables: BTreeMap::new(),
         }
     }
@@ -170,7 +168,7 @@ impl Drop for Restarted {
 impl RollingRestart {
     /// Restarts the next node that runs.
     async fn restart_next(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
-        while let Some(node) = self.left.pop() {
+        while let Some(node) = self.pending.pop() {
             let at = Instant::now();
             if cx.cluster.begin_restart(cx.fault, &node, self.program.clone()).await? {
                 self.waits_for.send_replace(format!("{node} is shutting down"));
@@ -221,8 +219,8 @@ impl Nemesis for RollingRestart {
         let Some(last) = self.last.take_if(|last| last.health.is_finished()) else {
             return Ok(());
         };
-        self.took.insert(last.node.clone(), millis(last.at.elapsed()));
-        cx.evidence.note_each("ms until the cluster was healthy", &self.took);
+        self.recovery_ms.insert(last.node.clone(), millis(last.at.elapsed()));
+        cx.evidence.note_each("ms until the cluster was healthy", &self.recovery_ms);
         let executables = cx.cluster.node(&last.node)?.executables()?;
         self.executables.insert(last.node.clone(), executables.join(", "));
         cx.evidence.note_each("executables", &self.executables);
@@ -230,7 +228,7 @@ impl Nemesis for RollingRestart {
     }
 
     fn progress(&self) -> FaultProgress {
-        if self.left.is_empty() && self.stopping.is_none() {
+        if self.pending.is_empty() && self.stopping.is_none() {
             FaultProgress::Complete
         } else {
             FaultProgress::Applying
@@ -239,16 +237,17 @@ impl Nemesis for RollingRestart {
 
     /// Restarts no further node.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.left.is_empty() {
-            cx.evidence.note("not restarted", &self.left);
+        if !self.pending.is_empty() {
+            cx.evidence.note("not restarted", &self.pending);
             if self.program.is_some() {
-                let left = self.left.iter().rev().join(", ");
-                let why = format!("it ended before {left} had the new program; lengthen `lasting`");
+                let pending = self.pending.iter().rev().join(", ");
+                let why =
+                    format!("it ended before {pending} had the new program; lengthen `lasting`");
                 cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
             cx.evidence.note("because", &*self.waits_for.borrow());
         }
-        self.left.clear();
+        self.pending.clear();
         let stopping = self.stopping.iter().map(|(node, _)| node.clone());
         let nodes = stopping.chain(self.last.take().map(|it| it.node.clone())).collect_vec();
         Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })

@@ -5,7 +5,7 @@ use std::fmt;
 use plan::configuration::WEIGHT_MAX;
 use rand::RngExt;
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
 /// The weights from which one is drawn if the suite gives none.
@@ -49,11 +49,11 @@ impl Fault for Reweigh {
     const INFO: FaultInfo = FaultInfo {
         name: "reweigh",
         about: "A member of the running cluster gets a new weight, and so a different share of the ring.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
         requires: &[Capability::Membership, Capability::Placement],
         selects: NodeSelection::ONE_MEMBER,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
         ..FaultInfo::DEFAULT
@@ -74,20 +74,21 @@ impl Fault for Reweigh {
 
     fn draw(
         spec: &ReweighSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, rng| {
+        membership::draw_change(&spec.nodes, cx, rng, |nodes, rng| {
             let drawn = rng.random_range(WEIGHTS);
             Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) }
         })
     }
 
-    fn choose(act: &Reweighing, now: &MembershipSnapshot) -> Result<Reweighing, String> {
+    fn choose(act: &Reweighing, members: &MembershipSnapshot) -> Result<Reweighing, String> {
         let weight = act.weight;
-        let is_possible =
-            |node: &&String| now.weights[*node] != weight && now.suffices_with(node, weight);
-        let node = now.free_members(&act.nodes).find(is_possible);
+        let is_possible = |node: &&String| {
+            members.weights[*node] != weight && members.suffices_with(node, weight)
+        };
+        let node = members.free_members(&act.nodes).find(is_possible);
         let node = node.ok_or_else(|| format!("no member can get the weight {weight} now"))?;
         Ok(Reweighing { nodes: vec![node.clone()], weight })
     }

@@ -38,10 +38,10 @@ impl Fault for Rollback {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> Rollback {

@@ -7,9 +7,9 @@ use super::prelude::*;
 
 pub struct SlowStart {
     node: Vec<String>,
-    owns_kill: bool,
-    is_stopped: bool,
-    stops: u64,
+    has_killed: bool,
+    is_paused: bool,
+    pauses: u64,
 }
 
 impl Fault for SlowStart {
@@ -30,31 +30,31 @@ impl Fault for SlowStart {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> SlowStart {
-        SlowStart { node: vec![node], owns_kill: false, is_stopped: false, stops: 0 }
+        SlowStart { node: vec![node], has_killed: false, is_paused: false, pauses: 0 }
     }
 }
 
 impl SlowStart {
     /// Pauses the node if it is running, or continues it if it is paused.
-    async fn turn(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        if !self.owns_kill {
+    async fn toggle_pause(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        if !self.has_killed {
             return Ok(());
         }
-        if self.is_stopped {
+        if self.is_paused {
             cx.cluster.resume(&self.node[0]).await?;
         } else if cx.cluster.pause(&self.node[0]).await?.is_some() {
-            self.stops += 1;
+            self.pauses += 1;
         }
-        self.is_stopped = !self.is_stopped;
-        cx.evidence.set_effective(self.stops > 0);
-        cx.evidence.note("times it was stopped", self.stops);
+        self.is_paused = !self.is_paused;
+        cx.evidence.set_effective(self.pauses > 0);
+        cx.evidence.note("times it was stopped", self.pauses);
         Ok(())
     }
 }
@@ -63,19 +63,19 @@ impl SlowStart {
 impl Nemesis for SlowStart {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.kill(&self.node).await?;
-        self.owns_kill = exits.values().any(Option::is_some);
-        if self.owns_kill {
+        self.has_killed = exits.values().any(Option::is_some);
+        if self.has_killed {
             cx.cluster.restart(&self.node).await?;
         }
-        self.turn(cx).await
+        self.toggle_pause(cx).await
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.turn(cx).await
+        self.toggle_pause(cx).await
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.owns_kill {
+        if !self.has_killed {
             cx.evidence.note("after its restart", NOT_RUNNING);
             return Ok(Healed::Over);
         }

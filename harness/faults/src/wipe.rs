@@ -4,16 +4,16 @@
 //! It cannot survive the loss of the second disk before the first node has fetched its data back.
 //! No store could keep it, so such a run would prove nothing. Therefore a wipe waits while another
 //! one is unfinished, or while any node reports that it has yet to catch up (which may have other
-//! reasons). It waits at most until its planned end. Then it is called off, and the history records
+//! reasons). It waits at most until its planned end. Then it is cancelled, and the history records
 //! the reason.
 //!
-//! A node that does not answer, but whose data was not deleted (it is killed, paused or cut off),
+//! A node that does not answer, but whose data was not deleted (it is killed, paused or partitioned),
 //! does not delay a wipe: what it acknowledged is still on its disk.
 //!
 //! ```text
-//! asked for ── free ──► killed, erased ── planned end ──► started ── caught up ──► ended
+//! requested ── free ──► killed, erased ── planned end ──► started ── caught up ──► ended
 //!     └─ held back ── free in time ──┘
-//!             └─ planned end ──► called off
+//!             └─ planned end ──► cancelled
 //! ```
 
 use super::prelude::*;
@@ -21,7 +21,7 @@ use super::prelude::*;
 pub struct Wipe {
     node: Vec<String>,
     /// Whether this fault killed the node, and must start it again.
-    owns_kill: bool,
+    has_killed: bool,
 }
 
 impl Fault for Wipe {
@@ -49,14 +49,14 @@ impl Fault for Wipe {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> Wipe {
-        Wipe { node: vec![node], owns_kill: false }
+        Wipe { node: vec![node], has_killed: false }
     }
 }
 
@@ -64,10 +64,10 @@ impl Fault for Wipe {
 impl Nemesis for Wipe {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exit = cx.cluster.kill(&self.node).await?.pop_first().and_then(|(_, exit)| exit);
-        self.owns_kill = exit.is_some();
+        self.has_killed = exit.is_some();
         let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
         cx.evidence.note("exit", outcome);
-        if self.owns_kill {
+        if self.has_killed {
             let erased = cx.cluster.disk(&self.node[0])?.erase()?;
             cx.evidence.set_effective(erased.files > 0);
             cx.evidence.note("files removed", erased.files);
@@ -78,7 +78,7 @@ impl Nemesis for Wipe {
 
     /// Starts the node again. Before that, checks that its directory is still empty.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.owns_kill {
+        if !self.has_killed {
             return Ok(Healed::Over);
         }
         let entries = cx.cluster.disk(&self.node[0])?.count_entries()?;

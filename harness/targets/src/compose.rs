@@ -155,7 +155,7 @@ impl Target for ComposeTarget {
         let mut info = self.definition.describe(nodes);
         info.name.clone_from(&self.project.name);
         info.environment =
-            Some(Arc::new(Images(Arc::clone(&self.project), self.definition.clone())));
+            Some(Arc::new(ComposeEnvironment(Arc::clone(&self.project), self.definition.clone())));
         info.groups.iter_mut().for_each(|it| it.uses_program = true);
         for container in self.project.containers.iter().filter(|it| !it.kind.is_node()) {
             let mut group = NodeGroup::new("", std::slice::from_ref(&container.name));
@@ -277,9 +277,9 @@ impl Replicas for ComposeTarget {
 }
 
 /// Adds the images of a project to what its clients need.
-struct Images(Arc<Project>, Definition);
+struct ComposeEnvironment(Arc<Project>, Definition);
 
-impl ClientEnvironment for Images {
+impl ClientEnvironment for ComposeEnvironment {
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
         self.1.connection(node)
     }

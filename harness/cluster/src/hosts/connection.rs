@@ -1,4 +1,4 @@
-//! The harness's end of the connection to an agent: calls, their replies, and signs of life.
+//! The harness's end of the connection to an agent: calls, their replies, and heartbeats.
 //!
 //! One task writes, and sends heartbeats. Another reads, appends the node's output to
 //! its log in the run directory, and keeps its latest status. So asking whether a node runs costs no
@@ -29,16 +29,16 @@ use super::transport::{Build, Transport};
 use crate::instance::LOG;
 use crate::tasks::{JoinSet, spawn_blocking};
 
-const HEARTBEAT_EVERY: Duration = Duration::from_millis(100);
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a call may take beyond its own timeout. One that takes longer hangs on the host's disk.
-const CALL_DEADLINE: Duration = Duration::from_mins(1);
+const CALL_TIMEOUT: Duration = Duration::from_mins(1);
 /// After this silence a connection is lost. It is shorter than a lease, so that no run goes on with a
-/// cut that has expired.
-const SILENCE: Duration = LEASE.saturating_sub(Duration::from_secs(2));
+/// partition that has expired.
+const SILENCE_TIMEOUT: Duration = LEASE.saturating_sub(Duration::from_secs(2));
 /// Standard error of the transport and the agent, in the node's part of the run directory.
 const TRANSPORT_LOG: &str = "host.log";
 
-/// The connection to an agent. Dropping it ends the agent, and with it the node and all cuts.
+/// The connection to an agent. Dropping it ends the agent, and with it the node and all partitions.
 #[derive(Debug)]
 pub(super) struct Connection {
     pub(super) agent: Agent,
@@ -58,10 +58,10 @@ pub struct Agent {
 #[derive(Debug, Default)]
 struct State {
     calls: u64,
-    pending: BTreeMap<u64, Unanswered>,
+    pending: BTreeMap<u64, OutstandingCall>,
     status: ProcessStatus,
     /// When the last heartbeat was answered, and the longest time by which an answer was late.
-    answered: Option<Instant>,
+    last_heartbeat: Option<Instant>,
     longest_delay: Duration,
     /// Whether the agent was told to end, so that the end of the connection is no loss.
     is_closing: bool,
@@ -70,7 +70,7 @@ struct State {
 }
 
 #[derive(Debug)]
-struct Unanswered {
+struct OutstandingCall {
     sent: Instant,
     limit: Duration,
     caller: mpsc::Sender<Result<Value, String>>,
@@ -155,8 +155,10 @@ impl Agent {
         self.ensure_connected(&state)?;
         state.calls += 1;
         let number = state.calls;
-        let limit = CALL_DEADLINE.saturating_add(call.timeout());
-        state.pending.insert(number, Unanswered { sent: Instant::now(), limit, caller: sender });
+        let limit = CALL_TIMEOUT.saturating_add(call.timeout());
+        state
+            .pending
+            .insert(number, OutstandingCall { sent: Instant::now(), limit, caller: sender });
         let sent = self.outbox.send(ToAgent::Call(number, call));
         sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
         Ok(PendingCall { limit, name: Arc::clone(&self.name), reply })
@@ -171,7 +173,7 @@ impl Agent {
     pub fn worked_until(&self) -> Option<Instant> {
         let state = self.state();
         let hanging = state.pending.values().filter(|it| it.sent.elapsed() >= it.limit);
-        hanging.map(|it| it.sent).chain(state.answered).min()
+        hanging.map(|it| it.sent).chain(state.last_heartbeat).min()
     }
 
     /// Returns the latest state of the node's process. *Errors*: the connection is lost.
@@ -185,7 +187,7 @@ impl Agent {
         loop {
             match self.status() {
                 Err(loss) if !self.state().is_closing => return loss,
-                _ => sleep(HEARTBEAT_EVERY).await,
+                _ => sleep(HEARTBEAT_INTERVAL).await,
             }
         }
     }
@@ -206,7 +208,7 @@ impl Agent {
             }
         };
         let mut state = self.state();
-        for Unanswered { caller, .. } in std::mem::take(&mut state.pending).into_values() {
+        for OutstandingCall { caller, .. } in std::mem::take(&mut state.pending).into_values() {
             // The caller may have given up.
             let _ = caller.send(Err(why.clone()));
         }
@@ -215,8 +217,8 @@ impl Agent {
 
     async fn receive(&self, output: &mut BufReader<ChildStdout>, log: &mut File) -> Result<()> {
         let mut line = String::new();
-        let read = timeout(SILENCE, output.read_line(&mut line)).await;
-        read.map_err(|_| anyhow!("it was silent for {SILENCE:?}"))??;
+        let read = timeout(SILENCE_TIMEOUT, output.read_line(&mut line)).await;
+        read.map_err(|_| anyhow!("it was silent for {SILENCE_TIMEOUT:?}"))??;
         if !line.ends_with('\n') {
             bail!("the connection has ended");
         }
@@ -231,8 +233,8 @@ impl Agent {
             }
             FromAgent::Alive => {
                 let mut state = self.state();
-                let gap = state.answered.replace(Instant::now()).map(|last| last.elapsed());
-                let late = gap.unwrap_or_default().saturating_sub(HEARTBEAT_EVERY);
+                let gap = state.last_heartbeat.replace(Instant::now()).map(|last| last.elapsed());
+                let late = gap.unwrap_or_default().saturating_sub(HEARTBEAT_INTERVAL);
                 state.longest_delay = state.longest_delay.max(late);
             }
         }
@@ -242,12 +244,12 @@ impl Agent {
 
 /// Sends `messages`, and heartbeats between them.
 async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) {
-    let mut beats = interval(HEARTBEAT_EVERY);
-    beats.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut heartbeats = interval(HEARTBEAT_INTERVAL);
+    heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let message = tokio::select! {
             Some(message) = messages.recv() => message,
-            _ = beats.tick() => ToAgent::Heartbeat,
+            _ = heartbeats.tick() => ToAgent::Heartbeat,
         };
         // If this fails, the reader notices the end of the connection, and knows its cause.
         let _ = input.write_all(&line(&message)).await;

@@ -1,7 +1,7 @@
 //! Refuses hosts that are too far from this machine.
 //!
 //! The harness asks nodes whether they lead or answer within deadlines of 100 ms and more, and a
-//! question can take four round trips. Beyond the limit, healthy nodes would count as absent.
+//! request can take four round trips. Beyond the limit, healthy nodes would count as absent.
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
@@ -11,7 +11,7 @@ use anyhow::{Result, ensure};
 
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(20);
 const ATTEMPTS: usize = 5;
-const ANSWER: Duration = Duration::from_secs(1);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Requires a short round trip to `client`, the port that `node` will have and that is still closed.
 /// Blocks its thread.
@@ -30,7 +30,7 @@ pub(super) fn ensure_near(node: &str, client: SocketAddr) -> Result<()> {
 /// Returns how long a connection takes to be refused or accepted, or `None` without an answer.
 fn round_trip(address: SocketAddr) -> Option<Duration> {
     let start = Instant::now();
-    match TcpStream::connect_timeout(&address, ANSWER) {
+    match TcpStream::connect_timeout(&address, REPLY_TIMEOUT) {
         Err(error) if error.kind() != ErrorKind::ConnectionRefused => None,
         _ => Some(start.elapsed()),
     }

@@ -3,7 +3,7 @@
 //! ```text
 //! this machine                                    each host
 //! harness ── ssh, docker or kubectl ── stdin ───▶ schism agent ── starts ──▶ the node
-//!    │                                                 └─ cuts: table `ip schism`
+//!    │                                                 └─ partitions: table `ip schism`
 //!    └─ clients ───────────────────────── TCP ─────────────────────────────▶ the node
 //! ```
 //!
@@ -46,7 +46,7 @@ pub struct Hosts {
 
 impl Hosts {
     /// Starts an agent on each host of `plan`. Refuses hosts on which one of `ports` is taken, that are
-    /// far away, or that cannot be cut although the plan needs that.
+    /// far away, or that cannot be partitioned although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
         let build = Build::of_this_process()?;
         let needs_sandbox = plan.suite.cluster.target().info.needs_sandbox;
@@ -89,18 +89,18 @@ impl Hosts {
         (home, program)
     }
 
-    /// Replaces all cuts by those of `grudge`. Each host does so atomically, and all at about the same
+    /// Replaces all partitions by those of `grudge`. Each host does so atomically, and all at about the same
     /// time.
     pub(super) fn set_cut(&self, grudge: &Grudge) -> Result<()> {
         ensure!(
             self.has_firewalls,
             "the plan declared no partitions, so the hosts cannot be partitioned"
         );
-        let silenced = |node: &str| {
-            let into = grudge.pairs().filter(|(_, to)| *to == node);
-            FirewallCall::Cut(into.map(|(from, _)| self.address(from)).collect())
+        let partition_call = |node: &str| {
+            let inbound = grudge.pairs().filter(|(_, to)| *to == node);
+            FirewallCall::Cut(inbound.map(|(from, _)| self.address(from)).collect())
         };
-        self.call_all::<()>(silenced).map(drop)
+        self.call_all::<()>(partition_call).map(drop)
     }
 
     /// Returns the number of packets dropped since the start, for each pair `(from, to)`.
@@ -138,7 +138,7 @@ impl Hosts {
         )
     }
 
-    /// Refuses a host that is this machine, because its cuts would also cut off the clients.
+    /// Refuses a host that is this machine, because its partitions would also cut off the clients.
     fn ensure_none_is_local(&self) -> Result<()> {
         let own = agent::own_addresses()?;
         let local = self.all.keys().find(|node| own.contains(&self.address(node)));

@@ -48,8 +48,8 @@ impl AgentCall {
     pub(super) fn timeout(&self) -> Duration {
         match self {
             AgentCall::Node(
-                NodeCall::Run { patience, .. } | NodeCall::ReadClock { patience, .. },
-            ) => *patience,
+                NodeCall::Run { timeout, .. } | NodeCall::ReadClock { timeout, .. },
+            ) => *timeout,
             _ => Duration::ZERO,
         }
     }
@@ -78,10 +78,10 @@ pub(super) struct Welcome {
     pub(super) ssh_port: Option<u16>,
 }
 
-/// A call about cuts.
+/// A call about partitions.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum FirewallCall {
-    /// Creates the table, without cutting anything.
+    /// Creates the table, without blocking anything.
     Install { peers: Vec<Ipv4Addr>, open_ports: BTreeSet<u16> },
     /// Drops packets from these peers, and from no others.
     Cut(Vec<Ipv4Addr>),
@@ -104,7 +104,8 @@ pub(crate) enum NodeCall {
     Run {
         environment: std::collections::BTreeMap<String, String>,
         words: Vec<String>,
-        patience: Duration,
+        #[serde(rename = "patience")]
+        timeout: Duration,
     },
     /// Begins to measure how long the host's disk takes for an fsync.
     WatchDisk,
@@ -113,7 +114,8 @@ pub(crate) enum NodeCall {
     /// Compares the node's time with that of its host, while other calls go on.
     ReadClock {
         client: SocketAddr,
-        patience: Duration,
+        #[serde(rename = "patience")]
+        timeout: Duration,
     },
 }
 
@@ -124,7 +126,7 @@ pub(super) enum FromAgent {
     Reply(u64, Result<Value, String>),
     /// The state of the node's process, and what was added to its log since the last status.
     Status(ProcessStatus, String),
-    /// The agent is still there, and has renewed its cuts.
+    /// The agent is still there, and has renewed its partitions.
     Alive,
 }
 
@@ -138,7 +140,7 @@ impl FromAgent {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ProcessStatus {
     pub(crate) exit: Option<ExitEvidence>,
-    /// Its id, and how long it has waited for a processor.
+    /// Its id, and how long it has waited for a CPU.
     pub(crate) waited: Option<(i32, Duration)>,
 }
 

@@ -30,10 +30,10 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::protocol::READY;
 
 /// The line by which the script asks for the program.
-const SEND: &str = "schism: send the program";
+const UPLOAD_REQUEST: &str = "schism: send the program";
 /// How long a host may take for its next line, or to take the next part of the program.
-const STEP_DEADLINE: Duration = Duration::from_mins(1);
-const PART_BYTES: usize = 256 << 10;
+const STEP_TIMEOUT: Duration = Duration::from_mins(1);
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// The program that this process runs.
 pub(super) struct Build {
@@ -62,7 +62,7 @@ pub(super) struct Transport {
 impl Transport {
     /// Starts the agent on `host`, and returns when it is ready. Standard error is written to `log`.
     pub(super) async fn open(host: &Host, build: &Build, log: &Path) -> Result<Transport> {
-        let words = words(host);
+        let words = transport_command(host);
         let log =
             File::create(log).with_context(|| format!("failed to create {}", log.display()))?;
         let mut command = Command::new(&words[0]);
@@ -83,15 +83,15 @@ impl Transport {
         let mut line = Vec::new();
         loop {
             line.clear();
-            let read = timeout(STEP_DEADLINE, self.output.read_until(b'\n', &mut line)).await;
-            if read.with_context(|| format!("no answer within {STEP_DEADLINE:?}"))?? == 0 {
+            let read = timeout(STEP_TIMEOUT, self.output.read_until(b'\n', &mut line)).await;
+            if read.with_context(|| format!("no answer within {STEP_TIMEOUT:?}"))?? == 0 {
                 bail!("the connection ended with {}", self.child.wait().await?);
             }
             // All else is what the files of the login shell print, perhaps without a line break.
-            let says = |text: &str| line.trim_ascii_end().ends_with(text.as_bytes());
-            if says(READY) {
+            let ends_with_marker = |text: &str| line.trim_ascii_end().ends_with(text.as_bytes());
+            if ends_with_marker(READY) {
                 return Ok(());
-            } else if says(SEND) {
+            } else if ends_with_marker(UPLOAD_REQUEST) {
                 self.send(bytes).await?;
             }
         }
@@ -99,10 +99,9 @@ impl Transport {
 
     /// Sends `bytes`, unless the connection has ended, which the next read shows with its cause.
     async fn send(&mut self, bytes: &[u8]) -> Result<()> {
-        for part in bytes.chunks(PART_BYTES) {
-            let sent = timeout(STEP_DEADLINE, self.input.write_all(part)).await;
-            if sent.with_context(|| format!("it accepted no data for {STEP_DEADLINE:?}"))?.is_err()
-            {
+        for chunk in bytes.chunks(CHUNK_BYTES) {
+            let sent = timeout(STEP_TIMEOUT, self.input.write_all(chunk)).await;
+            if sent.with_context(|| format!("it accepted no data for {STEP_TIMEOUT:?}"))?.is_err() {
                 break;
             }
         }
@@ -111,7 +110,7 @@ impl Transport {
 }
 
 /// Returns the local command that runs the script on `host`.
-fn words(host: &Host) -> Vec<String> {
+fn transport_command(host: &Host) -> Vec<String> {
     let script = script();
     let sudo: &[&str] = if host.sudo { &["sudo", "-n"] } else { &[] };
     let shell = [sudo, &["sh", "-c", &script]].concat();
@@ -145,13 +144,15 @@ mod tests {
     use super::*;
 
     fn command(host: &str) -> String {
-        words(&serde_yaml::from_str(host).unwrap()).join("|").replace(&script(), "SCRIPT")
+        transport_command(&serde_yaml::from_str(host).unwrap())
+            .join("|")
+            .replace(&script(), "SCRIPT")
     }
 
     #[test]
     fn the_script_means_the_same_in_the_single_quotes_of_every_shell() {
         assert!(!script().contains(['\'', '\\', '!', '\n']), "{}", script());
-        assert!(script().contains(SEND));
+        assert!(script().contains(UPLOAD_REQUEST));
     }
 
     #[test]

@@ -14,26 +14,26 @@ use anyhow::{Context, Result};
 use plan::suite::Host;
 use xxhash_rust::xxh3::xxh3_128;
 
-const TRY_AGAIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Waits until no other run of this machine uses one of `hosts`, and keeps them until this process
-/// ends. Calls `waiting` for each host that it has to wait for.
-pub(crate) fn take(hosts: &BTreeMap<String, Host>, waiting: impl Fn(&Host)) -> Result<()> {
+/// ends. Calls `on_wait` for each host that it has to wait for.
+pub(crate) fn take(hosts: &BTreeMap<String, Host>, on_wait: impl Fn(&Host)) -> Result<()> {
     let name = |host: &Host| {
-        let reached = format!("{} {:?}", host.via, host.options);
-        format!("schism-host-{:032x}", xxh3_128(reached.as_bytes()))
+        let endpoint = format!("{} {:?}", host.via, host.options);
+        format!("schism-host-{:032x}", xxh3_128(endpoint.as_bytes()))
     };
     // All runs lock in the same order, so that no two wait for each other.
     let locks: BTreeMap<String, &Host> = hosts.values().map(|host| (name(host), host)).collect();
     for (name, host) in locks {
-        let try_it = || try_lock(&name).context("failed to reserve the hosts");
-        let mut lock = try_it()?;
+        let try_acquire = || try_lock(&name).context("failed to reserve the hosts");
+        let mut lock = try_acquire()?;
         if lock.is_none() {
-            waiting(host);
+            on_wait(host);
         }
         while lock.is_none() {
-            std::thread::sleep(TRY_AGAIN);
-            lock = try_it()?;
+            std::thread::sleep(POLL_INTERVAL);
+            lock = try_acquire()?;
         }
         std::mem::forget(lock);
     }

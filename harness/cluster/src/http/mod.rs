@@ -79,12 +79,12 @@ impl Endpoint {
         let mut stream = tokio::io::join(reader.chain(end_of_headers.as_bytes()), writer);
         // hyper refuses a response that precedes the request, which is how `nc -l` answers. Behind
         // this pipe it sees nothing before its first poll, in which it sends the request.
-        let (near_end, mut far_end) = tokio::io::duplex(PIPE_BYTES);
-        let relay = async move { tokio::io::copy_bidirectional(&mut far_end, &mut stream).await };
+        let (client_end, mut relay_end) = tokio::io::duplex(PIPE_BYTES);
+        let relay = async move { tokio::io::copy_bidirectional(&mut relay_end, &mut stream).await };
         let (mut sender, connection) = http1::Builder::new()
             .title_case_headers(true)
             .ignore_invalid_headers_in_responses(true)
-            .handshake(TokioIo::new(near_end))
+            .handshake(TokioIo::new(client_end))
             .await?;
         let response = sender.send_request(self.request);
         let transfer = async {

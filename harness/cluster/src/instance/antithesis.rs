@@ -45,7 +45,7 @@ impl Instance {
         self.assertions.as_ref().is_some_and(AssertionLog::has_completed_setup)
     }
 
-    /// Returns why assertions of this node do not arrive, if there is a sign of that.
+    /// Returns why assertions of this node do not arrive, if there is evidence of that.
     pub fn find_assertion_loss(&self) -> Option<String> {
         self.assertions.as_ref()?;
         match &self.rootfs {

@@ -31,7 +31,7 @@ pub(crate) struct ClockState {
 }
 
 impl Instance {
-    pub(super) fn answer_for_clock(&mut self, request: &ClockRequest) -> Result<Value> {
+    pub(super) fn handle_clock_request(&mut self, request: &ClockRequest) -> Result<Value> {
         let answer = self.control_clock(request);
         answer.with_context(|| format!("failed to control the clock of {}", self.name))
     }

@@ -34,7 +34,7 @@ pub(super) use setup::{FaultControls, NodeSetup};
 use workloads::antithesis::AssertionLog;
 
 /// How long a node may take to shut down before it is killed, except in a `restart`.
-const STOP_DEADLINE: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A node on this machine. Dropping it kills its process.
 pub struct Instance {
@@ -65,7 +65,7 @@ pub struct Instance {
     stop_signal: Signal,
     shutdown: Option<WrappedShutdown>,
     /// What its directory held before its first start.
-    own_files: Vec<PathBuf>,
+    initial_files: Vec<PathBuf>,
 }
 
 /// A change of a node's process. It is answered once the kernel shows its effect.
@@ -97,7 +97,7 @@ pub(super) struct ProcessEnd {
 
 impl Instance {
     /// Carries out `order`. *Requires* a process that was started, unless it is to be started.
-    pub(super) async fn carry_out(&mut self, order: ProcessOrder) -> Result<Value> {
+    pub(super) async fn execute(&mut self, order: ProcessOrder) -> Result<Value> {
         self.update_pause_flag(&order)?;
         if let ProcessOrder::Start = order {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
@@ -125,12 +125,12 @@ impl Instance {
         match order {
             ProcessOrder::Kill => Ok(ended(process.kill().await?)),
             ProcessOrder::PowerOff => Ok(ended(self.power_off().await?)),
-            ProcessOrder::Terminate => Ok(ended(process.stop(signal, STOP_DEADLINE).await?)),
+            ProcessOrder::Terminate => Ok(ended(process.stop(signal, STOP_TIMEOUT).await?)),
             ProcessOrder::Reset(selected, stall) => {
-                unless_ended(process.reset_connections(&selected, stall).await, process)
+                evidence_unless_exited(process.reset_connections(&selected, stall).await, process)
             }
-            ProcessOrder::Pause => unless_ended(process.pause().await, process),
-            _ => unless_ended(process.resume().await, process),
+            ProcessOrder::Pause => evidence_unless_exited(process.pause().await, process),
+            _ => evidence_unless_exited(process.resume().await, process),
         }
     }
 
@@ -156,7 +156,7 @@ impl Instance {
         Ok(process.exit())
     }
 
-    /// Returns the id of the running process, and how long it has waited for a processor.
+    /// Returns the id of the running process, and how long it has waited for a CPU.
     pub(super) fn waited(&self) -> Option<(i32, Duration)> {
         let process = self.process.as_ref().filter(|process| process.exit().is_none())?;
         Some((process.pid(), process.waited().ok()?))
@@ -174,7 +174,7 @@ impl Instance {
 }
 
 /// Returns the evidence of an operation, or `null` if it failed because the process has ended.
-fn unless_ended(
+fn evidence_unless_exited(
     evidence: Result<impl Serialize, impl Into<anyhow::Error>>,
     process: &mut NodeProcess,
 ) -> Result<Value> {

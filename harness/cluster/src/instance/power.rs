@@ -11,7 +11,7 @@ use super::Instance;
 
 /// How long a mounted disk completes no fsync before its server is killed in a power loss. Without
 /// this, few power losses would hit an fsync on a fast disk.
-const STALL: Duration = Duration::from_millis(20);
+const FSYNC_STALL: Duration = Duration::from_millis(20);
 
 impl Instance {
     /// Kills the process. One that has ended by itself is not silenced, because no fault would start it again.
@@ -24,7 +24,7 @@ impl Instance {
         };
         let outage = disk.stall();
         // Replies still leave, such as the acknowledgement of a write whose fsync is stalled.
-        tokio::time::sleep(STALL).await;
+        tokio::time::sleep(FSYNC_STALL).await;
         begin_silence(silence, &self.name)?;
         process.killer().kill_each().with_context(|| format!("failed to kill {}", self.name))?;
         outage.cut();
@@ -47,12 +47,12 @@ impl Instance {
     }
 
     pub(super) fn power_on(&self) -> Result<()> {
-        let ended = self.silence.as_deref().map_or(Ok(()), Silence::end);
-        ended.with_context(|| format!("failed to reconnect {} after a power loss", self.name))
+        let result = self.silence.as_deref().map_or(Ok(()), Silence::end);
+        result.with_context(|| format!("failed to reconnect {} after a power loss", self.name))
     }
 }
 
 fn begin_silence(silence: Option<&Silence>, node: &str) -> Result<()> {
-    let begun = silence.map_or(Ok(()), Silence::begin);
-    begun.with_context(|| format!("failed to silence {node} for a power loss"))
+    let result = silence.map_or(Ok(()), Silence::begin);
+    result.with_context(|| format!("failed to silence {node} for a power loss"))
 }

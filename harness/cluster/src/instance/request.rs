@@ -14,7 +14,7 @@ use workloads::antithesis::AssertionLog;
 
 use super::clock::ClockRequest;
 use super::setup::ensure_installed;
-use super::{Instance, own_program, unless_ended};
+use super::{Instance, evidence_unless_exited, own_program};
 
 /// A request to the machine of a node. Those that name no answer are answered by `()`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -134,13 +134,16 @@ impl Instance {
             MachineRequest::LacksFiles => json!(self.process()?.lacks_files()),
             MachineRequest::DenyFiles => {
                 let process = self.process()?;
-                unless_ended(process.deny_files(), process)?
+                evidence_unless_exited(process.deny_files(), process)?
             }
             MachineRequest::AllowFiles => {
                 let process = self.process()?;
-                json!(!unless_ended(process.allow_files().map(|()| true), process)?.is_null())
+                json!(
+                    !evidence_unless_exited(process.allow_files().map(|()| true), process)?
+                        .is_null()
+                )
             }
-            MachineRequest::Clock(request) => self.answer_for_clock(&request)?,
+            MachineRequest::Clock(request) => self.handle_clock_request(&request)?,
             MachineRequest::OrderDisk(orders) => json!(self.order_disk(&orders)?),
             MachineRequest::MarkReady => json!(self.footprint.mark_ready()),
             MachineRequest::SurveyFiles => json!(self.survey_files()),
@@ -199,8 +202,8 @@ impl Instance {
         let directory = self.orders.as_deref();
         let directory = directory
             .context("the plan has no disk faults, so the node runs without the fault layer")?;
-        let given = orders.give(directory);
-        given.with_context(|| format!("failed to configure disk faults for {}", self.name))
+        let result = orders.give(directory);
+        result.with_context(|| format!("failed to configure disk faults for {}", self.name))
     }
 
     fn observer(&self) -> Result<&Observer> {

@@ -107,19 +107,19 @@ impl Instance {
             port: None,
             stop_signal: Signal::SIGTERM,
             shutdown: None,
-            own_files: Vec::new(),
+            initial_files: Vec::new(),
         };
         match controls {
-            FaultControls::Options => instance.pass_options(),
+            FaultControls::Options => instance.add_fault_arguments(),
             FaultControls::Outside { program, port, stop_signal, .. } => {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
-                instance.control_from_outside(&program, port, records_disk)?;
+                instance.install_fault_injection(&program, port, records_disk)?;
             }
         }
         for entry in std::fs::read_dir(&instance.home)? {
-            instance.own_files.push(entry?.path());
+            instance.initial_files.push(entry?.path());
         }
         Ok(instance)
     }
@@ -132,7 +132,7 @@ impl Instance {
         (self.is_disk_new, self.assertions) = (false, None);
         for entry in std::fs::read_dir(&self.home)? {
             let path = entry?.path();
-            if !self.own_files.contains(&path) {
+            if !self.initial_files.contains(&path) {
                 std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir_all(&path))?;
             }
         }
@@ -157,14 +157,14 @@ impl Instance {
         Ok(())
     }
 
-    fn pass_options(&mut self) {
+    fn add_fault_arguments(&mut self) {
         let option = |name: &str, path: &Path| [name.to_owned(), path.display().to_string()];
         let arguments = &mut self.start.arguments;
         arguments.extend(self.clock.iter().flat_map(|it| option("--clock", it.path())));
         arguments.extend(self.orders.iter().flat_map(|it| option("--disk-faults", it)));
     }
 
-    fn control_from_outside(
+    fn install_fault_injection(
         &mut self,
         program: &Path,
         port: u16,

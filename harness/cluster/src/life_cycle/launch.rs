@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use crate::instance::LOG;
 use crate::machine::Machine;
 use crate::node::Node;
-use crate::{Cluster, GREETING_TIMEOUT};
+use crate::{Cluster, READY_CHECK_TIMEOUT};
 
 const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -67,7 +67,7 @@ impl Cluster {
     /// Fails if a node has exited since the launch. It may have passed its ready check just before.
     pub fn check_exits(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
-            if let Some(why) = node.failed_start()? {
+            if let Some(why) = node.take_start_failure()? {
                 let error = node.start_error(&why);
                 self.check_space(true)?;
                 return Err(error);
@@ -89,12 +89,12 @@ impl Cluster {
         node.start().await?;
         let deadline = Instant::now() + timeout;
         loop {
-            if let Some(why) = node.failed_start()? {
+            if let Some(why) = node.take_start_failure()? {
                 return Ok(Some(why));
             }
             node.supervise().await?;
             let began = Instant::now();
-            let Err(error) = node.probe.answers(GREETING_TIMEOUT).await else { return Ok(None) };
+            let Err(error) = node.probe.answers(READY_CHECK_TIMEOUT).await else { return Ok(None) };
             if Instant::now() > deadline {
                 return Ok(Some(node.describe_timeout(timeout, &error)));
             }
@@ -190,7 +190,7 @@ impl<'c> Launcher<'c> {
                 *stage = Stage::Ready;
                 continue;
             }
-            let mut failure = node.failed_start()?;
+            let mut failure = node.take_start_failure()?;
             if failure.is_none() {
                 node.supervise().await?;
                 let error = node.advance(stage, is_after_setup, is_late).await.err();
@@ -276,7 +276,7 @@ impl Node {
         ensure!(node.group().kind != NodeKind::Job, "it is a job, and has not completed");
         if *stage <= Stage::Healthy {
             ensure!(uptime >= self.launch.min_uptime, "it keeps exiting");
-            self.probe.passes_ready_check(GREETING_TIMEOUT).await?;
+            self.probe.passes_ready_check(READY_CHECK_TIMEOUT).await?;
             *stage = Stage::Answering(self.probe.after_start.failures());
         }
         // A command that fails on an answering node may need what the setup exports.
@@ -317,7 +317,7 @@ impl Node {
     }
 
     /// Describes an exit that is not tolerated, if there was one.
-    fn failed_start(&mut self) -> Result<Option<String>> {
+    fn take_start_failure(&mut self) -> Result<Option<String>> {
         self.handle_exit()?;
         let Some(exit) = self.supervision.crashes.pop() else { return Ok(None) };
         let mut why = format!("it {}; end of its log: {}", exit.status, exit.ending.excerpt);

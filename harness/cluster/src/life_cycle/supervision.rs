@@ -1,6 +1,6 @@
 //! Decides what the exit of a node means, and applies its restart policy.
 //!
-//! A fault that ends a node holds it: the policy rests until the fault starts the node again. That includes a node
+//! A fault that ends a node holds it: the policy is suspended until the fault starts the node again. That includes a node
 //! between two restarts, and one whose exit a fault excuses, such as after a disk error.
 
 use std::sync::Arc;
@@ -77,8 +77,8 @@ impl Cluster {
         let mut work = Box::pin(work);
         loop {
             // A start must not be cancelled, so the two take turns.
-            let turn: BoxFuture<'_, _> = Box::pin(self.supervise());
-            turn.await?;
+            let step: BoxFuture<'_, _> = Box::pin(self.supervise());
+            step.await?;
             if let Ok(output) = timeout(POLL_INTERVAL, &mut work).await {
                 return Ok(output);
             }
@@ -140,7 +140,7 @@ impl Node {
     }
 
     /// Begins to supervise a new process, which ends a hold.
-    pub(crate) fn release(&mut self) {
+    pub(crate) fn begin_supervision(&mut self) {
         self.supervision.backoff = None;
         self.supervision.started_at = Some(Instant::now());
         self.supervision.first_started_at.get_or_insert_with(Instant::now);
@@ -184,10 +184,10 @@ impl Node {
         let Some(status) = self.ended()? else { return Ok(()) };
         self.supervision.after_start = JoinSet::default();
         let uptime = self.uptime().unwrap_or_default();
-        let excuse = self.excuse(status)?;
+        let explanation = self.explain_exit(status)?;
         // The fault that has ordered an exit has yet to read its status.
-        self.is_started = excuse == Some(ExpectedExit::ReachedPoint);
-        if excuse.is_some() {
+        self.is_started = explanation == Some(ExpectedExit::ReachedPoint);
+        if explanation.is_some() {
             return Ok(());
         }
         let is_restarting = self.schedule_restart(status, uptime);

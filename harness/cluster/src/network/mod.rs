@@ -1,7 +1,7 @@
 //! The network between the nodes of a run, wherever they run.
 //!
 //! In namespaces it is a [`Fabric`], on loopback [`Relays`], and between the user's machines their own
-//! network ([`Hosts`]). Each gives nodes their addresses, cuts links, and counts what was dropped.
+//! network ([`Hosts`]). Each gives nodes their addresses, partitions links, and counts what was dropped.
 
 pub(super) mod network_faults;
 
@@ -154,7 +154,7 @@ impl Network {
         }
     }
 
-    /// Replaces all cuts by those of `grudge`, on this machine atomically. An empty one heals.
+    /// Replaces all partitions by those of `grudge`, on this machine atomically. An empty one heals.
     pub fn set_cut(&mut self, grudge: &Grudge) -> Result<()> {
         match self {
             Network::Namespaces(fabric) => fabric.set_cut(grudge)?,
@@ -189,7 +189,7 @@ impl Network {
         }
     }
 
-    /// Returns what cuts have stopped since the start, for each pair `(from, to)`: dropped packets,
+    /// Returns what partitions have stopped since the start, for each pair `(from, to)`: dropped packets,
     /// or chunks that relays held back.
     pub fn dropped(&mut self) -> Result<BTreeMap<(String, String), u64>> {
         Ok(match self {

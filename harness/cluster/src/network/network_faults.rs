@@ -1,7 +1,7 @@
-//! The effects of all faults on the network, and their sum, which is in force.
+//! The effects of all faults on the network, and their sum, which is applied.
 //!
-//! Network faults overlap independently of each other, and their effects add up: a link is cut
-//! while any fault cuts it. A link impaired by two faults has the sum of their delays, and loses
+//! Network faults overlap independently of each other, and their effects add up: a link is blocked
+//! while any fault partitions it. A link impaired by two faults has the sum of their delays, and loses
 //! what either of them loses.
 
 use std::collections::BTreeMap;
@@ -10,38 +10,41 @@ use plan::fault::Impaired;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 
-/// Cuts and impairments, by the number of the fault that caused them.
+/// Partitions and impairments, by the number of the fault that caused them.
 #[derive(Debug, Default)]
 pub(crate) struct NetworkFaults {
     /// The impairment of links between data centres, which no fault ends.
     pub(crate) wan: Option<Impaired>,
     /// The permanent impairment of all links.
     pub(crate) lan: Option<Impaired>,
-    pub(crate) cuts: BTreeMap<u64, Grudge>,
+    pub(crate) partitions: BTreeMap<u64, Grudge>,
     pub(crate) impaired: BTreeMap<u64, Impaired>,
     pub(crate) holds: BTreeMap<u64, Grudge>,
 }
 
 impl NetworkFaults {
-    /// Returns all cut links.
-    pub(crate) fn cut(&self) -> Grudge {
-        self.cuts.values().fold(Grudge::none(), Grudge::union)
+    /// Returns all partitioned links.
+    pub(crate) fn partition(&self) -> Grudge {
+        self.partitions.values().fold(Grudge::none(), Grudge::union)
     }
 
-    /// Returns whether no fault, other than `except`, cuts or holds the links between two nodes.
+    /// Returns whether no fault, other than `except`, partitions or holds the links between two nodes.
     pub(crate) fn connects(&self, one: &str, other: &str, except: Option<u64>) -> bool {
-        let mut cuts =
-            self.cuts.iter().chain(&self.holds).filter(|(number, _)| Some(**number) != except);
-        !cuts.any(|(_, cut)| cut.cuts(one, other) || cut.cuts(other, one))
+        let mut blocking = self
+            .partitions
+            .iter()
+            .chain(&self.holds)
+            .filter(|(number, _)| Some(**number) != except);
+        !blocking.any(|(_, partition)| partition.cuts(one, other) || partition.cuts(other, one))
     }
 
     /// Returns the impairment of each impaired link.
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
-        for Impaired { links: which, how } in
+        for Impaired { links: selected, how } in
             self.wan.iter().chain(&self.lan).chain(self.impaired.values())
         {
-            for (from, to) in which.pairs() {
+            for (from, to) in selected.pairs() {
                 let link = links.entry((from.to_owned(), to.to_owned())).or_default();
                 *link = link.and(*how);
             }

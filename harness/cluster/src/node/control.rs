@@ -8,7 +8,7 @@ use plan::targets::{Capability, Launch};
 use sandbox::process::{Connections, ExitEvidence, FilesEvidence, ResetEvidence};
 
 use super::{ExpectedExit, Node};
-use crate::GREETING_TIMEOUT;
+use crate::READY_CHECK_TIMEOUT;
 use crate::instance::{MachineRequest, ProcessOrder};
 
 impl Node {
@@ -48,14 +48,14 @@ impl Node {
     }
 
     pub async fn answers_new_client(&self) -> bool {
-        self.probe.answers(GREETING_TIMEOUT).await.is_ok()
+        self.probe.answers(READY_CHECK_TIMEOUT).await.is_ok()
     }
 
     /// Returns how the node has exited after `Cluster::allow_exit`. The caller must restart it.
     pub fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
         self.update_state()?;
         if let Some(exit) = self.ended()?
-            && self.excuse(exit)? == Some(ExpectedExit::Command)
+            && self.explain_exit(exit)? == Some(ExpectedExit::Command)
         {
             self.is_started = false;
         }

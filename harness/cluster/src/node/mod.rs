@@ -21,7 +21,7 @@ use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 pub(super) use server::instance_setup;
 pub use shutdown::has_fatal_signal;
-pub(super) use shutdown::{PANICKED, Stopping};
+pub(super) use shutdown::{PANIC_EXIT_CODE, Stopping};
 
 use crate::instance::{MachineRequest, ProcessEnd, ProcessOrder, write_file};
 use crate::life_cycle::Supervision;
@@ -54,10 +54,10 @@ pub struct Node {
     pub(super) restart: Option<PendingRestart>,
     /// The results of its shutdowns, until their faults take them.
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
-    /// The gaps of its shutdowns, until the run records them.
+    /// Its unclean shutdowns, until the run records them as reasons for `Unknown`.
     unclean_shutdowns: Vec<checker::Undecided>,
-    /// Whether the disk was damaged and not yet replaced.
-    pub(super) has_damaged_disk: bool,
+    /// Whether the disk was corrupted and not yet replaced.
+    pub(super) has_corrupted_disk: bool,
     /// Whether `file-corruption` has changed a file since the disk was last replaced.
     pub keeps_corruption: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
@@ -70,7 +70,7 @@ pub struct Node {
     pub(super) is_started: bool,
     pub(super) state: MemberState,
     /// The faults that excuse the next exit of its process.
-    pub(super) may_exit_by: BTreeSet<u64>,
+    pub(super) faults_allowing_exit: BTreeSet<u64>,
     /// How the last process ended, if one of these faults excused that.
     pub(super) allowed_exit: Option<ExitEvidence>,
     pub supervision: Supervision,
@@ -81,7 +81,7 @@ pub struct Node {
 pub(super) enum ExpectedExit {
     /// The node had orders to kill itself at a point of its work, and reached it.
     ReachedPoint,
-    /// The disk is damaged or has refused an operation. A store may end then.
+    /// The disk is corrupted or has refused an operation. A store may end then.
     BadDisk,
     /// A command may have made the node exit, for example through a failpoint.
     Command,
@@ -110,14 +110,14 @@ impl Node {
             restart: None,
             shutdowns: BTreeMap::new(),
             unclean_shutdowns: Vec::new(),
-            has_damaged_disk: false,
+            has_corrupted_disk: false,
             keeps_corruption: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
             hits_before: Hits::default(),
             is_started: false,
             state: MemberState::default(),
-            may_exit_by: BTreeSet::new(),
+            faults_allowing_exit: BTreeSet::new(),
             allowed_exit: None,
             supervision: Supervision::default(),
         }
@@ -136,10 +136,10 @@ impl Node {
         self.runner.order::<()>(ProcessOrder::Start).await?;
         self.identify();
         self.is_started = true;
-        self.release();
+        self.begin_supervision();
         self.exit_on_old_copy = None;
         if self.allowed_exit.take().is_some() {
-            self.may_exit_by.clear();
+            self.faults_allowing_exit.clear();
         }
         Ok(())
     }
@@ -165,11 +165,11 @@ impl Node {
             return self.hold();
         }
         let ProcessEnd { was_running, exit } = self.end_process(order).await?;
-        let is_ours = was_running && exit.signal == Some(Signal::SIGKILL as i32);
-        if is_ours || self.excuse(exit)? == Some(ExpectedExit::BadDisk) {
+        let is_our_kill = was_running && exit.signal == Some(Signal::SIGKILL as i32);
+        if is_our_kill || self.explain_exit(exit)? == Some(ExpectedExit::BadDisk) {
             self.is_started = false;
         }
-        Ok(self.hold()?.or(is_ours.then_some(exit)))
+        Ok(self.hold()?.or(is_our_kill.then_some(exit)))
     }
 
     /// Shuts the node down, or kills it if it does not stop in time. Returns `None` if it had ended
@@ -214,18 +214,18 @@ impl Node {
             return Ok(None);
         }
         let ProcessEnd { exit, .. } = self.end_process(order).await?;
-        let is_there = self.excuse(exit)? == Some(ExpectedExit::ReachedPoint);
-        self.is_started = !is_there;
-        Ok(is_there.then_some(exit))
+        let has_reached_point = self.explain_exit(exit)? == Some(ExpectedExit::ReachedPoint);
+        self.is_started = !has_reached_point;
+        Ok(has_reached_point.then_some(exit))
     }
 
     /// Returns why the process may have ended like this by itself, or `None` for a crash of the
     /// store.
     ///
     /// The decision uses what the disk has counted since the process was started, never the orders
-    /// in force. Orders may be withdrawn while a node is about to end, and orders that affected
+    /// that are active. Orders may be withdrawn while a node is about to end, and orders that affected
     /// nothing excuse nothing.
-    pub(super) fn excuse(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
+    pub(super) fn explain_exit(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
         if is_killed && self.hits()?.crashes > self.hits_before.crashes {
             return Ok(Some(ExpectedExit::ReachedPoint));
@@ -237,8 +237,8 @@ impl Node {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(ExpectedExit::BadDisk));
         }
-        let has_bad_disk = self.has_damaged_disk || self.has_disk_failed()?;
-        if !has_bad_disk && !self.may_exit_by.is_empty() {
+        let has_bad_disk = self.has_corrupted_disk || self.has_disk_failed()?;
+        if !has_bad_disk && !self.faults_allowing_exit.is_empty() {
             self.allowed_exit = Some(exit);
             return Ok(Some(ExpectedExit::Command));
         }
@@ -260,8 +260,8 @@ impl Node {
     pub(super) async fn stop(&mut self, stopping: Stopping) -> Result<()> {
         if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
             let ProcessEnd { exit, .. } = self.shut_down(stopping).await?;
-            let noted = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
-            noted.context("failed to record the node's exit status")?;
+            let result = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
+            result.context("failed to record the node's exit status")?;
         }
         while self.identification.join_next().await.is_some() {}
         if let Some(shapes) = self.runner.ask::<Option<String>>(MachineRequest::FileShapes)? {
@@ -313,7 +313,8 @@ mod tests {
     use crate::instance::{FaultControls, Instance, NodeSetup};
 
     const KILLED: ExitEvidence = ExitEvidence { code: None, signal: Some(Signal::SIGKILL as i32) };
-    const PANICKED: ExitEvidence = ExitEvidence { code: Some(super::PANICKED), signal: None };
+    const PANIC_EXIT_CODE: ExitEvidence =
+        ExitEvidence { code: Some(super::PANIC_EXIT_CODE), signal: None };
 
     /// Returns a node whose process is a shell that runs `script`, with a disk that takes orders.
     async fn node(home: &Path, script: &str) -> Node {
@@ -340,7 +341,9 @@ mod tests {
     async fn a_node_may_end_by_itself_only_for_what_its_disk_did_since_its_start() {
         let home = tempfile::tempdir().unwrap();
         let mut node = node(home.path(), "exit").await;
-        let excuses = |node: &mut Node| [KILLED, PANICKED].map(|exit| node.excuse(exit).unwrap());
+        let excuses = |node: &mut Node| {
+            [KILLED, PANIC_EXIT_CODE].map(|exit| node.explain_exit(exit).unwrap())
+        };
         assert_eq!(excuses(&mut node), [None, None]);
         let reached = Hits { crashes: 1, slow_syncs: 9, ..Hits::default() };
         reached.save(&home.path().join("disk-faults")).unwrap();
@@ -351,7 +354,7 @@ mod tests {
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
         node.hits_before = Hits { full: 1, ..reached };
         assert_eq!(excuses(&mut node), [None, None], "an earlier process was refused the write");
-        node.has_damaged_disk = true;
+        node.has_corrupted_disk = true;
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
     }
 
@@ -378,8 +381,12 @@ mod tests {
             tokio::task::yield_now().await;
         }
         assert_eq!(node.kill().await.unwrap(), None);
-        assert_eq!(node.ended().unwrap(), Some(PANICKED), "the crash must remain to be reported");
-        node.has_damaged_disk = true;
+        assert_eq!(
+            node.ended().unwrap(),
+            Some(PANIC_EXIT_CODE),
+            "the crash must remain to be reported"
+        );
+        node.has_corrupted_disk = true;
         assert_eq!(node.kill().await.unwrap(), None);
         assert!(!node.is_started, "the process must be gone before its disk is replaced");
     }

@@ -1,4 +1,4 @@
-//! The way from the harness to the [`Instance`] of a node.
+//! Routes requests from the harness to the [`Instance`] of a node.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ impl NodeRunner {
     /// Carries out `order`. `T` is the answer that its documentation names.
     pub(crate) async fn order<T: DeserializeOwned>(&mut self, order: ProcessOrder) -> Result<T> {
         let answer = match self {
-            NodeRunner::Local(instance) => instance.carry_out(order).await,
+            NodeRunner::Local(instance) => instance.execute(order).await,
             NodeRunner::Remote(agent) => agent.ask(NodeCall::Order(order)).await,
         };
         Ok(serde_json::from_value(answer?)?)
@@ -46,7 +46,7 @@ impl NodeRunner {
         }
     }
 
-    /// Returns the id of the running process, and how long it has waited for a processor.
+    /// Returns the id of the running process, and how long it has waited for a CPU.
     pub(crate) fn waited(&self) -> Option<(i32, Duration)> {
         match self {
             NodeRunner::Local(instance) => instance.waited(),

@@ -13,7 +13,7 @@ use crate::life_cycle::UnplannedExit;
 use crate::members::MemberState;
 
 /// The exit code of a Rust program that has panicked.
-pub(crate) const PANICKED: i32 = 101;
+pub(crate) const PANIC_EXIT_CODE: i32 = 101;
 
 /// What else stops while a node does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub(crate) enum Stopping {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Outcome {
+enum ShutdownOutcome {
     Clean,
     Unclean,
     Crash,
@@ -64,33 +64,35 @@ pub fn has_fatal_signal(exit: ExitEvidence) -> bool {
     matches!(signal_of(exit), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP))
 }
 
-fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> Outcome {
+fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> ShutdownOutcome {
     use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     let is_alone = stopping == Stopping::Alone;
     let logged = if stopping == Stopping::WithDependencies { Logged::Nothing } else { logged };
     match (signal_of(exit), exit.code) {
-        _ if has_fatal_signal(exit) => Outcome::Crash,
+        _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
         // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
-        (None, Some(0)) if logged == Logged::Panic => Outcome::Unclean,
-        (None, Some(1)) if logged == Logged::Error => Outcome::Unclean,
+        (None, Some(0)) if logged == Logged::Panic => ShutdownOutcome::Unclean,
+        (None, Some(1)) if logged == Logged::Error => ShutdownOutcome::Unclean,
         // Only these two ask a process to end even if it has no handler.
         // A shell also reports the signal that it has trapped and passed on.
         (Some(SIGTERM | SIGINT), _)
         | (None, Some(0))
-        | (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => Outcome::Clean,
-        (Some(_), _) if is_alone => Outcome::Unclean,
+        | (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => ShutdownOutcome::Clean,
+        (Some(_), _) if is_alone => ShutdownOutcome::Unclean,
         // The signal was the harness's: a wrapper has died of the stop signal, or the node was too slow.
-        (Some(_), _) => Outcome::Clean,
-        (None, _) if logged != Logged::Nothing => Outcome::Crash,
-        (None, Some(PANICKED)) if stopping != Stopping::WithDependencies => Outcome::Crash,
+        (Some(_), _) => ShutdownOutcome::Clean,
+        (None, _) if logged != Logged::Nothing => ShutdownOutcome::Crash,
+        (None, Some(PANIC_EXIT_CODE)) if stopping != Stopping::WithDependencies => {
+            ShutdownOutcome::Crash
+        }
         // Many servers and wrappers exit with 1 after SIGTERM.
-        (None, Some(1)) if !is_alone => Outcome::Clean,
-        (None, _) => Outcome::Unclean,
+        (None, Some(1)) if !is_alone => ShutdownOutcome::Clean,
+        (None, _) => ShutdownOutcome::Unclean,
     }
 }
 
 impl Node {
-    /// Keeps a crash or a gap for the cluster to report, unless the shutdown was clean or a fault explains it.
+    /// Keeps a crash or an unclean shutdown for the cluster to report, unless the shutdown was clean or a fault explains it.
     /// `log_length` is that of the log when the node was asked to stop.
     pub(crate) fn check_shutdown(
         &mut self,
@@ -98,18 +100,18 @@ impl Node {
         log_length: u64,
         stopping: Stopping,
     ) -> Result<()> {
-        let is_usual = exit.code.is_some_and(|code| {
+        let is_expected_code = exit.code.is_some_and(|code| {
             self.launch.stop_exit_code.is_some_and(|it| i32::from(it) == code)
                 || self.launch.may_exit.allows(code)
         });
         let ending = self.ending_since(log_length);
         let logged = Logged::of(ending.as_ref().and_then(|it| it.cause.as_deref()));
         let outcome = classify(exit, logged, stopping);
-        if is_usual || outcome == Outcome::Clean || self.may_fail(exit)? {
+        if is_expected_code || outcome == ShutdownOutcome::Clean || self.may_fail(exit)? {
             return Ok(());
         }
         let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.ending() });
-        if outcome == Outcome::Crash {
+        if outcome == ShutdownOutcome::Crash {
             let (time, uptime) = (Instant::now(), Duration::ZERO);
             let crash = UnplannedExit {
                 status: exit,
@@ -131,9 +133,9 @@ impl Node {
 
     /// Whether a fault or a membership change may end the process like this.
     fn may_fail(&mut self, exit: ExitEvidence) -> Result<bool> {
-        let has_bad_disk = self.has_damaged_disk || self.keeps_corruption || self.is_rolled_back;
+        let has_bad_disk = self.has_corrupted_disk || self.keeps_corruption || self.is_rolled_back;
         Ok(has_bad_disk
-            || !self.may_exit_by.is_empty()
+            || !self.faults_allowing_exit.is_empty()
             || self.state != MemberState::Member && !has_fatal_signal(exit)
             || self.has_disk_failed()?)
     }
@@ -148,7 +150,7 @@ impl crate::Cluster {
 
 #[cfg(test)]
 mod tests {
-    use super::Outcome::{Clean, Crash, Unclean};
+    use super::ShutdownOutcome::{Clean, Crash, Unclean};
     use super::*;
 
     #[test]

@@ -88,7 +88,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
     -> impl Future<Output = Result<Evidence>> + Send;
 
     /// Ends the fault, also after an error of `inject`. Schism then restores the links that the
-    /// fault has cut or impaired, and waits until its nodes answer.
+    /// fault has partitioned or impaired, and waits until its nodes answer.
     fn heal(&mut self, injection: Injection<'_>) -> impl Future<Output = Result<Evidence>> + Send;
 }
 
@@ -171,11 +171,11 @@ impl<T: CustomFault> Fault for Custom<T> {
 
     fn draw(
         spec: &CustomSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<CustomAct>> {
         spec.process()
-            .draw_group(scene, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
+            .draw_group(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
     fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
@@ -200,7 +200,7 @@ struct CustomNemesis<T> {
 
 impl<T: CustomFault> CustomNemesis<T> {
     /// Awaits a `call` of the user's method `verb` for at most `limit`.
-    async fn bounded(
+    async fn with_timeout(
         verb: &str,
         limit: Duration,
         call: impl Future<Output = Result<Evidence>>,
@@ -224,7 +224,7 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes, cluster: cx.cluster };
         cx.evidence.merge(
-            Self::bounded("inject", limit, self.fault.insert(fault).inject(injection)).await?,
+            Self::with_timeout("inject", limit, self.fault.insert(fault).inject(injection)).await?,
         );
         Ok(())
     }
@@ -234,7 +234,7 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
         let mut nodes = self.act.nodes.clone();
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes: &nodes, cluster: cx.cluster };
-        let result = Self::bounded("heal", limit, fault.heal(injection)).await;
+        let result = Self::with_timeout("heal", limit, fault.heal(injection)).await;
         cx.cluster.links().heal(cx.fault)?;
         cx.evidence.merge(result?);
         nodes.retain(|node| cx.cluster.is_running(node));

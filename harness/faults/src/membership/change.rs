@@ -1,4 +1,4 @@
-//! One change of the members of a working cluster: asks for it, and follows it until it is complete.
+//! Requests one membership change, and monitors it until it is complete.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,8 +11,8 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
-pub(crate) const DECISION: Duration = Duration::from_secs(6);
-/// The interval between two questions.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(6);
+/// The interval between two polls.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Follows a change in the background.
@@ -24,7 +24,7 @@ pub(super) struct ChangeMonitor {
     pub(super) is_ending: Arc<AtomicBool>,
     /// Set once the members use a map with the change.
     pub(super) has_begun: Arc<AtomicBool>,
-    /// Is told what the change waits for.
+    /// Publishes what the change waits for.
     pub(super) waits_for: watch::Sender<String>,
 }
 
@@ -35,7 +35,7 @@ impl ChangeMonitor {
         // Votes never expire, so any later ballot can complete a change whose request timed out. If the
         // harness had given up by then, the member that leaves would count as crashed.
         let mut may_have_begun = matches!(self.change, Change::Join { .. });
-        // Each request goes to another member, because one that is paused or cut off decides nothing.
+        // Each request goes to another member, because one that is paused or partitioned decides nothing.
         for (name, node) in self.nodes.iter().cycle() {
             let is_last = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
             let why = match members::survey_during(&self.nodes, Some(self.change.node())).await {
@@ -55,7 +55,7 @@ impl ChangeMonitor {
                 }
                 Ok(_) if is_last => return Err(self.waits_for.borrow().clone()),
                 Ok(_) => {
-                    let result = node.request(&self.change, DECISION).await;
+                    let result = node.request(&self.change, REQUEST_TIMEOUT).await;
                     may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
                     match (result, &self.change) {
                         (Err(error), _) => error.to_string(),

@@ -8,10 +8,10 @@
 //! ```text
 //! Surveying ──► Changing ──► Over          join, reweigh
 //!     │               └──► Ending ──► Over leave, remove: the member must end by itself
-//!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be believed down first
+//!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be marked down first
 //! ```
 //!
-//! A member that is removed works all the time, but is cut off from the others. Once these have gone
+//! A member that is removed works all the time, but is partitioned from the others. Once these have gone
 //! on without it, it is connected again, at first to one of them only. If that one accepted its writes,
 //! they would miss most of their replicas.
 //!
@@ -40,16 +40,16 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use self::change::ChangeMonitor;
-pub(super) use self::change::{DECISION, POLL_INTERVAL};
+pub(super) use self::change::{POLL_INTERVAL, REQUEST_TIMEOUT};
 pub(crate) use self::planning::MemberSpec;
 pub(super) use self::planning::{
-    CANDIDATES, CHANGED, draw_change, meets_change, require_spare, require_two_copies,
-    validate_nodes,
+    EVIDENCE_HELP, NODES_HELP, draw_change, overlaps_membership_change, require_spare,
+    require_two_copies, validate_nodes,
 };
 use super::prelude::*;
 
 /// What a change waits for at first.
-pub(super) const UNANSWERED: &str = "the members have yet to answer";
+pub(super) const NO_REPLY_YET: &str = "the members have yet to answer";
 
 /// How far a change has got.
 enum Stage {
@@ -73,7 +73,7 @@ pub struct MembershipChange {
     has_begun: Arc<AtomicBool>,
     /// What the change waits for.
     waits_for: watch::Sender<String>,
-    begun: Option<Instant>,
+    started_at: Option<Instant>,
     before: Option<MembershipSurvey>,
     /// How often the members refused to let the node join.
     refusals: u64,
@@ -105,8 +105,8 @@ impl MembershipChange {
             stage: Stage::Over,
             is_ending: Arc::default(),
             has_begun: Arc::default(),
-            waits_for: watch::Sender::new(UNANSWERED.to_owned()),
-            begun: None,
+            waits_for: watch::Sender::new(NO_REPLY_YET.to_owned()),
+            started_at: None,
             before: None,
             refusals: 0,
             last_refusal: None,
@@ -114,21 +114,24 @@ impl MembershipChange {
     }
 
     fn survey(&mut self, cx: &mut FaultContext<'_>) {
-        self.stage =
-            Stage::Surveying(spawn(before(cx.cluster.members().peers_of(self.change.node()))));
+        self.stage = Stage::Surveying(spawn(survey_before_change(
+            cx.cluster.members().peers_of(self.change.node()),
+        )));
     }
 
     /// Begins the change, now that the state before it is known.
     async fn begin(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
-        self.begun = Some(Instant::now());
+        self.started_at = Some(Instant::now());
         match self.change.clone() {
-            Change::Join { replaces: Some(lost), .. } => return self.lose(lost, cx).await,
+            Change::Join { replaces: Some(lost), .. } => {
+                return self.destroy_member(lost, cx).await;
+            }
             Change::Join { node, replaces: None } => {
                 cx.cluster.members().admit(&node, None).await?;
             }
-            Change::Leave { node } => cx.cluster.members().let_leave(&node)?,
+            Change::Leave { node } => cx.cluster.members().mark_leaving(&node)?,
             Change::Remove { node, .. } => {
-                cx.cluster.members().let_leave(&node)?;
+                cx.cluster.members().mark_leaving(&node)?;
                 let all: Vec<String> = cx.cluster.addresses().into_keys().collect();
                 cx.cluster.links().partition(cx.fault, &Grudge::isolate(&node, &all))?;
                 self.await_down(node, cx);
@@ -136,11 +139,11 @@ impl MembershipChange {
             }
             Change::Reweigh { .. } => {}
         }
-        self.follow(cx);
+        self.start_monitor(cx);
         Ok(())
     }
 
-    async fn lose(&mut self, member: String, cx: &mut FaultContext<'_>) -> Result<()> {
+    async fn destroy_member(&mut self, member: String, cx: &mut FaultContext<'_>) -> Result<()> {
         let Some(exit) = cx.cluster.members().lose(&member).await? else {
             cx.evidence.note("not applied", format!("{member} was not running"));
             self.stage = Stage::Over;
@@ -151,7 +154,7 @@ impl MembershipChange {
         Ok(())
     }
 
-    /// Waits in the background until the others believe `member` to be down. Before that, they refuse
+    /// Waits in the background until the others have marked `member` down. Before that, they refuse
     /// to go on without it.
     fn await_down(&mut self, member: String, cx: &mut FaultContext<'_>) {
         self.waits_for.send_replace(format!("the members have not marked {member} down"));
@@ -164,31 +167,31 @@ impl MembershipChange {
     }
 
     /// Ends a change that did not begin.
-    fn give_up(&mut self, cx: &mut FaultContext<'_>, why: &str) -> Result<()> {
+    fn cancel(&mut self, cx: &mut FaultContext<'_>, why: &str) -> Result<()> {
         std::mem::replace(&mut self.stage, Stage::Over).abort();
         cx.evidence.note("not applied", why);
         cx.cluster.links().heal(cx.fault)?;
         match &self.change {
             Change::Leave { node } | Change::Remove { node, .. } => {
-                cx.cluster.members().let_stay(node)
+                cx.cluster.members().cancel_leave(node)
             }
             Change::Join { .. } | Change::Reweigh { .. } => Ok(()),
         }
     }
 
-    fn follow(&mut self, cx: &mut FaultContext<'_>) {
-        let follower = ChangeMonitor {
+    fn start_monitor(&mut self, cx: &mut FaultContext<'_>) {
+        let monitor = ChangeMonitor {
             nodes: cx.cluster.members().peers_of(self.change.node()),
             change: self.change.clone(),
             is_ending: self.is_ending.clone(),
             has_begun: self.has_begun.clone(),
             waits_for: self.waits_for.clone(),
         };
-        self.stage = Stage::Changing(spawn(follower.run()));
+        self.stage = Stage::Changing(spawn(monitor.run()));
     }
 
     /// Starts the joining node again if the members refused it, as its supervisor would.
-    async fn ask_to_join_again(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+    async fn retry_join(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         let Change::Join { node, .. } = &self.change else { return Ok(()) };
         if let MemberState::Joining(Some(refusal)) = cx.cluster.members().state(node)? {
             self.refusals += 1;
@@ -208,7 +211,7 @@ impl MembershipChange {
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
     }
 
-    /// Records the end of a change. If a member was taken out, waits until its process has ended.
+    /// Records the end of a change. If a member was removed, waits until its process has ended.
     async fn complete(
         &mut self,
         cx: &mut FaultContext<'_>,
@@ -225,10 +228,10 @@ impl MembershipChange {
             cx.evidence.note("exit", exit.to_string());
             cx.cluster.links().heal(cx.fault)?;
         }
-        let took = self.begun.map_or_default(|begun| begun.elapsed());
-        cx.evidence.note("ms until it was complete", millis(took));
+        let elapsed = self.started_at.map_or_default(|started_at| started_at.elapsed());
+        cx.evidence.note("ms until it was complete", millis(elapsed));
         if let Some(before) = &self.before {
-            compare(before, &after, cx.evidence);
+            record_difference(before, &after, cx.evidence);
         }
         cx.cluster.members().record_members(&after.latest)
     }
@@ -275,20 +278,20 @@ impl Nemesis for MembershipChange {
                 if let Change::Join { node, replaces } = &self.change {
                     cx.cluster.members().admit(node, replaces.as_deref()).await?;
                 }
-                self.follow(&mut cx);
+                self.start_monitor(&mut cx);
             }
             Stage::Changing(task) if task.is_finished() => {
-                let followed = task.await?;
+                let result = task.await?;
                 self.stage = Stage::Over;
-                match followed {
+                match result {
                     Ok(after) => {
                         self.reconnect(&mut cx, &after)?;
                         self.complete(&mut cx, Box::new(after)).await?;
                     }
-                    Err(why) => self.give_up(&mut cx, &why)?,
+                    Err(why) => self.cancel(&mut cx, &why)?,
                 }
             }
-            Stage::Changing(_) => self.ask_to_join_again(&mut cx).await?,
+            Stage::Changing(_) => self.retry_join(&mut cx).await?,
             Stage::Ending(_) => {
                 if let Stage::Ending(after) = std::mem::replace(&mut self.stage, Stage::Over) {
                     self.complete(&mut cx, after).await?;
@@ -308,7 +311,7 @@ impl Nemesis for MembershipChange {
         };
         if has_nothing_begun {
             let why = self.waits_for.borrow().clone();
-            self.give_up(&mut cx, &why)?;
+            self.cancel(&mut cx, &why)?;
         }
         Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
     }
@@ -334,7 +337,7 @@ impl Nemesis for MembershipChange {
 }
 
 /// Records what a change has changed.
-fn compare(before: &MembershipSurvey, after: &MembershipSurvey, evidence: &mut Evidence) {
+fn record_difference(before: &MembershipSurvey, after: &MembershipSurvey, evidence: &mut Evidence) {
     if after.latest.lacks_epoch {
         for (key, survey) in [("members before", before), ("members after", after)] {
             evidence.note(key, itertools::join(survey.latest.members.keys(), " "));
@@ -361,7 +364,7 @@ fn compare(before: &MembershipSurvey, after: &MembershipSurvey, evidence: &mut E
 }
 
 /// Returns the state of the cluster before a change, or why none can begin.
-pub(super) async fn before(nodes: NodeProbes) -> Result<MembershipSurvey, String> {
+pub(super) async fn survey_before_change(nodes: NodeProbes) -> Result<MembershipSurvey, String> {
     let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
     match &survey.latest.phase {
         Some(phase) => Err(format!("another change is in progress (phase `{phase}`)")),

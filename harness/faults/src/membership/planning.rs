@@ -11,9 +11,9 @@ use plan::suite::steps;
 
 use crate::prelude::*;
 
-pub(crate) const CANDIDATES: &str =
+pub(crate) const NODES_HELP: &str =
     "One of these that is eligible when the fault begins; default: any.";
-pub(crate) const CHANGED: &str = "epoch of the cluster's map and share of each member before and after, bytes \
+pub(crate) const EVIDENCE_HELP: &str = "epoch of the cluster's map and share of each member before and after, bytes \
     exchanged to compare and repair copies, and time until the change was complete; for a YAML target, \
     the members before and after";
 
@@ -60,23 +60,23 @@ pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
     Err(ValidationError::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
 }
 
-/// Returns whether another change of members is planned for the same time. Members carry out one at a
+/// Returns whether another membership change is planned for the same time. Members carry out one at a
 /// time.
-pub(crate) fn meets_change(scene: &DrawContext<'_>) -> bool {
-    scene.planned.iter().any(|other| other.act.changes_members() && scene.meets(other))
+pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
+    cx.planned.iter().any(|other| other.act.changes_members() && cx.meets(other))
 }
 
 /// Draws one change. `act` gets the `named` nodes, or all, in a random order.
 pub(crate) fn draw_change<A>(
     named: &[String],
-    scene: &DrawContext<'_>,
+    cx: &DrawContext<'_>,
     rng: &mut ChaCha8Rng,
     act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
 ) -> Vec<TimedAct<A>> {
-    if meets_change(scene) {
+    if overlaps_membership_change(cx) {
         return Vec::new();
     }
-    let all = scene.suite.node_names();
+    let all = cx.suite.node_names();
     let candidates = shuffled(if named.is_empty() { &all } else { named }, rng);
-    vec![scene.whole(act(candidates, rng))]
+    vec![cx.whole(act(candidates, rng))]
 }

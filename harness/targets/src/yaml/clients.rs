@@ -17,7 +17,7 @@ use workloads::{Login, LoginDriver, Protocol};
 
 use super::{Definition, ReadyMadeTarget};
 
-/// Stands in where users bring their own clients, as under `schism up`.
+/// A placeholder for when users bring their own clients, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
 
 macro_rules! files {
@@ -61,7 +61,7 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
 }
 
 impl Definition {
-    /// Returns a mistake if a workload of `suite` needs a client, and the target has none.
+    /// Returns an error if a workload of `suite` needs a client, and the target has none.
     pub(super) fn require_client(&self, suite: &Suite) -> Result<(), ValidationError> {
         let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
         if self.client == NO_CLIENT
@@ -101,7 +101,7 @@ impl Definition {
     }
 
     /// Returns the client with its account, for the harness's own requests.
-    pub(super) fn logged_in(&self) -> LoginDriver {
+    pub(super) fn authenticated_client(&self) -> LoginDriver {
         self.client.with_login(self.login().unwrap_or_default())
     }
 
@@ -130,7 +130,7 @@ impl Definition {
     /// Returns the client, with `{{clients}}` below `home`, the directory of a node on this machine.
     /// Its command is no template otherwise, because it belongs to no node.
     pub(crate) fn client_in(&self, home: &Path) -> LoginDriver {
-        let Protocol::Command(words) = &self.client else { return self.logged_in() };
+        let Protocol::Command(words) = &self.client else { return self.authenticated_client() };
         let directory = home.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),

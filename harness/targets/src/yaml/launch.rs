@@ -15,7 +15,7 @@ impl Definition {
         let members = variables.clone().within_target(&groups).members.len();
         let replicas = self.description_of(&variables.node).replicas;
         let replicas = replicas.map_or(members, |it| it.min(members));
-        // Validation has reported the mistakes.
+        // Validation has reported any error.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
         let mut datacentres = variables.datacentres.iter();
         let datacentre =
@@ -51,11 +51,11 @@ impl Definition {
     pub(super) fn validate_templates(&self) -> Result<(), ValidationError> {
         self.render_connection(&self.example_variables("n1"))?;
         for node in self.example_nodes() {
-            self.render_launch(self.example_variables(node), None).map_err(|mut mistake| {
+            self.render_launch(self.example_variables(node), None).map_err(|mut error| {
                 if let Some(index) = self.role_index(node) {
-                    mistake.path.splice(1..1, ["roles".into(), index.into()]);
+                    error.path.splice(1..1, ["roles".into(), index.into()]);
                 }
-                mistake
+                error
             })?;
         }
         let templates = self.templates(self.example_variables("n1"));
@@ -73,7 +73,7 @@ impl Definition {
     }
 }
 
-/// Returns how the node is started. Fails if any template has a mistake, also one that is needed later.
+/// Returns how the node is started. Fails if any template is invalid, also one that is needed later.
 fn render(templates: &Templates, target: &Description) -> Result<Launch, ValidationError> {
     if target.stop_timeout.is_some_and(|it| it.is_zero()) {
         return Err(ValidationError::at(

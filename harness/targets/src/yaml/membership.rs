@@ -44,10 +44,10 @@ impl Definition {
             self.templates(node.into()).command("membership", &self.commands(node)?.list)?;
         let output = node.machine.run(&command, node.timeouts.command()).await?;
         // A node's name may have hyphens, and a server may also put one before it.
-        let whole = output.split(|it: char| !it.is_ascii_alphanumeric() && !"._-".contains(it));
+        let tokens = output.split(|it: char| !it.is_ascii_alphanumeric() && !"._-".contains(it));
         let is_node = |word: &str| node.nodes.iter().any(|it| it.name == word);
-        let mut words: Vec<_> = whole.clone().collect();
-        words.extend(whole.filter(|it| !is_node(it)).flat_map(|it| it.split(['_', '-'])));
+        let mut words: Vec<_> = tokens.clone().collect();
+        words.extend(tokens.filter(|it| !is_node(it)).flat_map(|it| it.split(['_', '-'])));
         let listed = node.nodes.iter().filter(|it| {
             words.contains(&it.name.as_str())
                 || words.contains(&it.address.ip().to_string().as_str())

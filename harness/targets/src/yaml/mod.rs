@@ -33,7 +33,7 @@ use workloads::{Driver, Leadership, Protocol};
 
 pub use self::ready_made::for_role;
 
-/// A complete description.
+/// A target that YAML defines: its description, completed with what it inherits through `like`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Definition {
     name: String,
@@ -104,13 +104,13 @@ impl Definition {
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
-        let has_standing = self.client.has_standing();
+        let reports_position = self.client.has_standing();
         let capabilities = [
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
-            (Capability::Digests, has_standing),
+            (Capability::Digests, reports_position),
             // A write is in the log before it is acknowledged, so equal positions include it.
-            (Capability::BackgroundWork, has_standing),
+            (Capability::BackgroundWork, reports_position),
             (Capability::Upgrade, self.node_descriptions().iter().any(|it| it.program.is_some())),
         ];
         capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
@@ -177,7 +177,7 @@ impl Target for Definition {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
         let own_ports = self.example_nodes().map(|node| self.port_of(node));
         let other_ports = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
-        let mut info = TargetInfo::new(&self.name, self.restrict(self.logged_in()));
+        let mut info = TargetInfo::new(&self.name, self.restrict(self.authenticated_client()));
         info.protocol = Some(self.client.clone());
         info.environment = Some(Arc::new(self.clone()));
         info.ports = own_ports.chain(other_ports.copied()).unique().collect();
@@ -247,7 +247,8 @@ impl Target for Definition {
     fn leader(&self) -> Option<&dyn Leader> {
         let has_check =
             self.node_descriptions().iter().any(|it| it.leader.is_some() || !it.promote.is_empty());
-        (has_check || self.client.has_standing() || self.has_role_with_standing()).then_some(self)
+        (has_check || self.client.has_standing() || self.has_role_reporting_leader())
+            .then_some(self)
     }
 
     fn replicas(&self) -> Option<&dyn Replicas> {
@@ -280,18 +281,18 @@ impl ClientEnvironment for Definition {
 #[async_trait]
 impl Leader for Definition {
     async fn role(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
-        let standing = if !has_client(node) {
+        let role = if !has_client(node) {
             None
         } else if self.description_of(&node.name).promote.is_empty() {
             self.client_of(node).standing(node.address, timeout).await?
         } else {
             self.client_of(node).candidate_standing(node.address, timeout).await?
         };
-        let standing = standing.unwrap_or_default();
-        let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
+        let role = role.unwrap_or_default();
+        let Some(check) = &self.description_of(&node.name).leader else { return Ok(role) };
         let timeout = timeout.max(node.timeouts.command());
         let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
-        Ok(Leadership { leads: leads.is_ok(), ..standing })
+        Ok(Leadership { leads: leads.is_ok(), ..role })
     }
 
     async fn promote(&self, node: &NodeContext, timeout: Duration) -> Result<()> {

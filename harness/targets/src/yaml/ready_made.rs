@@ -58,20 +58,22 @@ pub(super) fn assign_clients(
 ) -> Result<(), ValidationError> {
     let roles = &target.roles;
     // Without a client of the suite, the user's own roles cannot serve.
-    let is_rival = |it: &NodeRole| {
+    let also_serves_clients = |it: &NodeRole| {
         it.serves_clients() && (target.client.is_some() || it.clients == Some(true))
     };
     let ready_made = || roles.iter().enumerate().filter(|(_, it)| it.like.is_some());
     let chosen = ready_made().find(|(_, it)| it.serves_clients());
     let default =
         ready_made().find(|(_, it)| it.kind() == NodeKind::Tested && it.clients.is_none());
-    let Some((index, role)) = chosen.or(default.filter(|_| !roles.iter().any(is_rival))) else {
+    let Some((index, role)) = chosen.or(default.filter(|_| !roles.iter().any(also_serves_clients)))
+    else {
         return Ok(());
     };
-    if let Some(rival) = roles.iter().find(|it| is_rival(it) && !std::ptr::eq(*it, role)) {
+    if let Some(other) = roles.iter().find(|it| also_serves_clients(it) && !std::ptr::eq(*it, role))
+    {
         let message = format!(
             "`{}` serves clients too, and a checker would take both for one database",
-            rival.name
+            other.name
         );
         return Err(refuse(index, "clients", message).help("set `clients: false` in one of them"));
     }
@@ -133,7 +135,7 @@ impl Definition {
     }
 
     /// Whether the client of a ready-made role with faults reports its leader.
-    pub(super) fn has_role_with_standing(&self) -> bool {
+    pub(super) fn has_role_reporting_leader(&self) -> bool {
         self.ready_made_roles().any(|(role, it)| {
             role.kind() == NodeKind::Tested
                 && it.client.as_ref().is_some_and(Protocol::has_standing)
@@ -146,7 +148,8 @@ impl Definition {
         for (role, description) in self.ready_made_roles() {
             if let (Some(target), NodeKind::Tested) = (&role.like, role.kind()) {
                 let own = description.marks.iter();
-                marks.extend(own.map(|(name, sign)| (format!("{target}-{name}"), sign.clone())));
+                marks
+                    .extend(own.map(|(name, source)| (format!("{target}-{name}"), source.clone())));
             }
         }
         marks

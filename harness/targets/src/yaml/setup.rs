@@ -150,7 +150,7 @@ impl Definition {
         let deadline = Instant::now() + limit;
         let mut reason = "no node answered".to_owned();
         for NodeContext { name, address, .. } in nodes.iter().cycle() {
-            match timeout_at(deadline, self.logged_in().probe_cas(*address)).await {
+            match timeout_at(deadline, self.authenticated_client().probe_cas(*address)).await {
                 Ok(Ok(None)) => break,
                 Ok(Ok(Some(defect))) => bail!(
                     "`{}` needs conditional writes, which {name} lacks: {defect}. Use the workload \

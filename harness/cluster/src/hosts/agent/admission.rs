@@ -14,9 +14,9 @@ use crate::hosts::protocol::{Hello, Welcome};
 use crate::hosts::turn::try_lock;
 use crate::instance::own_program;
 
-/// How long the agent of an earlier run may take to end, and the interval between two looks.
-const HANDOVER: Duration = Duration::from_secs(3);
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+/// How long the agent of an earlier run may take to end, and the interval between two attempts.
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A host that has taken a node.
 pub(super) struct Admitted {
@@ -30,9 +30,9 @@ pub(super) struct Admitted {
 /// *Requires* a single-threaded process.
 pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<Admitted> {
     let lock = reserve()?;
-    let (ssh_address, ssh_port) = server_side(ssh_connection);
-    let address = choose(hello.address, ssh_address, &own_addresses()?)?;
-    hello.ports.iter().try_for_each(|&port| ensure_free(address, port))?;
+    let (ssh_address, ssh_port) = parse_server_endpoint(ssh_connection);
+    let address = choose_address(hello.address, ssh_address, &own_addresses()?)?;
+    hello.ports.iter().try_for_each(|&port| ensure_port_free(address, port))?;
     if hello.needs_sandbox {
         isolation::enter_on_host()
             .context("external targets need namespaces, so that their children end with them")?;
@@ -44,12 +44,12 @@ pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<
 }
 
 fn reserve() -> Result<UnixDatagram> {
-    let deadline = Instant::now() + HANDOVER;
+    let deadline = Instant::now() + HANDOVER_TIMEOUT;
     while Instant::now() < deadline {
         if let Some(lock) = try_lock("schism-agent").context("failed to reserve the host")? {
             return Ok(lock);
         }
-        std::thread::sleep(LOOK_AGAIN);
+        std::thread::sleep(POLL_INTERVAL);
     }
     bail!("the host is in use by another run, or by another node of this one")
 }
@@ -61,13 +61,17 @@ pub(in crate::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
 }
 
 /// Parses the server's address and port from `CLIENT PORT SERVER PORT`.
-fn server_side(ssh_connection: &str) -> (Option<Ipv4Addr>, Option<u16>) {
+fn parse_server_endpoint(ssh_connection: &str) -> (Option<Ipv4Addr>, Option<u16>) {
     let word = |index| ssh_connection.split(' ').nth(index).unwrap_or_default();
     (word(2).parse().ok(), word(3).parse().ok())
 }
 
 /// Returns the address of the node: the given one, that which SSH has reached, or the only one.
-fn choose(given: Option<Ipv4Addr>, ssh: Option<Ipv4Addr>, own: &[Ipv4Addr]) -> Result<Ipv4Addr> {
+fn choose_address(
+    given: Option<Ipv4Addr>,
+    ssh: Option<Ipv4Addr>,
+    own: &[Ipv4Addr],
+) -> Result<Ipv4Addr> {
     let own: Vec<Ipv4Addr> = own.iter().copied().filter(|it| !it.is_loopback()).unique().collect();
     let listed = own.iter().join(", ");
     match (given, ssh.filter(|it| own.contains(it)), &own[..]) {
@@ -80,7 +84,7 @@ fn choose(given: Option<Ipv4Addr>, ssh: Option<Ipv4Addr>, own: &[Ipv4Addr]) -> R
     }
 }
 
-fn ensure_free(address: Ipv4Addr, port: u16) -> Result<()> {
+fn ensure_port_free(address: Ipv4Addr, port: u16) -> Result<()> {
     match TcpListener::bind((address, port)) {
         Err(error) if error.kind() == ErrorKind::AddrInUse => bail!(
             "port {port} of {address} is in use; stop the program that uses it, or use another host"
@@ -89,7 +93,7 @@ fn ensure_free(address: Ipv4Addr, port: u16) -> Result<()> {
     }
 }
 
-/// Requires that connections to `peer` come from `address`. Others would pass a cut, and the store
+/// Requires that connections to `peer` come from `address`. Others would pass a partition, and the store
 /// would be blamed for answering through it.
 pub(super) fn ensure_source(address: Ipv4Addr, peer: Ipv4Addr) -> Result<()> {
     // This only looks up the route, and sends nothing.
@@ -112,7 +116,8 @@ mod tests {
         let [a, b, other] = [1, 2, 3].map(|last| Ipv4Addr::new(10, 0, 0, last));
         let local = Ipv4Addr::LOCALHOST;
         let chosen = |given, ssh, own: &[Ipv4Addr]| {
-            choose(given, ssh, own).map_or_else(|error| error.to_string(), |it| it.to_string())
+            choose_address(given, ssh, own)
+                .map_or_else(|error| error.to_string(), |it| it.to_string())
         };
         assert_eq!(chosen(Some(b), Some(a), &[a, b]), "10.0.0.2");
         assert_eq!(chosen(None, Some(b), &[a, b]), "10.0.0.2");
@@ -125,10 +130,10 @@ mod tests {
     #[test]
     fn the_port_of_ssh_is_known_also_if_it_came_by_ipv6() {
         assert_eq!(
-            server_side("10.0.0.9 5000 10.0.0.1 22"),
+            parse_server_endpoint("10.0.0.9 5000 10.0.0.1 22"),
             (Some([10, 0, 0, 1].into()), Some(22))
         );
-        assert_eq!(server_side("fd00::9 5000 fd00::1 2222"), (None, Some(2222)));
-        assert_eq!(server_side(""), (None, None));
+        assert_eq!(parse_server_endpoint("fd00::9 5000 fd00::1 2222"), (None, Some(2222)));
+        assert_eq!(parse_server_endpoint(""), (None, None));
     }
 }

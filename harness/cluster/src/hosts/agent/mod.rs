@@ -1,12 +1,12 @@
 //! `schism agent`: runs one node on a host for a harness that speaks to it on standard input and output.
 //!
 //! ```text
-//! stdin ─▶ main thread: heartbeats, cuts ─▶ supervisor: the node ─▶ writer ─▶ stdout
+//! stdin ─▶ main thread: heartbeats, partitions ─▶ supervisor: the node ─▶ writer ─▶ stdout
 //! ```
 //!
-//! So cuts are renewed while the node's disk is slow, and nothing waits for a stalled connection.
+//! So partitions are renewed while the node's disk is slow, and nothing waits for a stalled connection.
 //!
-//! *Invariant*: when the agent ends, the kernel kills its node and deletes its cuts. It ends with its
+//! *Invariant*: when the agent ends, the kernel kills its node and deletes its partitions. It ends with its
 //! input. If the input only falls silent, SIGALRM ends it after a lease, whatever its threads wait for.
 
 mod admission;
@@ -46,11 +46,13 @@ pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
     let (node, calls) = unbounded_channel();
     let supervisor = supervisor::spawn(&welcome.home, calls, outbox.clone())?;
-    let served = Dispatcher { address: welcome.address, firewall: None, node, outbox }.run();
-    let kept = supervisor.join().map_err(|_| anyhow!("the thread of the node panicked"));
+    let dispatch_result =
+        Dispatcher { address: welcome.address, firewall: None, node, outbox }.run();
+    let supervisor_result =
+        supervisor.join().map_err(|_| anyhow!("the thread of the node panicked"));
     // If this fails, the script that started the agent tries again.
     let _ = std::fs::remove_dir_all(home);
-    served.and(kept)
+    dispatch_result.and(supervisor_result)
 }
 
 /// Returns the first call with its number, or `None` if the harness has left before it.
@@ -81,7 +83,7 @@ fn print(message: &FromAgent) -> io::Result<()> {
     io::stdout().write_all(&line(message))
 }
 
-/// Answers heartbeats and calls about cuts, and passes on those about the node.
+/// Answers heartbeats and calls about partitions, and passes on those about the node.
 struct Dispatcher {
     address: Ipv4Addr,
     firewall: Option<Firewall>,
@@ -101,7 +103,7 @@ impl Dispatcher {
                         .map(|()| FromAgent::Alive)?
                 }
                 ToAgent::Call(number, AgentCall::Firewall(call)) => {
-                    FromAgent::reply(number, self.answer(call))
+                    FromAgent::reply(number, self.handle_firewall_call(call))
                 }
                 ToAgent::Call(number, AgentCall::Node(call)) => {
                     self.node.send((number, call)).context("the thread of the node has ended")?;
@@ -116,12 +118,12 @@ impl Dispatcher {
         }
     }
 
-    fn answer(&mut self, call: FirewallCall) -> Result<Value> {
+    fn handle_firewall_call(&mut self, call: FirewallCall) -> Result<Value> {
         match (call, &mut self.firewall) {
             (FirewallCall::Install { peers, open_ports }, firewall) => {
                 peers.iter().try_for_each(|&peer| admission::ensure_source(self.address, peer))?;
                 let installed = Firewall::install(self.address, &peers, &open_ports);
-                *firewall = Some(installed.map_err(|error| refusal(&error))?);
+                *firewall = Some(installed.map_err(|error| explain_firewall_error(&error))?);
                 Ok(Value::Null)
             }
             (FirewallCall::Cut(peers), Some(firewall)) => Ok(json!(firewall.cut(&peers)?)),
@@ -139,8 +141,8 @@ impl Dispatcher {
     }
 }
 
-/// Explains why the table for cuts could not be created.
-fn refusal(error: &io::Error) -> anyhow::Error {
+/// Explains why the table for partitions could not be created.
+fn explain_firewall_error(error: &io::Error) -> anyhow::Error {
     let remedy = match error.kind() {
         ErrorKind::PermissionDenied => {
             "log in as root or set `sudo: true` for the host; give a container the \

@@ -20,8 +20,8 @@ use crate::sync_watch::SyncWatch;
 use crate::tasks::block_on;
 use crate::{clocks, tasks};
 
-/// The interval between two statuses: that at which the harness looks at nodes.
-const STATUS_EVERY: Duration = Duration::from_millis(50);
+/// The interval between two statuses: that at which the harness polls nodes.
+const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// How much of the log one message has, because the harness holds a message in memory.
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
@@ -58,20 +58,20 @@ pub(super) fn spawn(
 
 impl Supervisor {
     async fn run(mut self, mut calls: UnboundedReceiver<(u64, NodeCall)>) {
-        let mut ticks = interval(STATUS_EVERY);
+        let mut ticks = interval(STATUS_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 call = calls.recv() => match call {
-                    Some((number, call)) => self.take(number, call).await,
+                    Some((number, call)) => self.handle_call(number, call).await,
                     None => return,
                 },
-                _ = ticks.tick() => self.report(),
+                _ = ticks.tick() => self.send_status(),
             }
         }
     }
 
-    async fn take(&mut self, number: u64, call: NodeCall) {
+    async fn handle_call(&mut self, number: u64, call: NodeCall) {
         let instance = self.instance.as_mut().context("the node was not created");
         let answer = match call {
             NodeCall::Create(setup) => Instance::create(*setup, None, None).map(|instance| {
@@ -79,10 +79,10 @@ impl Supervisor {
                 Value::Null
             }),
             NodeCall::Request(request) => instance.and_then(|it| it.answer(request)),
-            NodeCall::Order(order) => async { instance?.carry_out(order).await }.await,
-            NodeCall::Run { environment, words, patience } => {
+            NodeCall::Order(order) => async { instance?.execute(order).await }.await,
+            NodeCall::Run { environment, words, timeout } => {
                 return self.reply_later(number, async move {
-                    command::run_with(&words, &environment, patience).await
+                    command::run_with(&words, &environment, timeout).await
                 });
             }
             NodeCall::WatchDisk => {
@@ -93,11 +93,11 @@ impl Supervisor {
                 let watch = self.disk.take().context("the disk has no fault injection layer");
                 return self.reply_later(number, async { watch?.finish().await });
             }
-            NodeCall::ReadClock { client, patience } => {
-                return self.reply_later(number, clocks::read_time(client, patience));
+            NodeCall::ReadClock { client, timeout } => {
+                return self.reply_later(number, clocks::read_time(client, timeout));
             }
         };
-        self.report();
+        self.send_status();
         self.send(FromAgent::reply(number, answer));
     }
 
@@ -114,9 +114,9 @@ impl Supervisor {
     }
 
     /// Sends the status. The log is read after it, so that an exit comes with the last lines.
-    fn report(&mut self) {
+    fn send_status(&mut self) {
         let Some(instance) = &mut self.instance else { return };
-        // If the process cannot be looked at, the next order for it fails with the cause.
+        // If the process cannot be inspected, the next order for it fails with the cause.
         let status =
             ProcessStatus { exit: instance.exit().unwrap_or_default(), waited: instance.waited() };
         // What cannot be read now is sent later.
@@ -146,9 +146,9 @@ impl Supervisor {
 /// Takes the text out of `bytes`, but for an end that may become a character. Other invalid bytes are
 /// replaced.
 fn take_text(bytes: &mut Vec<u8>) -> String {
-    let open = bytes.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
-    let whole: Vec<u8> = bytes.drain(..bytes.len() - open).collect();
-    String::from_utf8_lossy(&whole).into_owned()
+    let incomplete_bytes = bytes.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
+    let complete: Vec<u8> = bytes.drain(..bytes.len() - incomplete_bytes).collect();
+    String::from_utf8_lossy(&complete).into_owned()
 }
 
 #[cfg(test)]
