@@ -24,13 +24,13 @@ pub struct SkewSlot(usize);
 
 impl Clock<'_> {
     /// Adds a skew to the clock. Returns `None` if it already has `SKEWS_MAX`.
-    pub fn add(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
+    pub fn add_skew(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
         let slot: Option<usize> = self.request(ClockRequest::Add(skew.clone()))?;
         Ok(slot.map(SkewSlot))
     }
 
     /// Ends a skew. The others remain.
-    pub fn remove(mut self, slot: SkewSlot) -> Result<()> {
+    pub fn remove_skew(mut self, slot: SkewSlot) -> Result<()> {
         self.request(ClockRequest::Remove(slot.0))
     }
 

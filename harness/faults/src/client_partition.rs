@@ -63,7 +63,7 @@ impl Fault for ClientPartition {
         spec: &ClientPartitionSpec,
         cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    ) -> TimedActs<Self> {
         let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
         // Like any partition, it may affect nodes that other faults hold.
         let nodes =

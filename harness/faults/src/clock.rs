@@ -8,11 +8,12 @@
 //!
 //! The skews of overlapping faults add up. The evidence of each covers only its own part of the error.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use cluster::clocks::{SkewSlot, TimedReading};
 use cluster::tasks::JoinHandle;
 use plan::skew::Skew;
+use plan::suite::steps;
 use rand::RngExt;
 use sandbox::clock::SKEWS_MAX;
 use tokio::time::timeout;
@@ -75,31 +76,24 @@ impl Fault for Clock {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ClockSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+    fn validate(spec: &ClockSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if spec.skews.is_empty() {
-            return Err(ValidationError::at(&below("skews"), "must list at least one skew")
+            return Err(invalid_key(at, "skews", "must list at least one skew")
                 .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
         }
         for (number, skew) in spec.skews.iter().enumerate() {
             let is_too_late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
             if is_too_late || skew.is_none() {
-                let at = [&below("skews")[..], &[number.into()]].concat();
-                return Err(ValidationError::at(
-                    &at,
-                    "does not skew the clock while the fault is active",
-                ));
+                let at = [at, steps!["skews", number]].concat();
+                let message = "does not skew the clock while the fault is active";
+                return Err(ValidationError::at(&at, message));
             }
         }
         Ok(())
     }
 
     /// Skips nodes whose clock is already skewed.
-    fn draw(
-        spec: &ClockSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ClockSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let all = cx.suite.node_names();
         let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
         let is_skewed = |node: &String| {
@@ -166,17 +160,16 @@ impl Clock {
 
     /// Records how often an external server has read the skew.
     fn record_skewed_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
-        let failure = cx.cluster.clock(&self.act.node)?.patch()?;
-        let Some(reads) = cx.cluster.clock(&self.act.node)?.skewed_reads(slot)? else {
-            return Ok(());
-        };
+        let node = &self.act.node;
+        let failure = cx.cluster.clock(node)?.patch()?;
+        let Some(reads) = cx.cluster.clock(node)?.skewed_reads(slot)? else { return Ok(()) };
         cx.evidence.set_effective(reads > 0);
         cx.evidence.note("wrong times shown", reads);
         if reads == 0 {
             let why =
                 failure.map(|it| format!("a clock fault failed to patch the server's vDSO: {it}"));
             let why = why.as_deref().unwrap_or(SKEW_NOT_READ);
-            cx.evidence.note(checker::FaultWindow::REASON, why);
+            cx.evidence.note(FaultWindow::REASON, why);
             cx.evidence.note_unchecked(why);
         }
         Ok(())
@@ -187,10 +180,10 @@ impl Clock {
 impl Nemesis for Clock {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let ClockSkewAct { node, skew } = &self.act;
-        self.slot = cx.cluster.clock(node)?.add(skew)?;
+        self.slot = cx.cluster.clock(node)?.add_skew(skew)?;
         let Some(slot) = self.slot else {
             let why = format!("{node} already had {SKEWS_MAX} clock faults, which is the limit");
-            cx.evidence.note(checker::FaultWindow::REASON, why);
+            cx.evidence.note(FaultWindow::REASON, why);
             return Ok(());
         };
         self.is_counted = cx.cluster.clock(node)?.skewed_reads(slot)?.is_some();
@@ -220,14 +213,14 @@ impl Nemesis for Clock {
             cx.evidence.note_unchecked("a clock fault was not confirmed: its node never answered");
         }
         let ClockSkewAct { node, skew } = &self.act;
-        cx.cluster.clock(node)?.remove(slot)?;
+        cx.cluster.clock(node)?.remove_skew(slot)?;
         let lasted = self.start.elapsed();
         let ahead_ms = max_ahead_ms(skew, lasted);
         if ahead_ms > 0 {
             // The checker needs a bound for the whole clock. The fault that ends first still sees all others.
             let others_ms =
                 cx.cluster.clock(node)?.others_ahead_micros(slot, lasted)?.div_ceil(1_000);
-            cx.evidence.note(checker::FaultWindow::AHEAD_MS, ahead_ms.saturating_add(others_ms));
+            cx.evidence.note(FaultWindow::AHEAD_MS, ahead_ms.saturating_add(others_ms));
         }
         Ok(Healed::Over)
     }

@@ -4,9 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
-use std::time::Duration;
 
-use checker::FaultWindow;
 use cluster::tasks::{JoinSet, join_all};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use plan::targets::NodeContext;
@@ -130,11 +128,7 @@ impl Fault for Command {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &CommandSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &CommandSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
@@ -143,19 +137,15 @@ impl Fault for Command {
             } else {
                 "must select one of `cluster.target.actions`, and replaces `run`"
             };
-            return Err(ValidationError::at(&[at, &["action".into()]].concat(), message));
+            return Err(invalid_key(at, "action", message));
         }
         let mut acts = commands.into_iter().map(|run| spec.act(run, nodes.clone()));
         acts.try_for_each(|act| Self::validate_act(&act, suite, at))
     }
 
-    fn validate_act(
-        act: &CommandAct,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(act: &CommandAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         if act.run.is_empty() {
-            return Err(ValidationError::at(&[at, &["run".into()]].concat(), "names no program"));
+            return Err(invalid_key(at, "run", "names no program"));
         }
         for node in &act.nodes {
             let commands = act.render(&Templates::example(suite, node));
@@ -165,11 +155,7 @@ impl Fault for Command {
         Ok(())
     }
 
-    fn draw(
-        spec: &CommandSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &CommandSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let mut commands = spec.commands(cx.suite);
         commands.shuffle(rng);
         let run = commands.pop().unwrap_or_default();
@@ -177,10 +163,8 @@ impl Fault for Command {
     }
 
     fn describe_act(act: &CommandAct) -> ActInfo {
-        ActInfo::new(
-            act,
-            format!("{}: {:.60}", act.nodes.join(" "), act.run.join(" ").replace('\n', " ")),
-        )
+        let command = act.run.join(" ").replace('\n', " ");
+        ActInfo::new(act, format!("{}: {command:.60}", act.nodes.join(" ")))
     }
 
     fn nemesis(act: CommandAct) -> Command {
@@ -223,20 +207,16 @@ impl Command {
             Stage::Confirming => "evidence command",
             _ => "undo command",
         };
-        cx.evidence.note_each(
-            key,
-            &outcomes.iter().map(|(node, it)| (node.clone(), describe(it))).collect(),
-        );
+        let described = outcomes.iter().map(|(node, it)| (node.clone(), describe(it)));
+        cx.evidence.note_each(key, &described.collect());
         let succeeded: Vec<_> =
             outcomes.iter().filter(|(_, it)| it.is_ok()).map(|(node, _)| node.clone()).collect();
         if self.stage == Stage::Undoing {
             if let Some((node, result)) =
                 outcomes.iter().find(|(node, it)| it.is_err() && self.needs_undo(node))
             {
-                cx.evidence.note(
-                    FaultWindow::NOT_COMPLETE,
-                    format!("`undo` for {node} {}", describe(result)),
-                );
+                let why = format!("`undo` for {node} {}", describe(result));
+                cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
             self.stage = Stage::Over;
             return Ok(());

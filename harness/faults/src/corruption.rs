@@ -75,19 +75,11 @@ impl Fault for Corruption {
     };
 
     /// Applies the rules of a wipe, because the corrupted disk is replaced at the end.
-    fn validate(
-        _: &CorruptionSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(_: &CorruptionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(
-        spec: &CorruptionSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &CorruptionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let victims = spec.process().victims(cx, rng).into_iter();
         let act = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
         victims.map(|node| cx.whole(act(node))).collect()
@@ -106,11 +98,8 @@ impl Corruption {
 
 #[async_trait]
 impl Nemesis for Corruption {
-    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let exit = cx.cluster.kill(self.node()).await?.into_values().next().flatten();
-        self.has_killed = exit.is_some();
-        let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
-        cx.evidence.note("exit", outcome);
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.has_killed = kill_node(&mut cx, &self.act.node).await?;
         if self.has_killed {
             let CorruptionAct { node, files, mode } = &self.act;
             let pattern =
@@ -120,10 +109,8 @@ impl Nemesis for Corruption {
             self.is_corrupted = change.is_some();
             cx.evidence.set_effective(self.is_corrupted);
             if !self.is_corrupted {
-                cx.evidence.note(
-                    checker::FaultWindow::REASON,
-                    format!("no file with content matches `{files}`"),
-                );
+                cx.evidence
+                    .note(FaultWindow::REASON, format!("no file with content matches `{files}`"));
             }
             cx.evidence.note("corrupted", change.unwrap_or_else(|| "nothing".to_owned()));
             cx.cluster.restart(self.node()).await?;

@@ -4,8 +4,6 @@
 //! manifest was just written. A supervisor that restarts a process which does not answer kills it
 //! at exactly that time.
 
-use std::time::Duration;
-
 use super::prelude::*;
 
 /// The shortest mean duration. The second kill comes after 50 ms, and a fault may last only half of
@@ -35,20 +33,15 @@ impl Fault for CrashLoop {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ProcessSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(spec: &ProcessSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if spec.lasting < LASTING_MIN {
-            let at = [at, &["lasting".into()]].concat();
             let message = format!("is too short to kill twice: at least {LASTING_MIN:?}");
-            return Err(ValidationError::at(&at, message));
+            return Err(invalid_key(at, "lasting", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &ProcessSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 

@@ -5,10 +5,8 @@
 
 use std::fmt;
 use std::slice::from_ref;
-use std::time::Duration;
 
 use anyhow::anyhow;
-use checker::FaultWindow;
 use cluster::tasks::JoinSet;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use plan::fault::{Breakpoint, FileOperation, FilePattern};
@@ -122,6 +120,15 @@ impl CrashPointAct {
     /// The evidence with the number of systematic states.
     pub const STATES: &str = "crash states";
 
+    fn summary(&self) -> String {
+        let CrashPointAct { node, by, before: Breakpoint { pattern, shape, nth, .. }, .. } = self;
+        let Some(nth) = nth else { return format!("{node}: {by} at the end") };
+        let operation = shape.clone().unwrap_or_else(|| pattern.to_string());
+        let when = if self.recovery { " after a restart" } else { "" };
+        let rare = if self.before.prefers_rare { "rare " } else { "" };
+        format!("{node}: {by} before {rare}{operation} #{nth}{when}")
+    }
+
     /// Lets a power loss leave the systematic state with this number.
     pub fn select_state(&mut self, model: Model, number: usize) {
         if self.by == CrashKind::PowerLoss {
@@ -167,26 +174,14 @@ impl Fault for CrashPoint {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &CrashPointSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
-        Self::validate_act(
-            &spec.act(named.unwrap_or_else(|| suite.node_names().remove(0)), 1),
-            suite,
-            at,
-        )
+        let node = named.unwrap_or_else(|| suite.node_names().remove(0));
+        Self::validate_act(&spec.act(node, 1), suite, at)
     }
 
-    fn validate_act(
-        act: &CrashPointAct,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
-        let refuse =
-            |key: &str, why: &str| Err(ValidationError::at(&[at, &[key.into()]].concat(), why));
+    fn validate_act(act: &CrashPointAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+        let refuse = |key: &str, why: &str| Err(invalid_key(at, key, why));
         if act.before.nth == Some(0) {
             return refuse("nth", "is counted from 1");
         }
@@ -203,11 +198,7 @@ impl Fault for CrashPoint {
         command.map(drop).or_else(|error| refuse("run", &error.message))
     }
 
-    fn draw(
-        spec: &CrashPointSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &CrashPointSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         // Favours early operations, because later ones may never come.
         let last = 1_u64 << rng.random_range(1..=4_u32);
         let nth = rng.random_range(1..=last);
@@ -221,17 +212,6 @@ impl Fault for CrashPoint {
 
     fn nemesis(act: CrashPointAct) -> CrashPoint {
         CrashPoint { act, command: JoinSet::default(), has_killed: false }
-    }
-}
-
-impl CrashPointAct {
-    fn summary(&self) -> String {
-        let CrashPointAct { node, by, before: Breakpoint { pattern, shape, nth, .. }, .. } = self;
-        let Some(nth) = nth else { return format!("{node}: {by} at the end") };
-        let operation = shape.clone().unwrap_or_else(|| pattern.to_string());
-        let when = if self.recovery { " after a restart" } else { "" };
-        let rare = if self.before.prefers_rare { "rare " } else { "" };
-        format!("{node}: {by} before {rare}{operation} #{nth}{when}")
     }
 }
 
@@ -266,10 +246,8 @@ impl CrashPoint {
     fn lose_power(&self, cx: &mut FaultContext<'_>) -> Result<String> {
         let Some(number) = self.act.state else { return discard_unsynced(cx, &self.act.node) };
         discard_connections(cx, &self.act.node)?;
-        let state = cx
-            .cluster
-            .disk(&self.act.node)?
-            .restore_crash_state(self.act.model.unwrap_or_default(), number)?;
+        let model = self.act.model.unwrap_or_default();
+        let state = cx.cluster.disk(&self.act.node)?.restore_crash_state(model, number)?;
         cx.evidence.note(CrashPointAct::STATES, state.count);
         for limit in &state.limits {
             cx.evidence.note_unchecked(limit);

@@ -5,7 +5,7 @@
 //! and starts it on what was really synced. A node that ended by itself during the fault is started
 //! as well. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020.
 
-use std::time::Duration;
+use std::fmt;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use sandbox::disk::Orders;
@@ -57,8 +57,8 @@ impl DiskError {
     }
 }
 
-impl std::fmt::Display for DiskError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Display for DiskError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             DiskError::FailingWrites(fraction) => write!(f, "{}% of writes fail", fraction * 100.0),
             DiskError::FailingSyncs(fraction) => write!(f, "{}% of syncs fail", fraction * 100.0),
@@ -79,13 +79,6 @@ pub struct DiskAct {
     /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub power_loss: bool,
-}
-
-impl std::fmt::Display for DiskAct {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let end = if self.power_loss { ", until a power loss" } else { "" };
-        write!(f, "{}: {}{end}", self.node, self.error)
-    }
 }
 
 affects!(DiskAct.node);
@@ -124,34 +117,28 @@ impl Fault for Disk {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &DiskSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        let error = [at, &["error".into()]].concat();
+    fn validate(spec: &DiskSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if let Some(why) = spec.error.find_invalid_parameter() {
-            return Err(ValidationError::at(&error, why));
+            return Err(invalid_key(at, "error", why));
         }
         if let DiskError::SlowSyncs(delay) = spec.error
             && delay > spec.lasting
         {
-            return Err(ValidationError::at(
-                &error,
-                "an fsync would take longer than the fault lasts",
-            ));
+            let message = "an fsync would take longer than the fault lasts";
+            return Err(invalid_key(at, "error", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &DiskSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &DiskSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let DiskSpec { error, power_loss, .. } = *spec;
         let victims = spec.process().victims(cx, rng).into_iter();
         victims.map(|node| cx.whole(DiskAct { node, error, power_loss })).collect()
     }
 
     fn describe_act(act: &DiskAct) -> ActInfo {
-        ActInfo::new(act, act.to_string())
+        let end = if act.power_loss { ", until a power loss" } else { "" };
+        ActInfo::new(act, format!("{}: {}{end}", act.node, act.error))
     }
 
     fn nemesis(act: DiskAct) -> Disk {

@@ -7,7 +7,7 @@
 use std::slice::from_ref;
 
 use plan::fault::BoundSpec;
-use plan::scenario::ScenarioStep;
+use plan::scenario::{Scenario, ScenarioStep};
 use sandbox::disk::CorruptionMode;
 
 use super::prelude::*;
@@ -82,11 +82,8 @@ impl Fault for FileCorruption {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        _: &FileCorruptionSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+        let refuse = |message: &str| Err(ValidationError::at(at, message));
         let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
             if let Ok(BoundSpec { spec, follows_leader, role, .. }) =
@@ -99,44 +96,34 @@ impl Fault for FileCorruption {
                     leader_candidates
                         .push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
                 } else {
-                    return Err(ValidationError::at(
-                        at,
+                    return refuse(
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
-                    ));
+                    );
                 }
             } else if fault.has(FaultTag::LosesDisk)
                 || fault.has(FaultTag::ChangesPlacement)
                 || fault.changes_members()
             {
                 let name = fault.kind();
-                return Err(ValidationError::at(
-                    at,
-                    format!(
-                        "cannot be combined with `{name}`: together they could destroy every copy of a write"
-                    ),
+                return refuse(&format!(
+                    "cannot be combined with `{name}`: together they could destroy every copy of a write"
                 ));
             }
         }
         if suite.cluster.nodes == 1 && suite.must_recover {
-            return Err(ValidationError::at(
-                at,
+            return refuse(
                 "on a single node excludes `must-recover`, because it may refuse corrupted data",
-            ));
+            );
         }
         for (nodes, replicas) in
             replica_groups(suite).into_iter().filter(|_| suite.cluster.nodes > 1)
         {
+            let may_be_in_group = |names: &&Vec<String>| nodes.iter().any(|it| names.contains(it));
             let count = nodes.iter().filter(|it| corrupted.contains(it)).count()
-                + leader_candidates
-                    .iter()
-                    .filter(|candidates| nodes.iter().any(|it| candidates.contains(it)))
-                    .count();
+                + leader_candidates.iter().filter(may_be_in_group).count();
             if count * 2 >= replicas {
-                return Err(ValidationError::at(
-                    at,
-                    format!(
-                        "the suite corrupts {count} of {replicas} replicas, which is not a minority"
-                    ),
+                return refuse(&format!(
+                    "the suite corrupts {count} of {replicas} replicas, which is not a minority"
                 ));
             }
         }
@@ -147,13 +134,10 @@ impl Fault for FileCorruption {
         spec: &FileCorruptionSpec,
         cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    ) -> TimedActs<Self> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        spec.candidates(cx.suite)
-            .victims(cx, rng)
-            .into_iter()
-            .map(|node| cx.whole(act(node)))
-            .collect()
+        let victims = spec.candidates(cx.suite).victims(cx, rng);
+        victims.into_iter().map(|node| cx.whole(act(node))).collect()
     }
 
     fn describe_options(_: &FileCorruptionSpec) -> OptionsInfo {
@@ -176,7 +160,7 @@ fn faults_and_steps<'s>(
 ) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
-        let Some(scenario) = fault.options::<plan::scenario::Scenario>() else {
+        let Some(scenario) = fault.options::<Scenario>() else {
             faults.push(fault);
             continue;
         };
@@ -205,20 +189,11 @@ fn replica_groups(suite: &Suite) -> Vec<(Vec<String>, usize)> {
     vec![(members, replicas)]
 }
 
-impl FileCorruption {
-    /// Kills the node, and returns whether it was running.
-    async fn kill(&mut self, cx: &mut FaultContext<'_>) -> Result<bool> {
-        let exit = cx.cluster.kill(from_ref(&self.act.node)).await?.into_values().next().flatten();
-        cx.evidence.note("exit", exit.map_or_else(|| NOT_RUNNING.to_owned(), |it| it.to_string()));
-        Ok(exit.is_some())
-    }
-}
-
 #[async_trait]
 impl Nemesis for FileCorruption {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         if self.act.mode != CorruptionMode::OldCopy {
-            self.has_begun = self.kill(&mut cx).await?;
+            self.has_begun = kill_node(&mut cx, &self.act.node).await?;
         } else if cx.cluster.pause(&self.act.node).await?.is_some() {
             let copied = cx.cluster.disk(&self.act.node)?.save_copy();
             cx.cluster.resume(&self.act.node).await?;
@@ -230,7 +205,8 @@ impl Nemesis for FileCorruption {
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_begun
-            || self.act.mode == CorruptionMode::OldCopy && !self.kill(&mut cx).await?
+            || self.act.mode == CorruptionMode::OldCopy
+                && !kill_node(&mut cx, &self.act.node).await?
         {
             return Ok(Healed::Over);
         }

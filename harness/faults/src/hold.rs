@@ -70,26 +70,18 @@ impl Fault for Hold {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &HoldSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(spec: &HoldSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         if candidates(spec, suite).is_empty() {
             return Err(ValidationError::at(at, "a single node has no links"));
         }
         Ok(())
     }
 
-    fn validate_act(
-        act: &HoldAct,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(act: &HoldAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         different_nodes(suite, &[&act.peers, act.named()].concat(), at).map_err(|it| it.up_to(at))
     }
 
-    fn draw(
-        spec: &HoldSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let nodes = shuffled(&candidates(spec, cx.suite), rng);
         let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
             let peers = peers(spec, cx.suite, node);
@@ -133,15 +125,10 @@ impl Nemesis for Hold {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let queued =
-            cx.cluster.links().held_packets(&self.links)?.queued.saturating_sub(self.before.queued);
-        cx.cluster.links().heal(cx.fault)?;
-        let dropped = cx
-            .cluster
-            .links()
-            .held_packets(&self.links)?
-            .dropped
-            .saturating_sub(self.before.dropped);
+        let links = cx.cluster.links();
+        let queued = links.held_packets(&self.links)?.queued.saturating_sub(self.before.queued);
+        links.heal(cx.fault)?;
+        let dropped = links.held_packets(&self.links)?.dropped.saturating_sub(self.before.dropped);
         cx.evidence.set_effective(queued > 0);
         cx.evidence.note("packets held", queued);
         if dropped > 0 {

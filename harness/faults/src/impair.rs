@@ -72,7 +72,7 @@ impl ImpairSpec {
             if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
         let mut common = self.process();
         if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
-            common.at_once = plan::fault::AtOnce::All;
+            common.at_once = AtOnce::All;
         }
         LinkSelection {
             common,
@@ -134,12 +134,7 @@ impl Fault for Impair {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ImpairSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let ImpairSpec { links, like, how, .. } = spec;
         spec.selection().validate("links", suite, at)?;
         if like.is_some() == how.is_some() {
@@ -149,26 +144,22 @@ impl Fault for Impair {
             ));
         }
         if links.is_empty() {
-            return Err(ValidationError::at(&below("links"), "names no shape"));
+            return Err(invalid_key(at, "links", "names no shape"));
         }
         if let Some(how) = how {
-            validate_impairment(how, &below("how"))?;
+            validate_impairment(how, &[at, &["how".into()]].concat())?;
         }
         // A packet that is still under way when the fault ends does not count as delayed, so the
         // fault must last longer than the delay.
         let Impairment { delay, jitter, tail, .. } = spec.impairment();
         if (delay + jitter + tail) * 2 > spec.lasting {
             let message = "delays packets by more than half of the fault's duration";
-            return Err(ValidationError::at(&below("lasting"), message));
+            return Err(invalid_key(at, "lasting", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &ImpairSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ImpairSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
         let selection = spec.selection();
         let links = selection.draw(selection.shapes.first().and(Some(shape)), cx, rng);
@@ -185,10 +176,8 @@ impl Fault for Impair {
     }
 
     fn describe_act(act: &Impaired) -> ActInfo {
-        ActInfo {
-            impairment: Some(act.how),
-            ..ActInfo::new(act, format!("{}: {}", describe_links(&act.links), act.how))
-        }
+        let summary = format!("{}: {}", describe_links(&act.links), act.how);
+        ActInfo { impairment: Some(act.how), ..ActInfo::new(act, summary) }
     }
 
     fn nemesis(act: Impaired) -> Impair {

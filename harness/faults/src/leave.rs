@@ -22,22 +22,13 @@ impl Fault for Leave {
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
         offers: &[("leave", 12, "at: 500ms, lasting: 6s")],
-        ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &MemberSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         membership::validate_nodes(&spec.nodes, suite, at)
     }
 
-    fn draw(
-        spec: &MemberSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 

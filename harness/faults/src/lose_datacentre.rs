@@ -17,11 +17,8 @@
 //! then lasts until the data centre is complete again.
 
 use std::collections::VecDeque;
-use std::fmt;
 
-use checker::FaultWindow;
-use cluster::members;
-use cluster::members::{MembershipSurvey, NodeProbes};
+use cluster::members::{self, MembershipSurvey, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 use plan::configuration::Configuration;
 use plan::fault::members::keeps_majority;
@@ -54,12 +51,6 @@ pub struct LostDatacentre {
     pub datacentre: String,
     /// All its nodes.
     pub nodes: Vec<String>,
-}
-
-impl fmt::Display for LostDatacentre {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.datacentre, self.nodes.join(" "))
-    }
 }
 
 impl DatacentreSpec {
@@ -141,11 +132,7 @@ impl Fault for LoseDatacentre {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &DatacentreSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         for (index, name) in spec.datacentres.iter().enumerate() {
             let at = [at, &["datacentres".into(), index.into()]].concat();
             known_datacentre(suite, name, &at)?;
@@ -163,11 +150,7 @@ impl Fault for LoseDatacentre {
         Ok(())
     }
 
-    fn draw(
-        spec: &DatacentreSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &DatacentreSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         if overlaps_membership_change(cx) {
             return Vec::new();
         }
@@ -189,7 +172,7 @@ impl Fault for LoseDatacentre {
     }
 
     fn describe_act(act: &LostDatacentre) -> ActInfo {
-        ActInfo::new(act, act.to_string())
+        ActInfo::new(act, format!("{}: {}", act.datacentre, act.nodes.join(" ")))
     }
 
     fn nemesis(act: LostDatacentre) -> LoseDatacentre {
@@ -220,6 +203,11 @@ impl Drop for LoseDatacentre {
 }
 
 impl LoseDatacentre {
+    fn survey(&mut self, cx: &mut FaultContext<'_>) {
+        let nodes = cx.cluster.members().peers_of(&self.act.nodes[0]);
+        self.stage = Stage::Surveying(spawn(survey_before_change(nodes)));
+    }
+
     /// Kills all nodes of the data centre at once, deletes their data, and starts their removal.
     async fn lose(&mut self, before: &MembershipSurvey, cx: &mut FaultContext<'_>) -> Result<()> {
         self.started_at = Instant::now();
@@ -234,11 +222,8 @@ impl LoseDatacentre {
         cx.evidence.note_each("exit", &outcome);
         self.lost = exits.into_keys().collect();
         let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
-        self.stage = Stage::Removing(spawn(remove_lost_members(
-            cx.cluster.members().peers_of(&self.act.nodes[0]),
-            lost,
-            waits_for,
-        )));
+        let nodes = cx.cluster.members().peers_of(&self.act.nodes[0]);
+        self.stage = Stage::Removing(spawn(remove_lost_members(nodes, lost, waits_for)));
         Ok(())
     }
 
@@ -260,10 +245,8 @@ impl LoseDatacentre {
 
 #[async_trait]
 impl Nemesis for LoseDatacentre {
-    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.stage = Stage::Surveying(spawn(survey_before_change(
-            cx.cluster.members().peers_of(&self.act.nodes[0]),
-        )));
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.survey(&mut cx);
         Ok(())
     }
 
@@ -273,9 +256,7 @@ impl Nemesis for LoseDatacentre {
                 Ok(before) => self.lose(&before, &mut cx).await?,
                 Err(why) => {
                     self.waits_for.send_replace(why);
-                    self.stage = Stage::Surveying(spawn(survey_before_change(
-                        cx.cluster.members().peers_of(&self.act.nodes[0]),
-                    )));
+                    self.survey(&mut cx);
                 }
             },
             Stage::Removing(task) if task.is_finished() => {

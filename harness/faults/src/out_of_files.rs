@@ -37,11 +37,7 @@ impl Fault for OutOfFiles {
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(
-        spec: &ProcessSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 

@@ -7,7 +7,6 @@
 //! the name `swizzle`.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use cluster::DroppedPackets;
 use plan::configuration;
@@ -101,12 +100,7 @@ impl Fault for Partition {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &PartitionSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+    fn validate(spec: &PartitionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let PartitionSpec { shapes, groups, primaries_of, nodes, .. } = spec;
         spec.selection().validate("shapes", suite, at)?;
         let selects_links =
@@ -117,12 +111,10 @@ impl Fault for Partition {
         }
         if let Some(key) = primaries_of {
             if selects_links {
-                return Err(ValidationError::at(
-                    at,
-                    "takes shapes, groups, nodes or primaries-of, not several of them",
-                ));
+                let message = "takes shapes, groups, nodes or primaries-of, not several of them";
+                return Err(ValidationError::at(at, message));
             }
-            let at = below("primaries-of");
+            let at = [at, &["primaries-of".into()]].concat();
             if !suite.cluster.supports(Capability::Placement) {
                 return Err(ValidationError::at(&at, lacks(suite, Capability::Placement)));
             }
@@ -136,24 +128,15 @@ impl Fault for Partition {
         Ok(())
     }
 
-    fn draw(
-        spec: &PartitionSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &PartitionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
-        let all = spec
-            .selection()
-            .subset(cx.suite, cx.follows_leader)
-            .unwrap_or_else(|| cx.suite.node_names());
+        let subset = spec.selection().subset(cx.suite, cx.follows_leader);
+        let all = subset.unwrap_or_else(|| cx.suite.node_names());
         if let Some(key) = primaries_of {
             let configuration = configuration::at(cx.suite, cx.planned, cx.window.at);
-            let primaries = cx
-                .suite
-                .cluster
-                .target()
-                .keyspaces()
-                .map_or_default(|it| it.primaries(&configuration, key));
+            let target = cx.suite.cluster.target();
+            let primaries =
+                target.keyspaces().map_or_default(|it| it.primaries(&configuration, key));
             return vec![cx.whole(spec.direction.between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
@@ -167,8 +150,8 @@ impl Fault for Partition {
 
     fn describe_options(spec: &PartitionSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: !(!spec.shapes.contains(&Shape::Swizzle)
-                && spec.selection().draws_around_leader()),
+            selects_leader_alone: spec.shapes.contains(&Shape::Swizzle)
+                || !spec.selection().draws_around_leader(),
             // A data centre stays the same, also while it has no members.
             affects_any: Some(
                 spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre),
@@ -183,7 +166,7 @@ impl Fault for Partition {
         }
     }
 
-    fn validate_act(act: &Grudge, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate_act(act: &Grudge, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if act.is_empty() { Err(ValidationError::at(at, "blocks no links")) } else { Ok(()) }
     }
 
@@ -210,6 +193,7 @@ impl Nemesis for Partition {
     }
 }
 
+/// Records the packets that `links` have dropped between two readings of the counters.
 pub(super) fn note_dropped(
     links: &Grudge,
     before: &DroppedPackets,

@@ -10,7 +10,7 @@ use plan::fault::links::{LinkSelection, Shape};
 use plan::grudge::Grudge;
 use rand::seq::IndexedRandom;
 
-use super::partition::note_dropped;
+use super::partition::{Partition, note_dropped};
 use super::prelude::*;
 
 fault_options! {
@@ -65,21 +65,14 @@ impl Fault for PortPartition {
                clients are not affected. Needs Linux 5.13.",
         evidence: "packets dropped, by directed link",
         example: "port-partition: { port: 7001, every: 2s, lasting: 1s }",
-        nodes_help: super::partition::Partition::INFO.nodes_help,
+        nodes_help: Partition::INFO.nodes_help,
         tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts, FaultTag::NeedsNamespaces],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &PortPartitionSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &PortPartitionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         if spec.shapes.contains(&Shape::Swizzle) {
-            return Err(ValidationError::at(
-                &[at, &["shapes".into()]].concat(),
-                "only `partition` has the shape swizzle",
-            ));
+            return Err(invalid_key(at, "shapes", "only `partition` has the shape swizzle"));
         }
         spec.selection().validate("shapes", suite, at)
     }
@@ -88,7 +81,7 @@ impl Fault for PortPartition {
         spec: &PortPartitionSpec,
         cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    ) -> TimedActs<Self> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), cx, rng);
         vec![cx.whole(PortPartitionAct { links, port: spec.port })]
     }
@@ -117,17 +110,11 @@ impl Nemesis for PortPartition {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let PortPartitionAct { links, port } = &self.0;
-        note_dropped(
-            links,
-            &DroppedPackets::new(),
-            &cx.cluster.links().unblock_port(cx.fault, links)?,
-            cx.evidence,
-        );
+        let dropped = cx.cluster.links().unblock_port(cx.fault, links)?;
+        note_dropped(links, &DroppedPackets::new(), &dropped, cx.evidence);
         if !cx.evidence.shows_effect() {
-            cx.evidence.note(
-                checker::FaultWindow::REASON,
-                format!("the nodes sent each other nothing on port {port}"),
-            );
+            let why = format!("the nodes sent each other nothing on port {port}");
+            cx.evidence.note(FaultWindow::REASON, why);
         }
         Ok(Healed::Over)
     }

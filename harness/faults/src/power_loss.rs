@@ -39,11 +39,7 @@ impl Fault for PowerLoss {
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(
-        spec: &ProcessSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_group(cx, rng, |nodes| nodes)
     }
 

@@ -1,7 +1,10 @@
-//! The names that nearly every fault needs.
+//! The names and small functions that most faults need.
+
+pub use std::time::Duration;
 
 pub use anyhow::Result;
 pub use async_trait::async_trait;
+pub use checker::FaultWindow;
 pub use plan::fault::{
     Act, ActInfo, Affected, AtOnce, CommonOptions, DrawContext, ExploredForm, Fault, FaultInfo,
     FaultSpec, FaultTag, MembershipSnapshot, NodeSelection, OptionsInfo, ProcessSpec, Targeting,
@@ -17,3 +20,21 @@ pub use run::nemesis::fault::{
 };
 pub use schemars::JsonSchema;
 pub use serde::{Deserialize, Serialize};
+
+/// What [`Fault::draw`] returns: the acts of the fault `F` in one window of time.
+pub type TimedActs<F> = Vec<TimedAct<<F as Fault>::Act>>;
+
+/// The result of validating options or an act.
+pub type ValidationResult = Result<(), ValidationError>;
+
+/// Returns an error for `key` of the fault whose path in the file is `at`.
+pub fn invalid_key(at: &[PathSegment], key: &str, message: impl Into<String>) -> ValidationError {
+    ValidationError::at(&[at, &[key.into()]].concat(), message)
+}
+
+/// Kills `node`, records its exit as evidence, and returns whether it was running.
+pub async fn kill_node(cx: &mut FaultContext<'_>, node: &str) -> Result<bool> {
+    let exit = cx.cluster.kill(&[node.to_owned()]).await?.into_values().next().flatten();
+    cx.evidence.note("exit", exit.map_or_else(|| NOT_RUNNING.to_owned(), |it| it.to_string()));
+    Ok(exit.is_some())
+}

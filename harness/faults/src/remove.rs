@@ -24,23 +24,14 @@ impl Fault for Remove {
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
         offers: &[("remove", 12, "at: 500ms, lasting: 8s")],
-        ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &MemberSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_two_copies(suite)
     }
 
-    fn draw(
-        spec: &MemberSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 

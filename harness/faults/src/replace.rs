@@ -1,6 +1,6 @@
 //! Kills a member, deletes its data, and lets a spare node take its place.
 
-use std::{fmt, slice};
+use std::slice;
 
 use itertools::Itertools as _;
 use plan::fault::members::keeps_majority;
@@ -16,12 +16,6 @@ pub struct Replacement {
     pub lost: Vec<String>,
     /// The first spare node of these with which all keys keep their number of replicas.
     pub by: Vec<String>,
-}
-
-impl fmt::Display for Replacement {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} by {}", self.lost.join(" or "), self.by.join(" or "))
-    }
 }
 
 affects!(Replacement.lost);
@@ -45,24 +39,15 @@ impl Fault for Replace {
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("replace", 12, "at: 500ms, lasting: 6s")],
-        ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &MemberSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)?;
         membership::require_two_copies(suite)
     }
 
-    fn draw(
-        spec: &MemberSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         membership::draw_change(&spec.nodes, cx, rng, |lost, rng| Replacement {
             lost,
             by: shuffled(&cx.suite.node_names(), rng),
@@ -83,13 +68,12 @@ impl Fault for Replace {
     }
 
     fn describe_act(act: &Replacement) -> ActInfo {
-        ActInfo { nodes: [&act.lost[..], &act.by].concat(), ..ActInfo::new(act, act.to_string()) }
+        let summary = format!("{} by {}", act.lost.join(" or "), act.by.join(" or "));
+        ActInfo { nodes: [&act.lost[..], &act.by].concat(), ..ActInfo::new(act, summary) }
     }
 
     fn nemesis(act: Replacement) -> MembershipChange {
-        MembershipChange::new(Change::Join {
-            node: act.by[0].clone(),
-            replaces: Some(act.lost[0].clone()),
-        })
+        let replaces = Some(act.lost[0].clone());
+        MembershipChange::new(Change::Join { node: act.by[0].clone(), replaces })
     }
 }

@@ -5,7 +5,6 @@
 //! so before each round one receiver stops reading for a moment.
 
 use std::num::NonZeroU16;
-use std::time::Duration;
 
 use itertools::Itertools as _;
 use plan::fault::links::{LinkSelection, describe_links};
@@ -83,11 +82,7 @@ impl Fault for Reset {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ResetSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &ResetSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         spec.selection().validate("shapes", suite, at)
     }
 
@@ -95,20 +90,14 @@ impl Fault for Reset {
         OptionsInfo { reaches_clients: spec.clients, ..OptionsInfo::default() }
     }
 
-    fn draw(
-        spec: &ResetSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ResetSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let links = spec.selection().draw(None, cx, rng);
         vec![cx.whole(ResetAct { links, port: spec.port })]
     }
 
     fn describe_act(act: &ResetAct) -> ActInfo {
-        ActInfo::new(
-            act,
-            describe_links(&act.links) + &act.port.map_or_default(|port| format!(", port {port}")),
-        )
+        let port = act.port.map_or_default(|port| format!(", port {port}"));
+        ActInfo::new(act, describe_links(&act.links) + &port)
     }
 
     fn nemesis(act: ResetAct) -> Reset {
@@ -151,10 +140,8 @@ impl Nemesis for Reset {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if self.total.connections == 0 {
-            cx.evidence.note(
-                checker::FaultWindow::REASON,
-                "the nodes had no matching TCP connection to reset",
-            );
+            cx.evidence
+                .note(FaultWindow::REASON, "the nodes had no matching TCP connection to reset");
         } else if self.total.discarded_bytes == 0 {
             cx.evidence.note_unchecked(
                 "whether nodes resend lost data: a `reset` hit only idle connections",

@@ -1,9 +1,7 @@
 //! Rolling restarts: nodes are shut down and started again, one after the other, as in an upgrade.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
-use checker::FaultWindow;
 use cluster::catch_up;
 use cluster::tasks::{JoinHandle, spawn};
 use itertools::Itertools as _;
@@ -34,17 +32,10 @@ pub struct Restart {
     pub program: Option<String>,
 }
 
-/// Shows the nodes in their order: `n2, n1, n3`.
-impl fmt::Display for Restart {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.nodes.join(", "))?;
-        self.program.as_ref().map_or(Ok(()), |program| write!(f, " with {program}"))
-    }
-}
-
 affects!(Restart.nodes);
 
 /// A rolling restart.
+#[derive(Default)]
 pub struct RollingRestart {
     /// The nodes that have yet to be restarted, the next one last.
     pending: Vec<String>,
@@ -84,40 +75,25 @@ impl Fault for RollingRestart {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &RestartSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &RestartSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
     }
 
-    fn validate_act(
-        act: &Restart,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(act: &Restart, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let at = &[at, &["program".into()]].concat();
         if act.program.is_none() {
             return Ok(());
         }
-        suite
-            .cluster
-            .target()
-            .validate_upgrade(&act.nodes)
-            .map_err(|why| ValidationError::at(at, why))?;
+        let target = suite.cluster.target();
+        target.validate_upgrade(&act.nodes).map_err(|why| ValidationError::at(at, why))?;
         if suite.cluster.supports(Capability::Upgrade) {
             return Ok(());
         }
         Err(ValidationError::at(at, lacks(suite, Capability::Upgrade)))
     }
 
-    fn draw(
-        spec: &RestartSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let nodes =
             shuffled(&ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(cx, rng), rng);
         if nodes.is_empty() {
@@ -131,23 +107,13 @@ impl Fault for RollingRestart {
     }
 
     fn describe_act(act: &Restart) -> ActInfo {
-        ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.to_string()) }
+        let with = act.program.as_ref().map_or_default(|program| format!(" with {program}"));
+        ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.nodes.join(", ") + &with) }
     }
 
     fn nemesis(act: Restart) -> RollingRestart {
-        let Restart { nodes: mut pending, program } = act;
-        pending.reverse();
-        let (last, waits_for) = (None, watch::Sender::default());
-        RollingRestart {
-            pending,
-            program,
-            stopping: None,
-            last,
-            waits_for,
-            exits: BTreeMap::new(),
-            recovery_ms: BTreeMap::new(),
-            executables: BTreeMap::new(),
-        }
+        let pending = act.nodes.into_iter().rev().collect();
+        RollingRestart { pending, program: act.program, ..RollingRestart::default() }
     }
 }
 
@@ -200,9 +166,7 @@ impl RollingRestart {
             None => cx.evidence.set_effective(true),
         }
         let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
-        let health = spawn(async move {
-            catch_up::until_healthy(&name, &nodes, &waits_for).await;
-        });
+        let health = spawn(async move { catch_up::until_healthy(&name, &nodes, &waits_for).await });
         self.last = Some(Restarted { node, at, health });
         Ok(())
     }

@@ -1,7 +1,5 @@
 //! Gives a member of the running cluster another share of the ring.
 
-use std::fmt;
-
 use plan::configuration::WEIGHT_MAX;
 use rand::RngExt;
 
@@ -31,12 +29,6 @@ pub struct Reweighing {
     pub weight: u32,
 }
 
-impl fmt::Display for Reweighing {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} weight={}", self.nodes.join(" or "), self.weight)
-    }
-}
-
 affects!(Reweighing.nodes);
 
 pub struct Reweigh;
@@ -56,27 +48,18 @@ impl Fault for Reweigh {
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
-        ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ReweighSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(ValidationError::at(&[at, &["weight".into()]].concat(), message));
+            return Err(invalid_key(at, "weight", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &ReweighSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ReweighSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, rng| {
             let drawn = rng.random_range(WEIGHTS);
             Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) }
@@ -94,7 +77,7 @@ impl Fault for Reweigh {
     }
 
     fn describe_act(act: &Reweighing) -> ActInfo {
-        ActInfo::new(act, act.to_string())
+        ActInfo::new(act, format!("{} weight={}", act.nodes.join(" or "), act.weight))
     }
 
     fn nemesis(act: Reweighing) -> MembershipChange {

@@ -32,15 +32,11 @@ impl Fault for Rollback {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(
-        spec: &ProcessSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 
@@ -75,21 +71,18 @@ impl Nemesis for Rollback {
         Ok(())
     }
 
-    async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
+    async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if self.stage != Stage::Copied {
             return Ok(Healed::Over);
         }
-        let node = from_ref(&self.node);
-        let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
-            cx.evidence.note("exit", NOT_RUNNING);
+        if !kill_node(&mut cx, &self.node).await? {
             return Ok(Healed::Over);
-        };
-        cx.evidence.note("exit", exit.to_string());
+        }
         let changed = cx.cluster.disk(&self.node)?.roll_back()?;
         cx.evidence.set_effective(changed > 0);
         cx.evidence.note("files rolled back", changed);
         self.stage = Stage::Restored;
-        Healed::restart(node, cx.cluster).await
+        Healed::restart(from_ref(&self.node), cx.cluster).await
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {

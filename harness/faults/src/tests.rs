@@ -1,7 +1,6 @@
 //! Tries every fault with every selector, on a target that has every capability.
 
 use std::sync::Once;
-use std::time::Duration;
 
 use bundled::Bundled;
 use itertools::Itertools as _;
@@ -182,7 +181,7 @@ fn affected(act: &Act, suite: &Suite) -> Vec<String> {
         return scenario.nodes.clone();
     }
     let (Some(links), all) = (&act.links, suite.node_names()) else {
-        return act.subjects.to_vec();
+        return act.subjects.clone();
     };
     all.iter()
         .filter(|node| all.iter().all(|it| it == *node || links.cuts(node, it)))

@@ -43,15 +43,11 @@ impl Fault for Wipe {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         ProcessSpec::validate_disk_loss(suite, at)
     }
 
-    fn draw(
-        spec: &ProcessSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 
@@ -62,11 +58,8 @@ impl Fault for Wipe {
 
 #[async_trait]
 impl Nemesis for Wipe {
-    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let exit = cx.cluster.kill(&self.node).await?.pop_first().and_then(|(_, exit)| exit);
-        self.has_killed = exit.is_some();
-        let outcome = exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string());
-        cx.evidence.note("exit", outcome);
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
+        self.has_killed = kill_node(&mut cx, &self.node[0]).await?;
         if self.has_killed {
             let erased = cx.cluster.disk(&self.node[0])?.erase()?;
             cx.evidence.set_effective(erased.files > 0);

@@ -7,7 +7,6 @@ mod options;
 
 use std::marker::PhantomData;
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use cluster::Cluster;
@@ -165,20 +164,16 @@ impl<T: CustomFault> Fault for Custom<T> {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CustomSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(spec: &CustomSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         options::parse::<T>(&spec.options, at).map(drop)
     }
 
-    fn draw(
-        spec: &CustomSpec,
-        cx: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<CustomAct>> {
+    fn draw(spec: &CustomSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.process()
             .draw_group(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
-    fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         options::parse::<T>(&act.options, at).map(drop)
     }
 
@@ -223,9 +218,8 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
         let fault = options::parse(options, &[T::NAME.into()]).map_err(|it| anyhow!("{it}"))?;
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes, cluster: cx.cluster };
-        cx.evidence.merge(
-            Self::with_timeout("inject", limit, self.fault.insert(fault).inject(injection)).await?,
-        );
+        let call = self.fault.insert(fault).inject(injection);
+        cx.evidence.merge(Self::with_timeout("inject", limit, call).await?);
         Ok(())
     }
 

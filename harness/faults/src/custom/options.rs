@@ -18,10 +18,8 @@ pub(super) fn parse<T: DeserializeOwned>(
 ) -> Result<T, ValidationError> {
     let mut parser = Parser { options, key: None };
     T::deserialize(&mut parser).map_err(|error| {
-        ValidationError::at(
-            &[at, parser.key.map(PathSegment::from).as_slice()].concat(),
-            error.to_string(),
-        )
+        let key = parser.key.map(PathSegment::from);
+        ValidationError::at(&[at, key.as_slice()].concat(), error.to_string())
     })
 }
 

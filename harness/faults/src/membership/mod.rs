@@ -29,9 +29,7 @@ mod planning;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use checker::FaultWindow;
-use cluster::members;
-use cluster::members::{MemberState, MembershipSurvey, NodeProbes};
+use cluster::members::{self, MemberState, MembershipSurvey, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 use plan::grudge::Grudge;
 pub(super) use plan::targets::membership::Change;
@@ -114,9 +112,14 @@ impl MembershipChange {
     }
 
     fn survey(&mut self, cx: &mut FaultContext<'_>) {
-        self.stage = Stage::Surveying(spawn(survey_before_change(
-            cx.cluster.members().peers_of(self.change.node()),
-        )));
+        let nodes = cx.cluster.members().peers_of(self.change.node());
+        self.stage = Stage::Surveying(spawn(survey_before_change(nodes)));
+    }
+
+    /// Whether `survey` lists exactly the nodes of the group that are not spares.
+    fn lists_members(&self, survey: &MembershipSurvey, cx: &mut FaultContext<'_>) -> bool {
+        let peers = cx.cluster.members().peers_of(self.change.node());
+        peers.keys().filter(|it| !cx.cluster.is_spare(it)).eq(survey.latest.members.keys())
     }
 
     /// Begins the change, now that the state before it is known.
@@ -250,14 +253,7 @@ impl Nemesis for MembershipChange {
             Stage::Surveying(task) if task.is_finished() => match task.await? {
                 // A wrong `list` command must not pass for a completed change.
                 Ok(before)
-                    if before.latest.lacks_epoch
-                        && !cx
-                            .cluster
-                            .members()
-                            .peers_of(self.change.node())
-                            .keys()
-                            .filter(|it| !cx.cluster.is_spare(it))
-                            .eq(before.latest.members.keys()) =>
+                    if before.latest.lacks_epoch && !self.lists_members(&before, &mut cx) =>
                 {
                     let listed: Vec<_> = before.latest.members.keys().collect();
                     self.waits_for.send_replace(format!(

@@ -27,20 +27,17 @@ pub(crate) fn validate_nodes(
     nodes: &[String],
     suite: &Suite,
     at: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let groups = suite.groups();
     let can_change =
         |node: &String| groups.iter().any(|it| it.changes_members && it.contains(node));
     if nodes.is_empty() || nodes.iter().any(can_change) {
         return Ok(());
     }
-    Err(ValidationError::at(
-        &[at, &["nodes".into()]].concat(),
-        "selects only nodes whose role has no `membership`",
-    ))
+    Err(invalid_key(at, "nodes", "selects only nodes whose role has no `membership`"))
 }
 
-pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> ValidationResult {
     if suite.cluster.spares == 0 {
         let message = "needs a spare node";
         return Err(ValidationError::at(at, message).help("add to the cluster: spares: 1"));
@@ -49,7 +46,7 @@ pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> Result<(), Val
 }
 
 /// Refuses a keyspace in which one member may hold all copies of an acknowledged write.
-pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
+pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let keeps_one = |keyspace: &&String| {
         suite.cluster.supports(Capability::Placement)
