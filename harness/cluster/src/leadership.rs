@@ -118,10 +118,7 @@ impl Cluster {
 
     /// Returns the nodes that claimed to lead when they last answered.
     pub fn last_known_leaders(&self) -> impl Iterator<Item = &String> {
-        self.nodes
-            .iter()
-            .filter(|(name, node)| node.probe.journal.leads(name))
-            .map(|(name, _)| name)
+        self.nodes.keys().filter(|name| self.nodes[*name].probe.journal.leads(name))
     }
 
     /// Records leader changes until the result is dropped.

@@ -24,7 +24,7 @@ mod node;
 pub mod off_disk;
 pub mod probe;
 pub mod quiescence;
-pub(crate) mod restarts;
+mod restarts;
 pub mod space;
 pub mod stall_watch;
 mod startup;
@@ -37,7 +37,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 pub use disks::Disk;
 use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -45,7 +45,7 @@ pub use instance::DataLocation;
 pub use links::{HeldPackets, Links};
 pub use maintenance::StartOutcome;
 pub use node::has_fatal_signal;
-use node::{Node, Stopping};
+use node::{Node, NodeRunner, Stopping};
 use plan::Plan;
 use plan::suite::Timeouts;
 use plan::targets::{NodeGroup, ResolvedTarget};
@@ -53,9 +53,13 @@ use results::events::EventKind;
 use sandbox::process::{ExitEvidence, StateEvidence};
 use workloads::antithesis::Assertions;
 
-use crate::instance::{MachineRequest, ProcessOrder};
+use crate::clocks::Clock;
+use crate::hosts::Agent;
+use crate::instance::{Instance, MachineRequest, ProcessOrder};
+use crate::members::{MemberState, Members};
 pub use crate::network::{DroppedPackets, LinkStatistics};
 use crate::probe::Probe;
+use crate::space::SpaceWatch;
 use crate::starvation::CpuWaitSample;
 use crate::tasks::join_all;
 
@@ -63,6 +67,9 @@ use crate::tasks::join_all;
 const READY_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
 /// A leader stops after its followers. Otherwise it may pick one as its successor, and wait for it in vain.
 const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
+
+/// How the process of each node ended. `None`: it was not running.
+pub type Exits = BTreeMap<String, Option<ExitEvidence>>;
 
 /// The nodes under test. It controls their processes, and hands out their [links](Cluster::links) and
 /// [disks](Cluster::disk).
@@ -82,7 +89,7 @@ pub struct Cluster {
     records_events: bool,
     /// The nodes that had a disk fault, and were not seen to recover from a file outside their disk.
     pub watched_disks: BTreeSet<String>,
-    pub space: space::SpaceWatch,
+    pub space: SpaceWatch,
 }
 
 /// A node that ended by itself.
@@ -129,12 +136,12 @@ impl Cluster {
         Ok(Disk { plan: self.plan.clone(), node: self.node(name)? })
     }
 
-    pub fn clock(&mut self, name: &str) -> Result<clocks::Clock<'_>> {
-        self.node(name).map(clocks::Clock)
+    pub fn clock(&mut self, name: &str) -> Result<Clock<'_>> {
+        self.node(name).map(Clock)
     }
 
-    pub fn members(&mut self) -> members::Members<'_> {
-        members::Members(self)
+    pub fn members(&mut self) -> Members<'_> {
+        Members(self)
     }
 
     /// Returns the nodes that get faults.
@@ -148,45 +155,33 @@ impl Cluster {
 
     /// Returns whether a node is no member, and does not run.
     pub fn is_spare(&self, name: &str) -> bool {
-        self.nodes
-            .get(name)
-            .is_some_and(|node| matches!(node.state, members::MemberState::Spare(_)))
+        self.nodes.get(name).is_some_and(|node| matches!(node.state, MemberState::Spare(_)))
     }
 
     pub fn node(&mut self, name: &str) -> Result<&mut Node> {
         self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
     }
 
-    pub fn local_instance(&mut self, name: &str) -> Result<&mut instance::Instance> {
+    pub fn local_instance(&mut self, name: &str) -> Result<&mut Instance> {
         match &mut self.node(name)?.runner {
-            node::NodeRunner::Local(instance) => Ok(instance),
-            node::NodeRunner::Remote(_) => anyhow::bail!("node {name} runs on another host"),
+            NodeRunner::Local(instance) => Ok(instance),
+            NodeRunner::Remote(_) => bail!("node {name} runs on another host"),
         }
     }
 
     /// Kills nodes (SIGKILL), all before waiting for any of them. Returns how each ended, and
     /// `None` for nodes that had ended by themselves, and were not about to restart. Restart policies are suspended until
     /// [`Cluster::restart`].
-    pub async fn kill(
-        &mut self,
-        names: &[String],
-    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+    pub async fn kill(&mut self, names: &[String]) -> Result<Exits> {
         self.kill_by(ProcessOrder::Kill, names).await
     }
 
     /// Kills nodes as [`Cluster::kill`] does, and interrupts their fsyncs.
-    pub async fn power_off(
-        &mut self,
-        names: &[String],
-    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+    pub async fn power_off(&mut self, names: &[String]) -> Result<Exits> {
         self.kill_by(ProcessOrder::PowerOff, names).await
     }
 
-    async fn kill_by(
-        &mut self,
-        order: ProcessOrder,
-        names: &[String],
-    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+    async fn kill_by(&mut self, order: ProcessOrder, names: &[String]) -> Result<Exits> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let kills = selected.map(|(name, node)| async {
@@ -246,13 +241,13 @@ impl Cluster {
     }
 
     /// Returns the agents of the nodes on other machines.
-    pub fn agents(&self) -> Vec<hosts::Agent> {
+    pub fn agents(&self) -> Vec<Agent> {
         self.links.network.agents()
     }
 
     /// Returns a future that ends with the cause when a host is lost, and never otherwise.
     pub fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
-        let losses = self.agents().into_iter().map(hosts::Agent::lost);
+        let losses = self.agents().into_iter().map(Agent::lost);
         let mut losses: FuturesUnordered<_> = losses.collect();
         async move {
             let Some(loss) = losses.next().await else { return pending().await };

@@ -13,7 +13,7 @@ use sandbox::network::nftables::Firewall;
 
 use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
-use super::network::{DroppedPackets, LinkStatistics, Network};
+use super::network::{DroppedPackets, LinkStatistics, Network, check_on_relays};
 
 /// The number under which fenced nodes are partitioned. No fault has it.
 const FENCE: u64 = u64::MAX;
@@ -195,7 +195,7 @@ impl Links {
     /// Refuses a fault that this network cannot produce.
     pub fn check_support(&self, act: &Act) -> Result<()> {
         match self.network {
-            Network::Relays(_) => super::network::check_on_relays(act, "the fault"),
+            Network::Relays(_) => check_on_relays(act, "the fault"),
             _ => Ok(()),
         }
     }

@@ -7,8 +7,8 @@ use anyhow::{Context, Result};
 use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
-use super::Cluster;
 use super::node::{Node, PANIC_EXIT_CODE};
+use super::{Cluster, Exits};
 use crate::tasks::join_all;
 
 /// How long a node may take to accept or refuse a disk. After that the run continues without the
@@ -32,10 +32,7 @@ pub enum StartOutcome {
 impl Cluster {
     /// Stops nodes with their stop signal, all at the same time. Returns how each ended, and `None` for nodes
     /// that were not running.
-    pub async fn stop_in_order(
-        &mut self,
-        names: &[String],
-    ) -> Result<BTreeMap<String, Option<ExitEvidence>>> {
+    pub async fn stop_in_order(&mut self, names: &[String]) -> Result<Exits> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let stops =

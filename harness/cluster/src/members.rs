@@ -137,12 +137,8 @@ impl Members<'_> {
     /// Makes spare nodes of those that were refused, and are not in `view`. The error names a node that is not in it,
     /// but still runs.
     pub fn dismiss_refused(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
-        for (name, node) in self
-            .0
-            .nodes
-            .iter_mut()
-            .filter(|(name, _)| group.contains(name) && !view.has_member(name))
-        {
+        let is_absent = |name: &str| group.contains(name) && !view.has_member(name);
+        for (name, node) in self.0.nodes.iter_mut().filter(|(name, _)| is_absent(name)) {
             match node.state {
                 MemberState::Joining(Some(_)) => node.state = MemberState::Spare(None),
                 MemberState::Joining(None) => return Err(format!("{name} has yet to join")),
@@ -257,22 +253,12 @@ pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<
         subject != Some(name.as_str()) || !view.as_ref().is_ok_and(|it| it.lacks_epoch)
     });
     let trusted: Vec<_> = trusted.map(|(_, view)| view).collect();
-    let votes = |view: &View| {
-        trusted
-            .iter()
-            .copied()
-            .flatten()
-            .filter(|it| it.lacks_epoch && it.has_same_members(view))
-            .count()
-    };
-    let latest = trusted
-        .iter()
-        .copied()
-        .max_by_key(|view| view.as_ref().ok().map(|it| (it.epoch, votes(it))));
-    let latest = latest
-        .ok_or_else(|| anyhow!("there is no other member"))?
-        .clone()
-        .map_err(|why| anyhow!(why))?;
+    let without_epoch = || trusted.iter().copied().flatten().filter(|it| it.lacks_epoch);
+    let votes = |view: &View| without_epoch().filter(|it| it.has_same_members(view)).count();
+    let latest =
+        trusted.iter().max_by_key(|view| view.as_ref().ok().map(|it| (it.epoch, votes(it))));
+    let latest = latest.copied().ok_or_else(|| anyhow!("there is no other member"))?;
+    let latest = latest.clone().map_err(|why| anyhow!(why))?;
     Ok(MembershipSurvey { latest, views })
 }
 
@@ -292,11 +278,8 @@ impl MembershipSurvey {
             return Err(format!("a membership change is in progress (phase `{phase}`)"));
         }
         members.keys().try_for_each(|name| {
-            let view = self
-                .views
-                .get(name)
-                .ok_or_else(|| format!("{name} is not a node of this run"))?
-                .as_ref()?;
+            let view = self.views.get(name);
+            let view = view.ok_or_else(|| format!("{name} is not a node of this run"))?.as_ref()?;
             if view.epoch != *epoch {
                 return Err(format!(
                     "{name} uses the cluster map of epoch {}, not {epoch}",

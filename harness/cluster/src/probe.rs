@@ -30,6 +30,11 @@ pub struct Probe {
 }
 
 impl Probe {
+    pub(crate) fn new(target: Arc<ResolvedTarget>, node: NodeContext) -> Probe {
+        let (journal, is_stopping, after_start, health_timeout) = Default::default();
+        Probe { target, node: Arc::new(node), journal, is_stopping, after_start, health_timeout }
+    }
+
     /// Returns an error unless the node serves clients.
     pub async fn answers(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
@@ -121,9 +126,7 @@ impl Probe {
         let result = tokio::time::timeout(limit, call).await;
         result.with_context(|| format!("no answer within {limit:?} (`timeouts.command`)"))?
     }
-}
 
-impl Probe {
     /// For tests: returns the probe of a local node of which only the address is known.
     pub fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
         let target = Arc::new(ResolvedTarget::new(target, &[address.to_string()]));
@@ -146,13 +149,6 @@ impl Probe {
             timeouts,
             machine,
         };
-        Probe {
-            target,
-            node: Arc::new(node),
-            journal: Journal::default(),
-            is_stopping: Arc::default(),
-            after_start: AfterStart::default(),
-            health_timeout: Duration::ZERO,
-        }
+        Probe::new(target, node)
     }
 }

@@ -51,6 +51,7 @@ fn is_out_of_space(error: &io::Error) -> bool {
 }
 
 /// Watches the disk with the run directory.
+#[derive(Default)]
 pub struct SpaceWatch {
     directory: PathBuf,
     checked_at: Option<Instant>,
@@ -61,12 +62,7 @@ pub struct SpaceWatch {
 
 impl SpaceWatch {
     pub(super) fn new(directory: &Path) -> SpaceWatch {
-        SpaceWatch {
-            directory: directory.to_owned(),
-            checked_at: None,
-            log_lengths: BTreeMap::new(),
-            full: None,
-        }
+        SpaceWatch { directory: directory.to_owned(), ..SpaceWatch::default() }
     }
 
     /// Returns what has ended the run, if it was this disk.
@@ -78,11 +74,8 @@ impl SpaceWatch {
     fn free_bytes(&self) -> Option<u64> {
         let disk = statvfs(&self.directory).ok().filter(|it| it.blocks() > 0)?;
         let lacks_inodes = disk.files() > 0 && disk.files_available() == 0;
-        Some(if lacks_inodes {
-            0
-        } else {
-            disk.blocks_available().saturating_mul(disk.fragment_size())
-        })
+        let bytes = disk.blocks_available().saturating_mul(disk.fragment_size());
+        Some(if lacks_inodes { 0 } else { bytes })
     }
 
     /// Root can use blocks that do not count as free, so only a write can tell.
@@ -126,11 +119,9 @@ impl Cluster {
         // A node may log the error that a fault has injected into its peer.
         let is_injected =
             self.nodes.values_mut().any(|it| it.hits().is_ok_and(|hits| hits.full > 0));
+        let free_mib = free_bytes >> 20;
         (!is_injected).then(|| {
-            format!(
-                "{reporter} has logged that it has no space, and {} MiB are free",
-                free_bytes >> 20
-            )
+            format!("{reporter} has logged that it has no space, and {free_mib} MiB are free")
         })
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,12 +20,12 @@ use workloads::Driver;
 
 use super::hosts::NodeCall;
 use super::instance::{Instance, MachineRequest, disk_of, own_program, write_file};
-use super::life_cycle::AfterStart;
 use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
 use super::node::{Node, NodeRunner, instance_setup};
 use super::probe::Probe;
+use super::space::SpaceWatch;
 use super::{Cluster, Links, catch_up};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
@@ -60,7 +61,7 @@ impl Cluster {
             timeouts,
             records_events,
             watched_disks: BTreeSet::new(),
-            space: super::space::SpaceWatch::new(directory.path()),
+            space: SpaceWatch::new(directory.path()),
         };
         let mut launches = Vec::new();
         for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {
@@ -192,10 +193,9 @@ impl Cluster {
         fatal_patterns(&launch.fail_on_log).with_context(error_context)?;
         let setup = instance_setup(plan, &probe, launch.clone()).with_context(error_context)?;
         let runner = if let Network::Hosts(hosts) = &self.links.network {
-            setup
-                .files
-                .iter()
-                .try_for_each(|(file, text)| write_file(&directory.join(file), text))?;
+            for (file, text) in &setup.files {
+                write_file(&directory.join(file), text)?;
+            }
             hosts.agent(name).ask::<()>(NodeCall::Create(Box::new(setup))).await?;
             NodeRunner::Remote(hosts.agent(name).clone())
         } else {
@@ -213,16 +213,11 @@ impl Cluster {
 
     /// Mounts the node's image, if it has one.
     fn mount_image(&self, node: &NodeContext, launch: &Launch) -> Result<Option<Rootfs>> {
-        let NodeGroup { image: Some(image), volume, .. } = node.group() else {
-            return Ok(None);
-        };
-        let network = self
-            .links
-            .network
-            .namespace(&node.name)
-            .context("an image needs network namespaces")?;
+        let NodeGroup { image: Some(image), volume, .. } = node.group() else { return Ok(None) };
+        let network = self.links.network.namespace(&node.name);
+        let network = network.context("an image needs network namespaces")?;
         let container = launch.container.as_ref();
-        let std::net::IpAddr::V4(address) = node.address.ip() else { bail!("an image needs IPv4") };
+        let IpAddr::V4(address) = node.address.ip() else { bail!("an image needs IPv4") };
         let guest = Guest {
             name: container.map_or(&node.name, |it| &it.hostname).clone(),
             options: container.map(|it| it.options.clone()),
@@ -245,11 +240,11 @@ impl Cluster {
         } else {
             (Machine::Local, local_home.clone(), own_program()?)
         };
-        let target = Arc::clone(&self.target);
+
         let group = |node: &str| self.all_groups.iter().find(|it| it.contains(node));
         let port = |node: &str| group(node).and_then(|it| it.port).unwrap_or(DEFAULT_PORT);
         let interactive_port =
-            target.info.interactive_port.filter(|_| plan.live_scenario().is_some());
+            self.target.info.interactive_port.filter(|_| plan.live_scenario().is_some());
         let address = |node: &str| match self.links.network {
             Network::Namespaces(_) if let Some(port) = interactive_port => {
                 (self.links.network.ip(node), port).into()
@@ -283,13 +278,6 @@ impl Cluster {
             timeouts: self.timeouts,
             machine: Arc::new(machine),
         };
-        Ok(Probe {
-            target,
-            node: Arc::new(node),
-            journal: Journal::default(),
-            is_stopping: Arc::default(),
-            after_start: AfterStart::default(),
-            health_timeout: std::time::Duration::ZERO,
-        })
+        Ok(Probe::new(Arc::clone(&self.target), node))
     }
 }

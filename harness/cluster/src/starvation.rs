@@ -106,10 +106,8 @@ impl Starvation {
                 else {
                     continue;
                 };
-                self.nodes
-                    .entry(node.clone())
-                    .or_default()
-                    .add(waited.saturating_sub(*waited_before), interval);
+                let wait = self.nodes.entry(node.clone()).or_default();
+                wait.add(waited.saturating_sub(*waited_before), interval);
             }
         }
         self.last = Some((now, sample));

@@ -132,10 +132,8 @@ impl Hosts {
         let mut pairs = self.all.keys().array_combinations();
         let same = pairs.find(|[one, other]| self.address(one) == self.address(other));
         let Some([one, other]) = same else { return Ok(()) };
-        bail!(
-            "{one} and {other} both have the address {}; give each its `address`",
-            self.address(one)
-        )
+        let address = self.address(one);
+        bail!("{one} and {other} both have the address {address}; give each its `address`")
     }
 
     /// Refuses a host that is this machine, because its partitions would also cut off the clients.

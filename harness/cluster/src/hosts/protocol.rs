@@ -9,7 +9,7 @@
 //! agent sends the status of its node before each reply about it. So the status that the harness
 //! knows is never older than its last order.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -102,7 +102,7 @@ pub(crate) enum NodeCall {
     Order(ProcessOrder),
     /// Runs a command of the target, while other calls go on.
     Run {
-        environment: std::collections::BTreeMap<String, String>,
+        environment: BTreeMap<String, String>,
         words: Vec<String>,
         #[serde(rename = "patience")]
         timeout: Duration,

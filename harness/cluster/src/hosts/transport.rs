@@ -45,10 +45,8 @@ pub(super) struct Build {
 impl Build {
     pub(super) fn of_this_process() -> Result<Build> {
         let bytes = std::fs::read("/proc/self/exe").context("failed to read the schism binary")?;
-        Ok(Build {
-            name: format!("{}-{:032x}", env!("CARGO_PKG_VERSION"), xxh3_128(&bytes)),
-            bytes,
-        })
+        let name = format!("{}-{:032x}", env!("CARGO_PKG_VERSION"), xxh3_128(&bytes));
+        Ok(Build { name, bytes })
     }
 }
 

@@ -119,11 +119,8 @@ impl Instance {
                 let (first, arguments) =
                     command.split_first().context("the command has no program")?;
                 for program in program.iter().chain([first]) {
-                    ensure_installed(
-                        Path::new(program),
-                        self.rootfs.as_ref(),
-                        "Check `program` of the fault `restart`",
-                    )?;
+                    let remedy = "Check `program` of the fault `restart`";
+                    ensure_installed(Path::new(program), self.rootfs.as_ref(), remedy)?;
                 }
                 (self.start.program, self.start.arguments) = (first.into(), arguments.to_vec());
                 self.start.environment.extend(environment);

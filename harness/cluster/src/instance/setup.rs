@@ -62,16 +62,7 @@ impl Instance {
         network: Option<OwnedFd>,
         rootfs: Option<Rootfs>,
     ) -> Result<Instance> {
-        let NodeSetup {
-            name,
-            home,
-            start,
-            files,
-            controls,
-            has_clock_faults,
-            has_disk_faults,
-            records_disk,
-        } = setup;
+        let NodeSetup { name, home, start, files, controls, has_disk_faults, .. } = setup;
         if let FaultControls::Outside { program, remedy, .. } = &controls {
             [&start.program, program]
                 .into_iter()
@@ -85,7 +76,7 @@ impl Instance {
             footprint.ignore(file);
         }
         files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
-        let clock = has_clock_faults.then(|| create_clock(&home)).transpose()?;
+        let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let orders = has_disk_faults.then(|| home.join("disk-faults"));
         let silenced = network.as_ref().filter(|_| has_disk_faults);
         let silence = silenced.map(|it| Silence::prepare(it.as_fd()).map(Arc::new)).transpose()?;
@@ -115,7 +106,7 @@ impl Instance {
                 let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
-                instance.install_fault_injection(&program, port, records_disk)?;
+                instance.install_fault_injection(&program, port, setup.records_disk)?;
             }
         }
         for entry in std::fs::read_dir(&instance.home)? {

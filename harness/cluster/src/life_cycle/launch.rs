@@ -52,11 +52,8 @@ impl Cluster {
         let mut launcher = Launcher::new(self)?;
         launcher.await_nodes(false).await?;
         let target = plan.suite.cluster.target();
-        let setup = launcher
-            .cluster
-            .supervising(target.setup(&plan.suite, SetupScope::Cluster, &contexts))
-            .await?;
-        setup.context("`setup` failed to form a cluster")?;
+        let setup = target.setup(&plan.suite, SetupScope::Cluster, &contexts);
+        launcher.cluster.supervising(setup).await?.context("`setup` failed to form a cluster")?;
         launcher.await_nodes(true).await?;
         for node in self.nodes.values_mut() {
             node.supervision.has_test_begun = true;
@@ -126,14 +123,8 @@ impl<'c> Launcher<'c> {
         }
         let longest = cluster.nodes.values().map(|it| it.launch.startup).max();
         let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
-        Ok(Launcher {
-            cluster,
-            dependencies,
-            stages,
-            set_up: BTreeSet::new(),
-            timeout,
-            deadline: Instant::now(),
-        })
+        let (set_up, deadline) = (BTreeSet::new(), Instant::now());
+        Ok(Launcher { cluster, dependencies, stages, set_up, timeout, deadline })
     }
 
     /// Returns when the jobs have completed, the other nodes are ready, and all groups are set up.
@@ -215,9 +206,8 @@ impl<'c> Launcher<'c> {
             let plan = Arc::clone(&self.cluster.plan);
             let target = plan.suite.cluster.target();
             let contexts = self.cluster.contexts(&names);
-            self.cluster
-                .supervising(target.setup(&plan.suite, SetupScope::Group, &contexts))
-                .await??;
+            let setup = target.setup(&plan.suite, SetupScope::Group, &contexts);
+            self.cluster.supervising(setup).await??;
             self.set_up.extend(names);
             self.deadline = Instant::now() + self.timeout;
             return Ok(true);

@@ -101,9 +101,8 @@ impl Network {
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {
-            return Ok(Network::Namespaces(
-                Fabric::with_interfaces(&interfaces(&plan.suite), seed).await?,
-            ));
+            let fabric = Fabric::with_interfaces(&interfaces(&plan.suite), seed).await?;
+            return Ok(Network::Namespaces(fabric));
         }
         if plan.suite.cluster.target().info.needs_sandbox {
             bail!(
@@ -181,7 +180,7 @@ impl Network {
 
     /// Returns what impaired links have carried since the start, for each pair `(from, to)` that
     /// was ever impaired.
-    pub fn carried(&self) -> BTreeMap<(String, String), Carried> {
+    pub fn carried(&self) -> LinkStatistics {
         match self {
             Network::Namespaces(fabric) => fabric.carried(),
             Network::Relays(relays) => relays.carried(),
@@ -191,7 +190,7 @@ impl Network {
 
     /// Returns what partitions have stopped since the start, for each pair `(from, to)`: dropped packets,
     /// or chunks that relays held back.
-    pub fn dropped(&mut self) -> Result<BTreeMap<(String, String), u64>> {
+    pub fn dropped(&mut self) -> Result<DroppedPackets> {
         Ok(match self {
             Network::Namespaces(fabric) => fabric.dropped()?,
             Network::Relays(relays) => relays.dropped(),

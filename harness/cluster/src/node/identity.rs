@@ -16,21 +16,15 @@ impl Node {
     /// Identifies the server in the background, once for each machine, role and program.
     pub(super) fn identify(&mut self) {
         let (probe, launch) = (self.probe.clone(), self.launch.clone());
-        let Some(program) =
-            self.upgrade.clone().or(launch.program).or(launch.command.first().cloned())
-        else {
-            return;
-        };
+        let program = self.upgrade.clone().or(launch.program).or(launch.command.first().cloned());
+        let Some(program) = program else { return };
         let host = if self.runner.is_remote() { &probe.node.name } else { "" };
         if !probe.journal.claim_server(format!("{host}/{}/{program}", probe.node.group().name)) {
             return;
         }
         let is_this_build = probe.node.schism.as_os_str() == &*program;
-        if let Some(known) = self
-            .image
-            .clone()
-            .or(is_this_build.then(|| format!("schism {}", env!("CARGO_PKG_VERSION"))))
-        {
+        let this_version = is_this_build.then(|| format!("schism {}", env!("CARGO_PKG_VERSION")));
+        if let Some(known) = self.image.clone().or(this_version) {
             return probe.journal.record(&probe.node.name, EventKind::Server, &known);
         }
         let mut checksums = ["sh", "-c", CHECKSUMS, &program].map(str::to_owned).to_vec();

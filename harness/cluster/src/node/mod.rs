@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use nix::sys::signal::Signal;
 use plan::targets::Launch;
-use results::events::{EventKind, Journal};
+use results::events::{EventKind, Journal, STORE_EVENTS_FILE};
 pub(super) use runner::NodeRunner;
 use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
@@ -268,7 +268,7 @@ impl Node {
             write_file(&self.directory.join("file-operations"), &shapes)?;
         }
         if self.runner.is_remote() {
-            for file in [marks::FILE, results::events::STORE_EVENTS_FILE] {
+            for file in [marks::FILE, STORE_EVENTS_FILE] {
                 let text: Option<String> =
                     self.runner.ask(MachineRequest::Read { file: file.to_owned() })?;
                 text.map_or(Ok(()), |text| write_file(&self.directory.join(file), &text))?;

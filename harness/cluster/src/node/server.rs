@@ -25,15 +25,8 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
         let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =
             launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
-        (
-            FaultControls::Outside {
-                program,
-                port: node.address.port(),
-                remedy,
-                stop_signal: launch.stop_signal,
-            },
-            Some(node.home.clone()),
-        )
+        let (port, stop_signal) = (node.address.port(), launch.stop_signal);
+        (FaultControls::Outside { program, port, remedy, stop_signal }, Some(node.home.clone()))
     } else {
         (FaultControls::Options, None)
     };

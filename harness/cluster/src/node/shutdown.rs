@@ -9,6 +9,7 @@ use sandbox::process::ExitEvidence;
 use tokio::time::Instant;
 
 use super::Node;
+use crate::Cluster;
 use crate::life_cycle::UnplannedExit;
 use crate::members::MemberState;
 
@@ -141,7 +142,7 @@ impl Node {
     }
 }
 
-impl crate::Cluster {
+impl Cluster {
     /// Returns the shutdowns that were neither clean nor a crash. Each is returned once.
     pub fn take_unclean_shutdowns(&mut self) -> Vec<Undecided> {
         self.nodes.values_mut().flat_map(|it| it.unclean_shutdowns.drain(..)).collect()

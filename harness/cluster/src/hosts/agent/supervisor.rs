@@ -45,14 +45,8 @@ pub(super) fn spawn(
     let log = OpenOptions::new().read(true).append(true).create(true).open(home.join(LOG));
     let log = log.with_context(|| format!("failed to create the log in {}", home.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let supervisor = Supervisor {
-        home: home.to_owned(),
-        instance: None,
-        disk: None,
-        log,
-        unsent: Vec::new(),
-        outbox,
-    };
+    let (home, unsent) = (home.to_owned(), Vec::new());
+    let supervisor = Supervisor { home, instance: None, disk: None, log, unsent, outbox };
     Ok(std::thread::spawn(move || block_on(&runtime, supervisor.run(calls))))
 }
 
@@ -128,10 +122,7 @@ impl Supervisor {
             && self.log.stream_position().is_ok_and(|it| it < length)
         {
             let output = take_text(&mut self.unsent);
-            self.send(FromAgent::Status(
-                ProcessStatus { exit: None, waited: status.waited },
-                output,
-            ));
+            self.send(FromAgent::Status(ProcessStatus { exit: None, ..status }, output));
         }
         let output = take_text(&mut self.unsent);
         self.send(FromAgent::Status(status, output));
