@@ -43,13 +43,11 @@ impl ComposeTarget {
         refuse_launch_keys(own)?;
         let project = Arc::clone(compose.project());
         let roles = project.roles(own.client.is_some() || own.leader.is_some());
-        if let Some(role) = roles
-            .iter()
-            .find(|it| own.client.is_some() && it.serves_clients && own.port.or(it.port).is_none())
-        {
+        let mut serving = roles.iter().filter(|it| own.client.is_some() && it.serves_clients);
+        if let Some(role) = serving.find(|it| own.port.or(it.port).is_none()) {
             let message =
                 format!("needs `port`, because {} publishes and exposes none", role.nodes[0]);
-            return Err(ValidationError::at(steps!["cluster", "target"], message)
+            return Err(ValidationError::new("cluster.target", message)
                 .help("if it serves no clients, list the services that do as `compose.servers`"));
         }
         let description = Description {
@@ -70,10 +68,8 @@ impl ComposeTarget {
     }
 
     fn check_listening(&self, name: &String, is_listening: bool) -> Result<()> {
-        let (container, mut listeners) = (
-            self.project.container(name),
-            self.listeners.lock().unwrap_or_else(PoisonError::into_inner),
-        );
+        let container = self.project.container(name);
+        let mut listeners = self.listeners.lock().unwrap_or_else(PoisonError::into_inner);
         if is_listening && !listeners.contains(name) {
             listeners.push(name.clone());
         }
@@ -154,15 +150,13 @@ impl Target for ComposeTarget {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
         let mut info = self.definition.describe(nodes);
         info.name.clone_from(&self.project.name);
-        info.environment =
-            Some(Arc::new(ComposeEnvironment(Arc::clone(&self.project), self.definition.clone())));
+        let (project, definition) = (Arc::clone(&self.project), self.definition.clone());
+        info.environment = Some(Arc::new(ComposeEnvironment { project, definition }));
         info.groups.iter_mut().for_each(|it| it.uses_program = true);
         for container in self.project.containers.iter().filter(|it| !it.kind.is_node()) {
-            let mut group = NodeGroup::new("", std::slice::from_ref(&container.name));
-            group.kind =
-                if container.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support };
-            group.image = Some(container.image.clone());
-            info.groups.push(group);
+            let kind = if container.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support };
+            let group = NodeGroup::new("", std::slice::from_ref(&container.name));
+            info.groups.push(NodeGroup { kind, image: Some(container.image.clone()), ..group });
         }
         (info.uses_program, info.relaunches) = (false, false);
         info.interfaces = Some(self.project.interfaces());
@@ -204,16 +198,10 @@ impl Target for ComposeTarget {
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
-        if self
-            .own
-            .volume
-            .as_ref()
-            .is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty())
-        {
-            return Err(ValidationError::at(
-                steps!["cluster", "target", "volume"],
-                "must be an absolute path below the root",
-            ));
+        let volume = self.own.volume.as_ref();
+        if volume.is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty()) {
+            let message = "must be an absolute path below the root";
+            return Err(ValidationError::new("cluster.target.volume", message));
         }
         self.definition.validate(suite)
     }
@@ -277,19 +265,22 @@ impl Replicas for ComposeTarget {
 }
 
 /// Adds the images of a project to what its clients need.
-struct ComposeEnvironment(Arc<Project>, Definition);
+struct ComposeEnvironment {
+    project: Arc<Project>,
+    definition: Definition,
+}
 
 impl ClientEnvironment for ComposeEnvironment {
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        self.1.connection(node)
+        self.definition.connection(node)
     }
 
     fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {
-        self.1.driver(node)
+        self.definition.driver(node)
     }
 
     fn check_prerequisites(&self) -> Result<()> {
-        self.0.open_images()?;
-        self.1.check_prerequisites()
+        self.project.open_images()?;
+        self.definition.check_prerequisites()
     }
 }

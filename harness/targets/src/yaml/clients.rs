@@ -7,10 +7,10 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use plan::Plan;
-use plan::suite::{Suite, ValidationError, steps};
+use plan::suite::{Suite, ValidationError};
 use plan::targets::templates::CLIENTS_DIRECTORY;
 use plan::targets::{Description, LoginSpec, NodeContext};
+use plan::{Plan, registry};
 use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
@@ -67,8 +67,8 @@ impl Definition {
         if self.client == NO_CLIENT
             && workloads.any(|it| it.own_operations().and_then(|it| it.connector(&[])).is_none())
         {
-            return Err(ValidationError::at(
-                steps!["cluster", "target"],
+            return Err(ValidationError::new(
+                "cluster.target",
                 "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
             ));
         }
@@ -82,7 +82,7 @@ impl Definition {
         let is_built_in = python == "python3" && REFERENCE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
-        missing_package(plan::registry::built_in(target)?, has_password && !self.runs_mariadb())
+        missing_package(registry::built_in(target)?, has_password && !self.runs_mariadb())
     }
 
     /// Whether the name of an image or a program says so. Debian's `mysqld` is a link to `mariadbd`.

@@ -1,5 +1,7 @@
 //! Nodes of the bundled store that are started to join a cluster which works already.
 
+use std::net::SocketAddr;
+
 use plan::suite::store_options::TARGET as BUNDLED;
 use plan::suite::{ValidationError, steps};
 use plan::targets::{DEFAULT_PORT, Description};
@@ -15,7 +17,7 @@ impl Definition {
     pub fn joining(own: &Description, program: &str) -> Result<Definition, ValidationError> {
         if own.like.as_deref().is_some_and(|like| like != BUNDLED) {
             let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
-            return Err(ValidationError::at(steps!["target", "like"], why));
+            return Err(ValidationError::new("target.like", why));
         }
         let Description { port, ready, leader, setup, promote, client, schism, .. } = own;
         let without_effect = [
@@ -41,10 +43,8 @@ impl Definition {
             ("private-tmp", own.private_tmp.is_some()),
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
-            return Err(ValidationError::at(
-                steps!["target", field],
-                "has no effect on a node that joins a cluster",
-            ));
+            let message = "has no effect on a node that joins a cluster";
+            return Err(ValidationError::at(steps!["target", field], message));
         }
         let base: Description =
             serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
@@ -59,7 +59,7 @@ impl Definition {
             by_role: Vec::new(),
             role_bases: Vec::new(),
         };
-        let address: std::net::SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
+        let address: SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
         let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });
         definition
             .render_launch(TemplateVariables::example("n1", DEFAULT_PORT, addresses), None)?;

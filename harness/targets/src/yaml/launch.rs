@@ -76,15 +76,12 @@ impl Definition {
 /// Returns how the node is started. Fails if any template is invalid, also one that is needed later.
 fn render(templates: &Templates, target: &Description) -> Result<Launch, ValidationError> {
     if target.stop_timeout.is_some_and(|it| it.is_zero()) {
-        return Err(ValidationError::at(
-            steps!["target", "stop-timeout"],
-            "must be greater than zero",
-        ));
+        return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
     }
     let restart = target.restart.unwrap_or_default();
     let may_exit = target.may_exit.clone().unwrap_or(MayExit::Any(false));
     if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
-        return Err(ValidationError::at(steps!["target", "may-exit"], "needs a `restart` policy"));
+        return Err(ValidationError::new("target.may-exit", "needs a `restart` policy"));
     }
     let mut command = templates.command("start", &target.start)?;
     if command.is_empty() {

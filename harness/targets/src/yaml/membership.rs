@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use minijinja::context;
 use minijinja::value::Serde;
-use plan::suite::{ValidationError, steps};
+use plan::suite::ValidationError;
 use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use plan::targets::{MembershipCommands, NodeContext};
 use workloads::BoxFuture;
@@ -24,7 +24,7 @@ impl Definition {
         else {
             return Ok(());
         };
-        let refuse = |message| Err(ValidationError::at(steps!["target", "membership"], message));
+        let refuse = |message| Err(ValidationError::new("target.membership", message));
         if list.is_empty() || remove.is_empty() {
             return refuse("needs the commands `list` and `remove`");
         }
@@ -73,11 +73,8 @@ impl Definition {
             Change::Leave { node } | Change::Remove { node, .. } => (remove, node),
             Change::Reweigh { .. } => unreachable!("`reweigh` requires keyspaces"),
         };
-        let index = via
-            .nodes
-            .iter()
-            .position(|it| it.name == *subject)
-            .expect("plans name only nodes of the cluster");
+        let index = via.nodes.iter().position(|it| it.name == *subject);
+        let index = index.expect("plans name only nodes of the cluster");
         let variables =
             TemplateVariables { node: subject.clone(), number: index + 1, ..via.into() };
         let number = variables.within_target(&via.groups).number;
@@ -103,10 +100,8 @@ impl MembershipApi for Definition {
         _: Duration,
     ) -> BoxFuture<'a, Result<(), ChangeError>> {
         Box::pin(async move {
-            let command = self
-                .next_command(via, change)
-                .await
-                .map_err(|it| ChangeError::Refused(format!("{it:#}")))?;
+            let command = self.next_command(via, change).await;
+            let command = command.map_err(|it| ChangeError::Refused(format!("{it:#}")))?;
             if command.is_empty() {
                 return Ok(());
             }

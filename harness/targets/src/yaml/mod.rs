@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use cluster::http;
 use itertools::Itertools as _;
@@ -57,11 +57,11 @@ impl Definition {
         // Each role gets a copy of the description, so this cannot wait for the validation.
         if own.roles.len() > NODES_MAX {
             let message = format!("there are more than {NODES_MAX} nodes in all");
-            return Err(ValidationError::at(steps!["cluster", "target", "roles"], message));
+            return Err(ValidationError::new("cluster.target.roles", message));
         }
         let name = own.like.as_ref().or(server_name(own));
         let mut description = own.over(base.map_or_default(ReadyMadeTarget::description));
-        let refuse = |message| Err(ValidationError::at(steps!["cluster", "target"], message));
+        let refuse = |message| Err(ValidationError::new("cluster.target", message));
         if !description.has_command() && description.roles.is_empty() {
             return refuse(
                 "needs `start`, the command that starts a server, or `like`, a built-in target",
@@ -91,16 +91,8 @@ impl Definition {
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
-        let compose = own.compose.clone();
-        Ok(Definition {
-            name,
-            client,
-            compose,
-            base: base.copied(),
-            description,
-            by_role,
-            role_bases,
-        })
+        let (compose, base) = (own.compose.clone(), base.copied());
+        Ok(Definition { name, client, compose, base, description, by_role, role_bases })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
@@ -177,27 +169,28 @@ impl Target for Definition {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
         let own_ports = self.example_nodes().map(|node| self.port_of(node));
         let other_ports = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
-        let mut info = TargetInfo::new(&self.name, self.restrict(self.authenticated_client()));
-        info.protocol = Some(self.client.clone());
-        info.environment = Some(Arc::new(self.clone()));
-        info.ports = own_ports.chain(other_ports.copied()).unique().collect();
-        info.groups = self.node_groups(nodes);
-        for group in &mut info.groups {
+        let mut groups = self.node_groups(nodes);
+        for group in &mut groups {
             group.uses_program = group.nodes.first().is_some_and(|it| self.starts_program(it));
         }
-        info.capabilities = self.list_capabilities();
-        info.actions = self.description.actions.clone();
-        info.marks =
-            self.description.marks.clone().into_iter().chain(self.marks_of_roles()).collect();
-        info.uses_program =
-            info.groups.iter().any(|it| it.uses_program && it.program == self.description.program);
-        info.relaunches = true;
-        info.is_always_caught_up = true;
-        info.declared_replicas = self.description.replicas;
-        info.isolated_reads = self.description.isolated_reads;
-        info.quorums = self.description.quorums.clone().unwrap_or_default();
-        info.job_hint = "If it is meant to exit, give it a role with `job: true`";
-        info
+        let Description { program, actions, marks, replicas, quorums, .. } = &self.description;
+        TargetInfo {
+            protocol: Some(self.client.clone()),
+            environment: Some(Arc::new(self.clone())),
+            ports: own_ports.chain(other_ports.copied()).unique().collect(),
+            uses_program: groups.iter().any(|it| it.uses_program && it.program == *program),
+            groups,
+            capabilities: self.list_capabilities(),
+            actions: actions.clone(),
+            marks: marks.clone().into_iter().chain(self.marks_of_roles()).collect(),
+            relaunches: true,
+            is_always_caught_up: true,
+            declared_replicas: *replicas,
+            isolated_reads: self.description.isolated_reads,
+            quorums: quorums.clone().unwrap_or_default(),
+            job_hint: "If it is meant to exit, give it a role with `job: true`",
+            ..TargetInfo::new(&self.name, self.restrict(self.authenticated_client()))
+        }
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
@@ -219,7 +212,7 @@ impl Target for Definition {
             .and_then(|()| self.example_nodes().try_for_each(|it| self.validate_membership(it)))
             .map_err(|it| it.below("cluster"))?;
         let marks = self.description.validate_marks();
-        marks.map_err(|message| ValidationError::at(steps!["cluster", "target", "marks"], message))
+        marks.map_err(|message| ValidationError::new("cluster.target.marks", message))
     }
 
     async fn setup(&self, suite: &Suite, scope: SetupScope, nodes: &[NodeContext]) -> Result<()> {
@@ -274,7 +267,7 @@ impl ClientEnvironment for Definition {
         let mut bases = self.role_bases.iter().flatten().filter(|it| clients::runs_client(it));
         let missing = bases.find_map(clients::missing_driver);
         let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
-        anyhow::bail!("the client needs python3 with {package}: pip install {package}")
+        bail!("the client needs python3 with {package}: pip install {package}")
     }
 }
 
@@ -296,9 +289,8 @@ impl Leader for Definition {
     }
 
     async fn promote(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
-        let command = self
-            .templates(node.into())
-            .command("promote", &self.description_of(&node.name).promote)?;
+        let promote = &self.description_of(&node.name).promote;
+        let command = self.templates(node.into()).command("promote", promote)?;
         node.run(&command, timeout).await
     }
 }

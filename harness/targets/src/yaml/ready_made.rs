@@ -84,15 +84,9 @@ pub(super) fn assign_clients(
     }
     let Description { client, operations, replicas, isolated_reads, repair, .. } =
         bases[index].map_or_default(|it| it.description());
-    let inherited = Description {
-        replicas,
-        isolated_reads,
-        repair,
-        client,
-        operations,
-        ..Description::default()
-    };
-    *target = target.over(inherited);
+    let rest = Description::default();
+    *target =
+        target.over(Description { replicas, isolated_reads, repair, client, operations, ..rest });
     for (position, role) in target.roles.iter_mut().enumerate() {
         role.clients = Some(position == index);
     }

@@ -14,18 +14,15 @@ impl Definition {
     pub(super) fn node_groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
         let groups = self.node_descriptions().iter().enumerate().map(|(index, description)| {
             let role = self.description.roles.get(index);
+            let membership = description.membership.as_ref();
             NodeGroup {
                 name: role.map_or_default(|it| it.name.clone()),
                 nodes: role.map_or(nodes, |it| &it.nodes).to_vec(),
                 kind: role.map_or(NodeKind::Tested, NodeRole::kind),
                 port: Some(description.port.unwrap_or(DEFAULT_PORT)),
                 serves_clients: role.is_none_or(NodeRole::serves_clients),
-                changes_members: description.membership.is_some(),
-                min_members: description
-                    .membership
-                    .as_ref()
-                    .and_then(|it| it.min_members)
-                    .unwrap_or(2),
+                changes_members: membership.is_some(),
+                min_members: membership.and_then(|it| it.min_members).unwrap_or(2),
                 image: description.image.clone(),
                 volume: description.volume.clone(),
                 uses_program: true,
@@ -70,30 +67,26 @@ impl Definition {
 
     pub(super) fn validate_roles(&self) -> Result<(), ValidationError> {
         if let Some(index) = self.by_role.iter().position(|it| !it.has_command()) {
-            return Err(ValidationError::at(
-                steps!["target", "roles", index],
-                "needs `start`, because the target has none",
-            ));
+            let message = "needs `start`, because the target has none";
+            return Err(ValidationError::at(steps!["target", "roles", index], message));
         }
         let roles = &self.description.roles;
         for (index, role) in roles.iter().enumerate() {
             if let Some(key) = role.misplaced_key() {
                 let at = steps!["target", "roles", index, key];
-                return Err(ValidationError::at(
-                    at,
-                    "cannot be combined with `job` or `faults: false`",
-                ));
+                let message = "cannot be combined with `job` or `faults: false`";
+                return Err(ValidationError::at(at, message));
             }
         }
         if !self.description.promote.is_empty()
             && roles.iter().filter(|it| it.serves_clients()).count() > 1
         {
             let message = "cannot be combined with `promote` if several serve clients, because those nodes share one primary";
-            return Err(ValidationError::at(steps!["target", "roles"], message));
+            return Err(ValidationError::new("target.roles", message));
         }
         if roles.iter().any(|it| it.depends_on.is_some()) {
             resolve_dependencies(&self.node_groups(&[]), &|node| self.dependencies_of(node))
-                .map_err(|message| ValidationError::at(steps!["target", "roles"], message))?;
+                .map_err(|message| ValidationError::new("target.roles", message))?;
         }
         Ok(())
     }
