@@ -16,7 +16,8 @@ use crate::tasks::{JoinHandle, spawn};
 
 const READ_TIMEOUT: Duration = Duration::from_millis(250);
 
-pub struct Clock<'a>(pub &'a mut Node);
+/// The wall clock of one node.
+pub struct Clock<'a>(pub(crate) &'a mut Node);
 
 /// One of the skews whose errors a clock adds up.
 #[derive(Clone, Copy)]

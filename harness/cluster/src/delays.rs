@@ -21,7 +21,9 @@ pub struct MachineDelays {
 
 /// A measurement in progress.
 pub enum DelayWatch {
+    /// Times fsyncs on this machine.
     Local(SyncWatch),
+    /// Each agent times fsyncs on its host.
     Hosts(Vec<Agent>),
 }
 
@@ -41,6 +43,7 @@ impl Cluster {
 }
 
 impl DelayWatch {
+    /// Ends the measurement, and returns the longest delays.
     pub async fn finish(self) -> Result<MachineDelays> {
         match self {
             DelayWatch::Local(watch) => {

@@ -101,6 +101,7 @@ impl Disk<'_> {
         self.node.runner.ask(MachineRequest::RestoreBackup)
     }
 
+    /// Finds out whether the server keeps its data on this disk, or outside it.
     pub fn locate_data(&mut self) -> Result<DataLocation> {
         self.node.runner.ask(MachineRequest::LocateData)
     }

@@ -30,6 +30,7 @@ pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
     }
 }
 
+/// Asks all of `nodes` for their roles once, each with the timeout that `timeout` returns.
 pub async fn ask_within(
     nodes: BTreeMap<String, Probe>,
     timeout: fn(&Probe) -> Duration,
@@ -44,6 +45,7 @@ pub async fn ask_within(
 #[derive(Default)]
 pub struct LeaderQuery {
     task: JoinSet<(ReportedRoles, Instant)>,
+    /// Whether a query has completed, even if it found no leader.
     pub has_been_answered: bool,
     /// All nodes that claimed to lead in the last answer.
     pub leaders: Vec<String>,

@@ -77,18 +77,22 @@ pub struct Cluster {
     links: Links,
     /// All nodes, also those that get no faults.
     nodes: BTreeMap<String, Node>,
+    /// The plan of this run.
     pub plan: Arc<Plan>,
     /// The groups that get faults.
     pub groups: Arc<[NodeGroup]>,
     all_groups: Arc<[NodeGroup]>,
+    /// The system under test.
     pub target: Arc<ResolvedTarget>,
     /// The addresses and names of all nodes, as lines of `/etc/hosts`.
     pub hosts_file: String,
+    /// The `timeouts` of the suite.
     pub timeouts: Timeouts,
     /// Whether nodes record events and request traces, if their target can.
     records_events: bool,
     /// The nodes that had a disk fault, and were not seen to recover from a file outside their disk.
     pub watched_disks: BTreeSet<String>,
+    /// Notices when the disk with the run directory is full.
     pub space: SpaceWatch,
 }
 
@@ -136,10 +140,12 @@ impl Cluster {
         Ok(Disk { plan: self.plan.clone(), node: self.node(name)? })
     }
 
+    /// Returns the wall clock of a node.
     pub fn clock(&mut self, name: &str) -> Result<Clock<'_>> {
         self.node(name).map(Clock)
     }
 
+    /// Returns the handle for membership changes.
     pub fn members(&mut self) -> Members<'_> {
         Members(self)
     }
@@ -149,6 +155,7 @@ impl Cluster {
         self.nodes.iter().filter(|(_, node)| node.receives_faults())
     }
 
+    /// Returns all nodes by name, also those that get no faults.
     pub fn nodes(&self) -> &BTreeMap<String, Node> {
         &self.nodes
     }
@@ -158,10 +165,12 @@ impl Cluster {
         self.nodes.get(name).is_some_and(|node| matches!(node.state, MemberState::Spare(_)))
     }
 
+    /// Returns a node, or an error if the name is unknown.
     pub fn node(&mut self, name: &str) -> Result<&mut Node> {
         self.nodes.get_mut(name).with_context(|| format!("there is no node {name}"))
     }
 
+    /// Returns the process and files of a node, or an error if it runs on another host.
     pub fn local_instance(&mut self, name: &str) -> Result<&mut Instance> {
         match &mut self.node(name)?.runner {
             NodeRunner::Local(instance) => Ok(instance),

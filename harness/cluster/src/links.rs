@@ -22,6 +22,7 @@ const READ_ISOLATION: u64 = u64::MAX - 1;
 
 /// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
 pub struct Links {
+    /// The namespaces, relays or hosts that carry the packets.
     pub network: Network,
     faults: NetworkFaults,
     /// The packet filters in the nodes' namespaces, created when a port is first blocked.
@@ -31,7 +32,9 @@ pub struct Links {
 /// Running totals of held packets.
 #[derive(Clone, Copy, Default)]
 pub struct HeldPackets {
+    /// Packets that entered the queue of a link. With relays, chunks of data.
     pub queued: u64,
+    /// Packets lost to a full queue, a partition or an impairment.
     pub dropped: u64,
 }
 
@@ -179,6 +182,7 @@ impl Links {
         self.network.carried()
     }
 
+    /// Returns the totals of `links` since the start.
     pub fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
         let mut total = HeldPackets::default();
         if !matches!(self.network, Network::Namespaces(_)) {

@@ -18,6 +18,7 @@ pub fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
     Ok(None)
 }
 
+/// Returns the message for a `node` that has recovered from a `file` outside its disk.
 pub fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> String {
     let remedy = remedy(cluster, node, Some(file));
     format!(
@@ -26,6 +27,7 @@ pub fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> Strin
     )
 }
 
+/// Returns advice on how to put the data of `node`, or the `missed` file, on its disk.
 pub fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
     let specific = missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
     specific.unwrap_or_else(|| REMEDY.to_owned())

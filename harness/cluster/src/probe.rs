@@ -19,7 +19,9 @@ use crate::machine::Machine;
 /// A node and its target.
 #[derive(Clone)]
 pub struct Probe {
+    /// The system under test, which implements the queries.
     pub target: Arc<ResolvedTarget>,
+    /// The node's name, addresses and directories.
     pub node: Arc<NodeContext>,
     pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
@@ -45,6 +47,7 @@ impl Probe {
         self.with_timeout(timeout, self.target.ready(&self.node, timeout)).await
     }
 
+    /// Returns how far the node has recovered. Fails while it shuts down or does not answer.
     pub async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.check()?;
@@ -54,6 +57,7 @@ impl Probe {
         self.with_timeout(timeout, replicas.status(&self.node, timeout)).await
     }
 
+    /// Returns the node's digests and background work, to compare it with other replicas.
     pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
@@ -66,6 +70,7 @@ impl Probe {
         self.target.leader().with_context(|| format!("{} has no leader", self.target.info.name))
     }
 
+    /// Asks whether the node is the leader, and records the reply in the journal.
     pub async fn role(&self, timeout: Duration) -> Result<Leadership> {
         let sent_at = std::time::Instant::now();
         let role = self.with_timeout(timeout, self.leader()?.role(&self.node, timeout)).await?;
@@ -73,6 +78,7 @@ impl Probe {
         Ok(role)
     }
 
+    /// Makes the node the primary, for a failover.
     pub async fn promote(&self, timeout: Duration) -> Result<()> {
         self.with_timeout(timeout, self.leader()?.promote(&self.node, timeout)).await
     }
@@ -91,6 +97,7 @@ impl Probe {
         Ok(view)
     }
 
+    /// Requests a membership change through this node. A timeout is indeterminate.
     pub async fn request(&self, change: &Change, timeout: Duration) -> Result<(), ChangeError> {
         let call = async { Ok(self.membership().request(&self.node, change, timeout).await) };
         let result = self.with_timeout(timeout, Box::pin(call)).await;

@@ -39,6 +39,7 @@ impl DiskFull {
         causes.any(is_out_of_space).then(|| DiskFull { directory: directory.to_owned(), evidence })
     }
 
+    /// Returns this error as a reason for the verdict `Unknown`.
     pub fn gap(&self) -> Undecided {
         let DiskFull { directory, evidence } = self;
         Reason::ResultsDiskFull

@@ -19,6 +19,7 @@ struct Stalls {
 }
 
 impl StallWatch {
+    /// Starts a thread that measures how late its own timer fires.
     pub fn start() -> StallWatch {
         let state = Arc::new(Mutex::new(Stalls::new(Instant::now())));
         let watched = Arc::downgrade(&state);

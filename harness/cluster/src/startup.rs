@@ -142,6 +142,7 @@ impl Cluster {
         own.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }
 
+    /// Returns the addresses and directories of these nodes. *Panics* if a name is unknown.
     pub fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
         names.iter().map(|it| (*self.nodes[it].probe.node).clone()).collect()
     }

@@ -33,6 +33,7 @@ pub struct LostTime {
 }
 
 impl LostTime {
+    /// Begins a period now.
     pub fn start(cluster: &Cluster) -> LostTime {
         let waits = CpuWaits { last: cluster.waits(), totals: BTreeMap::new() };
         LostTime { start: Instant::now(), waits, stalls: StallWatch::start() }

@@ -27,20 +27,24 @@ fn restore<T: Any>(result: Result<Erased, JoinError>) -> Result<T, JoinError> {
 #[derive(Debug)]
 pub struct JoinHandle<T>(tokio::task::JoinHandle<Erased>, PhantomData<fn() -> T>);
 
+/// See [`tokio::spawn`].
 pub fn spawn<T: Any + Send>(future: impl Future<Output = T> + Send + 'static) -> JoinHandle<T> {
     JoinHandle(tokio::spawn(erase(future)), PhantomData)
 }
 
+/// See [`tokio::task::spawn_blocking`].
 pub fn spawn_blocking<T: Any + Send>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
     let work: Box<dyn FnOnce() -> Erased + Send> = Box::new(|| Box::new(work()));
     JoinHandle(tokio::task::spawn_blocking(work), PhantomData)
 }
 
 impl<T> JoinHandle<T> {
+    /// Whether the task has ended, so that awaiting it returns at once.
     pub fn is_finished(&self) -> bool {
         self.0.is_finished()
     }
 
+    /// Cancels the task. Dropping the handle does not.
     pub fn abort(&self) {
         self.0.abort();
     }
@@ -65,18 +69,22 @@ impl<T> Default for JoinSet<T> {
 }
 
 impl<T: Any + Send> JoinSet<T> {
+    /// Starts a task in this set.
     pub fn spawn(&mut self, future: impl Future<Output = T> + Send + 'static) {
         self.0.spawn(erase(future));
     }
 
+    /// Whether all tasks have been joined.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
+    /// Returns the output of a task that has ended, without waiting.
     pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.try_join_next().map(restore)
     }
 
+    /// Waits for the next task to end. Returns `None` if the set is empty.
     pub async fn join_next(&mut self) -> Option<Result<T, JoinError>> {
         self.0.join_next().await.map(restore)
     }
@@ -85,11 +93,13 @@ impl<T: Any + Send> JoinSet<T> {
         self.0.join_all().await.into_iter().flat_map(|it| restore(Ok(it))).collect()
     }
 
+    /// Aborts all tasks, and waits until they have ended.
     pub async fn shutdown(&mut self) {
         self.0.shutdown().await;
     }
 }
 
+/// See [`Runtime::block_on`].
 pub fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
     let mut output = None;
     runtime.block_on(Box::pin(async { output = Some(future.await) }) as LocalBoxFuture<'_, ()>);
@@ -115,6 +125,7 @@ pub fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
     })
 }
 
+/// The future that [`join_all`] returns.
 pub struct JoinAll<F: Future> {
     slots: Vec<Slot<F>>,
     /// Whether an output ends the wait for the others.

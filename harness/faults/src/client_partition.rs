@@ -41,6 +41,7 @@ pub struct ClientPartitionAct {
 
 affects!(ClientPartitionAct.nodes);
 
+/// The `client-partition` fault: drops packets between clients and nodes.
 pub struct ClientPartition;
 
 impl Fault for ClientPartition {

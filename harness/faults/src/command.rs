@@ -90,6 +90,7 @@ impl CommandAct {
 /// The output or error of a command, by node.
 type Outcomes = Vec<(String, Result<String>)>;
 
+/// The `command` fault: runs an operator's command, and tracks its stages.
 pub struct Command {
     act: CommandAct,
     stage: Stage,

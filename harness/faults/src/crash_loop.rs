@@ -10,6 +10,7 @@ use super::prelude::*;
 /// its mean.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
+/// The `crash-loop` fault: kills and restarts one node repeatedly.
 pub struct CrashLoop {
     node: Vec<String>,
     kills: u64,

@@ -137,6 +137,7 @@ impl CrashPointAct {
     }
 }
 
+/// The `crash-point` fault: crashes one node at a breakpoint on its disk.
 pub struct CrashPoint {
     act: CrashPointAct,
     /// The task of `run`, until it has ended. Dropping it kills the command.

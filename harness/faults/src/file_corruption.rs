@@ -50,6 +50,7 @@ impl FileCorruptionSpec {
     }
 }
 
+/// The `file-corruption` fault: restarts one node with a corrupted file.
 pub struct FileCorruption {
     act: FileCorruptionAct,
     /// Whether the node was killed, or its files were copied.

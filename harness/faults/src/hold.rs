@@ -47,6 +47,7 @@ impl HoldAct {
     }
 }
 
+/// The `hold` fault: queues the packets of some links until it heals.
 pub struct Hold {
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.

@@ -3,6 +3,7 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
+/// The `join` fault: adds a spare node to the cluster.
 pub struct Join;
 
 impl Fault for Join {

@@ -5,6 +5,7 @@
 
 use super::prelude::*;
 
+/// The `kill` fault: sends SIGKILL, and restarts the nodes when it heals.
 pub struct Kill {
     nodes: Vec<String>,
     /// The nodes that this fault killed, and must start again. Nodes that another fault ended are

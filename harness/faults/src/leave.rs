@@ -3,6 +3,7 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
+/// The `leave` fault: decommissions a member.
 pub struct Leave;
 
 impl Fault for Leave {

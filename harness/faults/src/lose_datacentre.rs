@@ -100,6 +100,7 @@ fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
 
 affects!(LostDatacentre.nodes);
 
+/// The `lose-datacentre` fault: destroys, removes and rebuilds a data centre.
 pub struct LoseDatacentre {
     act: LostDatacentre,
     stage: Stage,

@@ -13,6 +13,7 @@ use sandbox::process::FilesEvidence;
 
 use super::prelude::*;
 
+/// The `out-of-files` fault: lowers one node's limit of open files.
 pub struct OutOfFiles {
     node: String,
     /// Whether the limit is lowered.

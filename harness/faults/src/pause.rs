@@ -8,6 +8,7 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
+/// The `pause` fault: stops these nodes until it heals.
 pub struct Pause(Vec<String>);
 
 impl Fault for Pause {

@@ -52,6 +52,7 @@ pub struct PortPartitionAct {
 
 affects!(PortPartitionAct.links);
 
+/// The `port-partition` fault: blocks one port on some links.
 pub struct PortPartition(PortPartitionAct);
 
 impl Fault for PortPartition {

@@ -14,6 +14,7 @@ use super::prelude::*;
 /// So many changed files of a node are named in the evidence.
 const FILES_NAMED_MAX: usize = 20;
 
+/// The `power-loss` fault: kills nodes, and discards their unsynced writes.
 pub struct PowerLoss {
     nodes: Vec<String>,
     /// The nodes that were running, and must be started again.

@@ -3,6 +3,7 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
+/// The `remove` fault: removes a partitioned member as if it were dead.
 pub struct Remove;
 
 impl Fault for Remove {

@@ -20,6 +20,7 @@ pub struct Replacement {
 
 affects!(Replacement.lost);
 
+/// The `replace` fault: replaces a lost member by a spare node.
 pub struct Replace;
 
 impl Fault for Replace {

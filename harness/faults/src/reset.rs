@@ -58,6 +58,7 @@ pub struct ResetAct {
 
 affects!(ResetAct.links);
 
+/// The `reset` fault: resets TCP connections in rounds.
 pub struct Reset {
     act: ResetAct,
     rounds: u64,

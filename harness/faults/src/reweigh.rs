@@ -31,6 +31,7 @@ pub struct Reweighing {
 
 affects!(Reweighing.nodes);
 
+/// The `reweigh` fault: changes a member's share of the ring.
 pub struct Reweigh;
 
 impl Fault for Reweigh {

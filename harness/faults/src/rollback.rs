@@ -8,6 +8,7 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
+/// The `rollback` fault: restarts one node on an old copy of its data.
 pub struct Rollback {
     node: String,
     stage: Stage,

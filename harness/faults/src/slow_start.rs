@@ -5,6 +5,7 @@
 
 use super::prelude::*;
 
+/// The `slow-start` fault: pauses a restarting node at every other poll.
 pub struct SlowStart {
     node: Vec<String>,
     has_killed: bool,

@@ -18,6 +18,7 @@
 
 use super::prelude::*;
 
+/// The `wipe` fault: restarts one node with an empty data directory.
 pub struct Wipe {
     node: Vec<String>,
     /// Whether this fault killed the node, and must start it again.

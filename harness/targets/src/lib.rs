@@ -1,6 +1,12 @@
 //! The targets that data describes: a server in YAML, and a Compose file.
 //!
-//! To add a ready-made target, write `yaml/built-in/NAME.yaml`, and list it in [`READY_MADE`].
+//! To add a built-in target:
+//!
+//! - **In YAML**, which suffices for most servers: copy `yaml/built-in/nats.yaml` or `etcd.yaml` to
+//!   `yaml/built-in/NAME.yaml`, and add one line to [`READY_MADE`].
+//! - **In Rust**: implement `describe` and `launch` of [`Target`] in a new file here, add its
+//!   `pub mod` line below, and add `Arc::new(targets::name::Name)` to `targets` in
+//!   `harness/src/registry.rs`. Copy the example of `register_target` in that file.
 
 mod compose;
 

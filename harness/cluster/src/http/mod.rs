@@ -39,6 +39,7 @@ pub async fn get(url: &str, bytes_max: u64) -> Result<String> {
 }
 
 impl Endpoint {
+    /// Parses `url`. Its user and password, if any, are sent as basic authentication.
     pub fn parse(url: &str) -> Result<Endpoint> {
         let invalid = || format!("`{url}` is not an http:// or https:// URL");
         let escaped = utf8_percent_encode(url.trim(), ESCAPED).to_string();

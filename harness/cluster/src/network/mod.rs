@@ -31,8 +31,9 @@ pub type DroppedPackets = BTreeMap<(String, String), u64>;
 /// What happened to the packets of impaired links so far, by directed pair.
 pub type LinkStatistics = BTreeMap<(String, String), Carried>;
 
-/// Ports on which nodes with an address of their own listen for clients, and for other nodes.
+/// The port on which a node with an address of its own listens for clients.
 pub const CLIENT_PORT: u16 = 7000;
+/// The port on which a node with an address of its own listens for other nodes.
 pub const PEER_PORT: u16 = 7001;
 
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
