@@ -112,10 +112,9 @@ impl RestartWatch {
         });
         let started: Vec<_> = watched.collect();
         self.tasks.spawn(async move {
-            join_all(
-                started.iter().map(|(_, node, poller)| poller.poll_until(node, start, |_| true)),
-            )
-            .await;
+            let answers =
+                started.iter().map(|(_, node, poller)| poller.poll_until(node, start, |_| true));
+            join_all(answers).await;
             let answered = start.elapsed();
             if must_catch_up {
                 join_all(started.iter().map(async |(name, node, poller)| {

@@ -2,7 +2,6 @@
 //!
 //! Dropping only replies lets a request take effect without its client knowing, which exposes unsafe retries.
 
-use plan::grudge::Grudge;
 use sandbox::network::fabric::CLIENTS;
 
 use super::partition::Partition;

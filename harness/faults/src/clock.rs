@@ -14,7 +14,6 @@ use cluster::clocks::{SkewSlot, TimedReading};
 use cluster::tasks::JoinHandle;
 use plan::skew::Skew;
 use plan::suite::steps;
-use rand::RngExt;
 use sandbox::clock::SKEWS_MAX;
 use tokio::time::timeout;
 

@@ -9,6 +9,8 @@
 //! writes it had acknowledged, and a quorum may miss them. So truncation must be asked for
 //! explicitly.
 
+use std::slice::from_ref;
+
 use sandbox::disk::Decay;
 
 use super::prelude::*;
@@ -90,12 +92,6 @@ impl Fault for Corruption {
     }
 }
 
-impl Corruption {
-    fn node(&self) -> &[String] {
-        std::slice::from_ref(&self.act.node)
-    }
-}
-
 #[async_trait]
 impl Nemesis for Corruption {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
@@ -113,7 +109,7 @@ impl Nemesis for Corruption {
                     .note(FaultWindow::REASON, format!("no file with content matches `{files}`"));
             }
             cx.evidence.note("corrupted", change.unwrap_or_else(|| "nothing".to_owned()));
-            cx.cluster.restart(self.node()).await?;
+            cx.cluster.restart(from_ref(node)).await?;
         }
         Ok(())
     }
@@ -122,15 +118,16 @@ impl Nemesis for Corruption {
         if !self.has_killed {
             return Ok(Healed::Over);
         }
+        let node = from_ref(&self.act.node);
         if !self.is_corrupted {
             // The node was started on an intact disk. If it has ended since, that is a crash
             // of the store.
-            return Ok(Healed::Started(self.node().to_vec()));
+            return Ok(Healed::Started(node.to_vec()));
         }
-        let kept_running = cx.cluster.kill(self.node()).await?.into_values().any(|it| it.is_some());
+        let kept_running = cx.cluster.kill(node).await?.into_values().any(|it| it.is_some());
         let outcome = if kept_running { "it ran on" } else { "it refused to go on" };
         cx.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome);
         cx.cluster.disk(&self.act.node)?.erase()?;
-        Healed::restart(self.node(), cx.cluster).await
+        Healed::restart(node, cx.cluster).await
     }
 }

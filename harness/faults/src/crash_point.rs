@@ -7,12 +7,12 @@ use std::fmt;
 use std::slice::from_ref;
 
 use anyhow::anyhow;
+use clap::ValueEnum;
 use cluster::tasks::JoinSet;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use plan::fault::{Breakpoint, FileOperation, FilePattern};
 use plan::suite::DURATION_MAX;
 use plan::targets::templates::Templates;
-use rand::RngExt;
 use sandbox::disk::recording::Model;
 use sandbox::process::ExitEvidence;
 
@@ -24,7 +24,7 @@ const HOLD_MAX: Duration = Duration::from_secs(3);
 
 /// How a node crashes.
 #[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, clap::ValueEnum,
+    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum,
 )]
 #[serde(rename_all = "kebab-case")]
 pub enum CrashKind {
@@ -190,10 +190,8 @@ impl Fault for CrashPoint {
             return refuse("hold", &format!("must be at most {HOLD_MAX:?}"));
         }
         if act.recovery && !act.run.is_empty() {
-            return refuse(
-                "run",
-                "cannot be combined with `recovery`, during which the node is down",
-            );
+            let message = "cannot be combined with `recovery`, during which the node is down";
+            return refuse("run", message);
         }
         let command = Templates::example(suite, &act.node).command("run", &act.run);
         command.map(drop).or_else(|error| refuse("run", &error.message))

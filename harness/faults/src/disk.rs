@@ -8,7 +8,7 @@
 use std::fmt;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
-use sandbox::disk::Orders;
+use sandbox::disk::{Hits, Orders};
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
@@ -83,11 +83,11 @@ pub struct DiskAct {
 
 affects!(DiskAct.node);
 
-/// A faulty disk.
+/// The `disk` fault: makes writes or fsyncs of one node fail, or slows them down.
 pub struct Disk {
     act: DiskAct,
-    /// Failures and slow fsyncs counted before the fault began.
-    before: [u64; 2],
+    /// The counters of the disk before the fault began.
+    before: Hits,
 }
 
 impl Fault for Disk {
@@ -142,22 +142,14 @@ impl Fault for Disk {
     }
 
     fn nemesis(act: DiskAct) -> Disk {
-        Disk { act, before: [0; 2] }
-    }
-}
-
-impl Disk {
-    /// Returns how many operations have failed and how many were slow since the node's first start.
-    fn hits(&self, cx: &mut FaultContext<'_>) -> Result<[u64; 2]> {
-        let hits = cx.cluster.disk(&self.act.node)?.hits()?;
-        Ok([hits.failures(), hits.slow_syncs])
+        Disk { act, before: Hits::default() }
     }
 }
 
 #[async_trait]
 impl Nemesis for Disk {
-    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.before = self.hits(&mut cx)?;
+    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+        self.before = cx.cluster.disk(&self.act.node)?.hits()?;
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &orders(self.act.error))
     }
 
@@ -170,8 +162,9 @@ impl Nemesis for Disk {
         // The orders are withdrawn before the counts are read. Otherwise a node that was
         // refused an operation in between would keep running.
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &Orders::default())?;
-        let now = self.hits(&mut cx)?;
-        let [failed, slow] = [0, 1].map(|kind| now[kind].saturating_sub(self.before[kind]));
+        let now = cx.cluster.disk(&self.act.node)?.hits()?;
+        let failed = now.failures().saturating_sub(self.before.failures());
+        let slow = now.slow_syncs.saturating_sub(self.before.slow_syncs);
         cx.evidence.set_effective(failed + slow > 0);
         cx.evidence.note("operations that failed", failed);
         cx.evidence.note("syncs that were slow", slow);

@@ -218,10 +218,8 @@ impl Nemesis for FileCorruption {
         let change = cx.cluster.disk(node)?.corrupt(cx.fault, files.clone(), *mode, true)?;
         self.is_recovering = change.is_some();
         cx.evidence.set_effective(change.is_some());
-        cx.evidence.note(
-            "corrupted",
-            change.as_deref().unwrap_or("nothing: no matching file could be changed"),
-        );
+        let change = change.as_deref().unwrap_or("nothing: no matching file could be changed");
+        cx.evidence.note("corrupted", change);
         Healed::restart(from_ref(&self.act.node), cx.cluster).await
     }
 

@@ -2,7 +2,6 @@
 
 use cluster::HeldPackets;
 use plan::fault::direction::Direction;
-use plan::grudge::Grudge;
 use plan::suite::different_nodes;
 
 use super::prelude::*;

@@ -9,7 +9,6 @@ use cluster::LinkStatistics;
 use plan::fault::direction::Direction;
 use plan::fault::links::{Impaired, LinkSelection, Shape, describe_links, validate_impairment};
 use plan::impairment::Impairment;
-use rand::RngExt;
 use run::nemesis::fault::measure_links;
 
 use super::prelude::*;

@@ -12,9 +12,7 @@ use cluster::DroppedPackets;
 use plan::configuration;
 use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
-use plan::grudge::Grudge;
 use plan::suite::known_keyspace;
-use rand::RngExt;
 
 use super::prelude::*;
 

@@ -7,7 +7,6 @@ use std::num::NonZeroU16;
 use cluster::DroppedPackets;
 use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
-use plan::grudge::Grudge;
 use rand::seq::IndexedRandom;
 
 use super::partition::{Partition, note_dropped};

@@ -10,10 +10,12 @@ pub use plan::fault::{
     FaultSpec, FaultTag, MembershipSnapshot, NodeSelection, OptionsInfo, ProcessSpec, Targeting,
     TimedAct, affects, fault_options, selector,
 };
+pub use plan::grudge::Grudge;
 pub use plan::schema::values::{DurationText, Selectors};
 pub use plan::shuffled;
 pub use plan::suite::{PathSegment, Suite, ValidationError, lacks};
 pub use plan::targets::Capability;
+pub use rand::RngExt;
 pub use rand::rngs::ChaCha8Rng;
 pub use run::nemesis::fault::{
     Evidence, FaultContext, FaultProgress, Healed, NOT_RUNNING, Nemesis, millis,

@@ -8,7 +8,6 @@ use std::num::NonZeroU16;
 
 use itertools::Itertools as _;
 use plan::fault::links::{LinkSelection, describe_links};
-use plan::grudge::Grudge;
 use sandbox::network::fabric::{CLIENTS, HARNESS_ADDRESS};
 use sandbox::process::{Connections, ResetEvidence};
 use tokio::time::Instant;

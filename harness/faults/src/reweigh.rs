@@ -1,7 +1,6 @@
 //! Gives a member of the running cluster another share of the ring.
 
 use plan::configuration::WEIGHT_MAX;
-use rand::RngExt;
 
 use super::membership::{self, Change, EVIDENCE_HELP, MembershipChange, NODES_HELP};
 use super::prelude::*;

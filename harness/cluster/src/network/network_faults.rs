@@ -30,12 +30,9 @@ impl NetworkFaults {
 
     /// Returns whether no fault, other than `except`, partitions or holds the links between two nodes.
     pub(crate) fn connects(&self, one: &str, other: &str, except: Option<u64>) -> bool {
-        let mut blocking = self
-            .partitions
-            .iter()
-            .chain(&self.holds)
-            .filter(|(number, _)| Some(**number) != except);
-        !blocking.any(|(_, partition)| partition.cuts(one, other) || partition.cuts(other, one))
+        let blocking = self.partitions.iter().chain(&self.holds);
+        let mut others = blocking.filter(|(number, _)| Some(**number) != except);
+        !others.any(|(_, grudge)| grudge.cuts(one, other) || grudge.cuts(other, one))
     }
 
     /// Returns the impairment of each impaired link.

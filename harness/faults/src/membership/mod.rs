@@ -31,7 +31,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use cluster::members::{self, MemberState, MembershipSurvey, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
-use plan::grudge::Grudge;
 pub(super) use plan::targets::membership::Change;
 use serde_json::json;
 use tokio::sync::watch;

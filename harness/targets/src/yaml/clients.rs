@@ -136,9 +136,7 @@ impl Definition {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),
         };
-        Protocol::Command(
-            words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned()).collect(),
-        )
-        .with_login(self.login().unwrap_or_default())
+        let words = words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned());
+        Protocol::Command(words.collect()).with_login(self.login().unwrap_or_default())
     }
 }

@@ -60,10 +60,8 @@ impl Definition {
     ) -> Result<Strings, ValidationError> {
         if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
-            return Err(ValidationError::at(
-                steps!["target", "connection", name.as_str()],
-                message,
-            ));
+            let at = steps!["target", "connection", name.as_str()];
+            return Err(ValidationError::at(at, message));
         }
         let nodes = variables.members.iter().chain(&variables.support_nodes);
         let nodes = nodes.filter(|it| is_member(&it.node)).collect_vec();
