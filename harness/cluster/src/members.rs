@@ -263,7 +263,7 @@ pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<
 }
 
 impl MembershipSurvey {
-    /// Whether all other nodes that have answered have marked `member` down, and at least one does.
+    /// Whether at least one other node lists `member`, and all that do have marked it down.
     pub fn is_down(&self, member: &str) -> bool {
         let others = self.views.iter().filter(|(name, _)| *name != member);
         let mut entries =

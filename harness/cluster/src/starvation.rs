@@ -96,7 +96,7 @@ struct NodeWait {
 }
 
 impl Starvation {
-    /// Adds the sample `sample`, taken at `now`. The origin of `now` must be the same for all
+    /// Adds a `sample`, taken at `now`. The origin of `now` must be the same for all
     /// samples.
     pub fn look(&mut self, now: Duration, sample: CpuWaitSample) {
         if let Some((last_time, before)) = &self.last {

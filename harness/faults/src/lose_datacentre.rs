@@ -63,7 +63,7 @@ impl DatacentreSpec {
     }
 }
 
-/// Returns why a data centre cannot be lost: too few members would be left to remove the others, or
+/// Returns why a data centre cannot be lost: too few members would be left to remove its nodes, or
 /// some writes would be gone.
 fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     let nodes = &suite.cluster.datacentres[datacentre];
