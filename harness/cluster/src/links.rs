@@ -13,7 +13,7 @@ use sandbox::network::nftables::Firewall;
 
 use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
-use super::network::{DroppedPackets, LinkStatistics, Network};
+use super::network::{DroppedPackets, LinkStatistics, Network, check_on_relays};
 
 /// The number under which fenced nodes are partitioned. No fault has it.
 const FENCE: u64 = u64::MAX;
@@ -22,6 +22,7 @@ const READ_ISOLATION: u64 = u64::MAX - 1;
 
 /// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
 pub struct Links {
+    /// The namespaces, relays or hosts that carry the packets.
     pub network: Network,
     faults: NetworkFaults,
     /// The packet filters in the nodes' namespaces, created when a port is first blocked.
@@ -31,7 +32,9 @@ pub struct Links {
 /// Running totals of held packets.
 #[derive(Clone, Copy, Default)]
 pub struct HeldPackets {
+    /// Packets that entered the queue of a link. With relays, chunks of data.
     pub queued: u64,
+    /// Packets lost to a full queue, a partition or an impairment.
     pub dropped: u64,
 }
 
@@ -45,7 +48,7 @@ impl Links {
 
     /// Drops all packets on `links`. This replaces an earlier partition of the same fault.
     pub fn partition(&mut self, fault: u64, links: &Grudge) -> Result<()> {
-        self.faults.cuts.insert(fault, links.clone());
+        self.faults.partitions.insert(fault, links.clone());
         self.apply_partitions()
     }
 
@@ -78,7 +81,7 @@ impl Links {
 
     pub(super) fn heal_partition(&mut self, fault: u64) -> Result<()> {
         // Hosts have no firewall in a run without partitions.
-        self.faults.cuts.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
+        self.faults.partitions.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
     }
 
     /// Drops the packets of one port on `links`, until [`Links::unblock_port`].
@@ -143,7 +146,7 @@ impl Links {
     /// among further nodes remain.
     pub fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
         let mut grudge = Grudge::isolate_each(fenced, all);
-        for (from, to) in self.faults.cuts.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
+        for (from, to) in self.faults.partitions.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
             if !all.iter().any(|it| it == from) {
                 grudge = grudge.union(&Grudge::one_way(&[from.to_owned()], &[to.to_owned()]));
             }
@@ -179,6 +182,7 @@ impl Links {
         self.network.carried()
     }
 
+    /// Returns the totals of `links` since the start.
     pub fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
         let mut total = HeldPackets::default();
         if !matches!(self.network, Network::Namespaces(_)) {
@@ -195,13 +199,13 @@ impl Links {
     /// Refuses a fault that this network cannot produce.
     pub fn check_support(&self, act: &Act) -> Result<()> {
         match self.network {
-            Network::Relays(_) => super::network::check_on_relays(act, "the fault"),
+            Network::Relays(_) => check_on_relays(act, "the fault"),
             _ => Ok(()),
         }
     }
 
     fn apply_partitions(&mut self) -> Result<()> {
-        self.network.set_cut(&self.faults.cut()).context("failed to change the partition")
+        self.network.set_cut(&self.faults.partition()).context("failed to change the partition")
     }
 
     fn apply_impairments(&mut self) -> Result<()> {

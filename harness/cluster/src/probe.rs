@@ -19,7 +19,9 @@ use crate::machine::Machine;
 /// A node and its target.
 #[derive(Clone)]
 pub struct Probe {
+    /// The system under test, which implements the queries.
     pub target: Arc<ResolvedTarget>,
+    /// The node's name, addresses and directories.
     pub node: Arc<NodeContext>,
     pub(super) journal: Journal,
     /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
@@ -30,6 +32,11 @@ pub struct Probe {
 }
 
 impl Probe {
+    pub(crate) fn new(target: Arc<ResolvedTarget>, node: NodeContext) -> Probe {
+        let (journal, is_stopping, after_start, health_timeout) = Default::default();
+        Probe { target, node: Arc::new(node), journal, is_stopping, after_start, health_timeout }
+    }
+
     /// Returns an error unless the node serves clients.
     pub async fn answers(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
@@ -37,39 +44,43 @@ impl Probe {
     }
 
     pub(super) async fn passes_ready_check(&self, timeout: Duration) -> Result<()> {
-        self.bounded(timeout, self.target.ready(&self.node, timeout)).await
+        self.with_timeout(timeout, self.target.ready(&self.node, timeout)).await
     }
 
+    /// Returns how far the node has recovered. Fails while it shuts down or does not answer.
     pub async fn status(&self, timeout: Duration) -> Result<Status> {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
             return self.passes_ready_check(timeout).await.map(|()| Status::default());
         };
-        self.bounded(timeout, replicas.status(&self.node, timeout)).await
+        self.with_timeout(timeout, replicas.status(&self.node, timeout)).await
     }
 
+    /// Returns the node's digests and background work, to compare it with other replicas.
     pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
             return self.passes_ready_check(timeout).await.map(|()| ReplicaState::default());
         };
-        self.bounded(timeout, replicas.state(&self.node, timeout)).await
+        self.with_timeout(timeout, replicas.state(&self.node, timeout)).await
     }
 
     fn leader(&self) -> Result<&dyn Leader> {
         self.target.leader().with_context(|| format!("{} has no leader", self.target.info.name))
     }
 
+    /// Asks whether the node is the leader, and records the reply in the journal.
     pub async fn role(&self, timeout: Duration) -> Result<Leadership> {
-        let asked = std::time::Instant::now();
-        let standing = self.bounded(timeout, self.leader()?.role(&self.node, timeout)).await?;
-        self.journal.record_role(&self.node.name, asked, standing.leads);
-        Ok(standing)
+        let sent_at = std::time::Instant::now();
+        let role = self.with_timeout(timeout, self.leader()?.role(&self.node, timeout)).await?;
+        self.journal.record_role(&self.node.name, sent_at, role.leads);
+        Ok(role)
     }
 
+    /// Makes the node the primary, for a failover.
     pub async fn promote(&self, timeout: Duration) -> Result<()> {
-        self.bounded(timeout, self.leader()?.promote(&self.node, timeout)).await
+        self.with_timeout(timeout, self.leader()?.promote(&self.node, timeout)).await
     }
 
     pub(crate) fn membership(&self) -> &dyn MembershipApi {
@@ -77,7 +88,8 @@ impl Probe {
     }
 
     pub(crate) async fn view(&self, timeout: Duration) -> Result<View> {
-        let mut view = self.bounded(timeout, self.membership().view(&self.node, timeout)).await?;
+        let mut view =
+            self.with_timeout(timeout, self.membership().view(&self.node, timeout)).await?;
         // Each group has its own members, even if the server lists those of all groups.
         for other in self.node.groups.iter().filter(|it| !it.contains(&self.node.name)) {
             view.members.retain(|name, _| !other.contains(name));
@@ -85,9 +97,10 @@ impl Probe {
         Ok(view)
     }
 
+    /// Requests a membership change through this node. A timeout is indeterminate.
     pub async fn request(&self, change: &Change, timeout: Duration) -> Result<(), ChangeError> {
         let call = async { Ok(self.membership().request(&self.node, change, timeout).await) };
-        let result = self.bounded(timeout, Box::pin(call)).await;
+        let result = self.with_timeout(timeout, Box::pin(call)).await;
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
@@ -110,15 +123,17 @@ impl Probe {
 
     /// Keeps a target that ignores `timeout` from blocking the run. A call may consist of a command
     /// and a few requests.
-    async fn bounded<T>(&self, timeout: Duration, call: BoxFuture<'_, Result<T>>) -> Result<T> {
+    async fn with_timeout<T>(
+        &self,
+        timeout: Duration,
+        call: BoxFuture<'_, Result<T>>,
+    ) -> Result<T> {
         let command_timeout = self.node.timeouts.command().max(self.health_timeout);
         let limit = command_timeout + timeout.max(self.request_timeout()) * 4;
         let result = tokio::time::timeout(limit, call).await;
         result.with_context(|| format!("no answer within {limit:?} (`timeouts.command`)"))?
     }
-}
 
-impl Probe {
     /// For tests: returns the probe of a local node of which only the address is known.
     pub fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
         let target = Arc::new(ResolvedTarget::new(target, &[address.to_string()]));
@@ -141,13 +156,6 @@ impl Probe {
             timeouts,
             machine,
         };
-        Probe {
-            target,
-            node: Arc::new(node),
-            journal: Journal::default(),
-            is_stopping: Arc::default(),
-            after_start: AfterStart::default(),
-            health_timeout: Duration::ZERO,
-        }
+        Probe::new(target, node)
     }
 }

@@ -2,7 +2,6 @@
 //!
 //! Dropping only replies lets a request take effect without its client knowing, which exposes unsafe retries.
 
-use plan::grudge::Grudge;
 use sandbox::network::fabric::CLIENTS;
 
 use super::partition::Partition;
@@ -41,6 +40,7 @@ pub struct ClientPartitionAct {
 
 affects!(ClientPartitionAct.nodes);
 
+/// The `client-partition` fault: drops packets between clients and nodes.
 pub struct ClientPartition;
 
 impl Fault for ClientPartition {
@@ -61,14 +61,14 @@ impl Fault for ClientPartition {
 
     fn draw(
         spec: &ClientPartitionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    ) -> TimedActs<Self> {
         let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
         // Like any partition, it may affect nodes that other faults hold.
         let nodes =
-            if spec.nodes.is_empty() { scene.suite.client_nodes() } else { spec.nodes.clone() };
-        ProcessSpec { nodes, ..spec.process() }.draw_group(&scene.unreserved(), rng, act)
+            if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
+        ProcessSpec { nodes, ..spec.process() }.draw_group(&cx.unreserved(), rng, act)
     }
 
     fn describe_act(act: &ClientPartitionAct) -> ActInfo {

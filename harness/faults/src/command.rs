@@ -4,9 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
-use std::time::Duration;
 
-use checker::FaultWindow;
 use cluster::tasks::{JoinSet, join_all};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 use plan::targets::NodeContext;
@@ -92,6 +90,7 @@ impl CommandAct {
 /// The output or error of a command, by node.
 type Outcomes = Vec<(String, Result<String>)>;
 
+/// The `command` fault: runs an operator's command, and tracks its stages.
 pub struct Command {
     act: CommandAct,
     stage: Stage,
@@ -130,11 +129,7 @@ impl Fault for Command {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &CommandSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &CommandSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
@@ -143,19 +138,15 @@ impl Fault for Command {
             } else {
                 "must select one of `cluster.target.actions`, and replaces `run`"
             };
-            return Err(ValidationError::at(&[at, &["action".into()]].concat(), message));
+            return Err(invalid_key(at, "action", message));
         }
         let mut acts = commands.into_iter().map(|run| spec.act(run, nodes.clone()));
         acts.try_for_each(|act| Self::validate_act(&act, suite, at))
     }
 
-    fn validate_act(
-        act: &CommandAct,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(act: &CommandAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         if act.run.is_empty() {
-            return Err(ValidationError::at(&[at, &["run".into()]].concat(), "names no program"));
+            return Err(invalid_key(at, "run", "names no program"));
         }
         for node in &act.nodes {
             let commands = act.render(&Templates::example(suite, node));
@@ -165,22 +156,16 @@ impl Fault for Command {
         Ok(())
     }
 
-    fn draw(
-        spec: &CommandSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        let mut commands = spec.commands(scene.suite);
+    fn draw(spec: &CommandSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        let mut commands = spec.commands(cx.suite);
         commands.shuffle(rng);
         let run = commands.pop().unwrap_or_default();
-        spec.process().draw_group(scene, rng, |nodes| spec.act(run, nodes))
+        spec.process().draw_group(cx, rng, |nodes| spec.act(run, nodes))
     }
 
     fn describe_act(act: &CommandAct) -> ActInfo {
-        ActInfo::new(
-            act,
-            format!("{}: {:.60}", act.nodes.join(" "), act.run.join(" ").replace('\n', " ")),
-        )
+        let command = act.run.join(" ").replace('\n', " ");
+        ActInfo::new(act, format!("{}: {command:.60}", act.nodes.join(" ")))
     }
 
     fn nemesis(act: CommandAct) -> Command {
@@ -205,7 +190,7 @@ impl Command {
                 // A command that has failed may still have had an effect.
                 _ => (undo, timeout, Duration::ZERO),
             };
-            calls.push(call(node, command, timeout, retry_for));
+            calls.push(run_with_retries(node, command, timeout, retry_for));
         }
         self.stage = stage;
         self.task.spawn(join_all(calls));
@@ -223,20 +208,16 @@ impl Command {
             Stage::Confirming => "evidence command",
             _ => "undo command",
         };
-        cx.evidence.note_each(
-            key,
-            &outcomes.iter().map(|(node, it)| (node.clone(), describe(it))).collect(),
-        );
+        let described = outcomes.iter().map(|(node, it)| (node.clone(), describe(it)));
+        cx.evidence.note_each(key, &described.collect());
         let succeeded: Vec<_> =
             outcomes.iter().filter(|(_, it)| it.is_ok()).map(|(node, _)| node.clone()).collect();
         if self.stage == Stage::Undoing {
             if let Some((node, result)) =
                 outcomes.iter().find(|(node, it)| it.is_err() && self.needs_undo(node))
             {
-                cx.evidence.note(
-                    FaultWindow::NOT_COMPLETE,
-                    format!("`undo` for {node} {}", describe(result)),
-                );
+                let why = format!("`undo` for {node} {}", describe(result));
+                cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
             self.stage = Stage::Over;
             return Ok(());
@@ -327,10 +308,11 @@ impl Nemesis for Command {
     }
 
     fn progress(&self) -> FaultProgress {
-        let lasts = self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
+        let has_lasting_effect =
+            self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
         match self.stage {
             Stage::Running | Stage::Confirming => FaultProgress::Applying,
-            Stage::Active if lasts => FaultProgress::Active,
+            Stage::Active if has_lasting_effect => FaultProgress::Active,
             _ => FaultProgress::Complete,
         }
     }
@@ -347,7 +329,7 @@ impl Nemesis for Command {
 }
 
 /// Runs `command` until it succeeds or `retry_for` has passed, and at least once.
-async fn call(
+async fn run_with_retries(
     node: NodeContext,
     command: Vec<String>,
     timeout: Duration,

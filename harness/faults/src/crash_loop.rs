@@ -4,14 +4,13 @@
 //! manifest was just written. A supervisor that restarts a process which does not answer kills it
 //! at exactly that time.
 
-use std::time::Duration;
-
 use super::prelude::*;
 
 /// The shortest mean duration. The second kill comes after 50 ms, and a fault may last only half of
 /// its mean.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
+/// The `crash-loop` fault: kills and restarts one node repeatedly.
 pub struct CrashLoop {
     node: Vec<String>,
     kills: u64,
@@ -35,21 +34,16 @@ impl Fault for CrashLoop {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ProcessSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(spec: &ProcessSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if spec.lasting < LASTING_MIN {
-            let at = [at, &["lasting".into()]].concat();
             let message = format!("is too short to kill twice: at least {LASTING_MIN:?}");
-            return Err(ValidationError::at(&at, message));
+            return Err(invalid_key(at, "lasting", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> CrashLoop {
@@ -66,7 +60,7 @@ impl CrashLoop {
             self.kills += 1;
             cx.cluster.restart(&self.node).await?;
         }
-        // The first kill is an ordinary one. The effect of a storm is kills during a start.
+        // The first kill is an ordinary one. The effect of a crash loop is kills during a start.
         cx.evidence.set_effective(self.kills > 1);
         cx.evidence.note("kills", self.kills);
         Ok(())

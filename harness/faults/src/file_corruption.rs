@@ -7,7 +7,7 @@
 use std::slice::from_ref;
 
 use plan::fault::BoundSpec;
-use plan::scenario::ScenarioStep;
+use plan::scenario::{Scenario, ScenarioStep};
 use sandbox::disk::CorruptionMode;
 
 use super::prelude::*;
@@ -50,6 +50,7 @@ impl FileCorruptionSpec {
     }
 }
 
+/// The `file-corruption` fault: restarts one node with a corrupted file.
 pub struct FileCorruption {
     act: FileCorruptionAct,
     /// Whether the node was killed, or its files were copied.
@@ -82,12 +83,9 @@ impl Fault for FileCorruption {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        _: &FileCorruptionSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
-        let (mut corrupted, mut unknown) = (Vec::new(), Vec::new());
+    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+        let refuse = |message: &str| Err(ValidationError::at(at, message));
+        let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
             if let Ok(BoundSpec { spec, follows_leader, role, .. }) =
                 BoundSpec::new(fault, suite, None, at)
@@ -96,46 +94,37 @@ impl Fault for FileCorruption {
                 if !follows_leader {
                     corrupted.extend(other.candidates(suite).nodes);
                 } else if other.every.is_none() {
-                    unknown.push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
+                    leader_candidates
+                        .push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
                 } else {
-                    return Err(ValidationError::at(
-                        at,
+                    return refuse(
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
-                    ));
+                    );
                 }
             } else if fault.has(FaultTag::LosesDisk)
                 || fault.has(FaultTag::ChangesPlacement)
                 || fault.changes_members()
             {
                 let name = fault.kind();
-                return Err(ValidationError::at(
-                    at,
-                    format!(
-                        "cannot be combined with `{name}`: together they could destroy every copy of a write"
-                    ),
+                return refuse(&format!(
+                    "cannot be combined with `{name}`: together they could destroy every copy of a write"
                 ));
             }
         }
         if suite.cluster.nodes == 1 && suite.must_recover {
-            return Err(ValidationError::at(
-                at,
+            return refuse(
                 "on a single node excludes `must-recover`, because it may refuse corrupted data",
-            ));
+            );
         }
         for (nodes, replicas) in
             replica_groups(suite).into_iter().filter(|_| suite.cluster.nodes > 1)
         {
+            let may_be_in_group = |names: &&Vec<String>| nodes.iter().any(|it| names.contains(it));
             let count = nodes.iter().filter(|it| corrupted.contains(it)).count()
-                + unknown
-                    .iter()
-                    .filter(|candidates| nodes.iter().any(|it| candidates.contains(it)))
-                    .count();
+                + leader_candidates.iter().filter(may_be_in_group).count();
             if count * 2 >= replicas {
-                return Err(ValidationError::at(
-                    at,
-                    format!(
-                        "the suite corrupts {count} of {replicas} replicas, which is not a minority"
-                    ),
+                return refuse(&format!(
+                    "the suite corrupts {count} of {replicas} replicas, which is not a minority"
                 ));
             }
         }
@@ -144,15 +133,12 @@ impl Fault for FileCorruption {
 
     fn draw(
         spec: &FileCorruptionSpec,
-        scene: &DrawContext<'_>,
+        cx: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    ) -> TimedActs<Self> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        spec.candidates(scene.suite)
-            .victims(scene, rng)
-            .into_iter()
-            .map(|node| scene.whole(act(node)))
-            .collect()
+        let victims = spec.candidates(cx.suite).victims(cx, rng);
+        victims.into_iter().map(|node| cx.whole(act(node))).collect()
     }
 
     fn describe_options(_: &FileCorruptionSpec) -> OptionsInfo {
@@ -175,7 +161,7 @@ fn faults_and_steps<'s>(
 ) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
-        let Some(scenario) = fault.options::<plan::scenario::Scenario>() else {
+        let Some(scenario) = fault.options::<Scenario>() else {
             faults.push(fault);
             continue;
         };
@@ -204,20 +190,11 @@ fn replica_groups(suite: &Suite) -> Vec<(Vec<String>, usize)> {
     vec![(members, replicas)]
 }
 
-impl FileCorruption {
-    /// Kills the node, and returns whether it was running.
-    async fn kill(&mut self, cx: &mut FaultContext<'_>) -> Result<bool> {
-        let exit = cx.cluster.kill(from_ref(&self.act.node)).await?.into_values().next().flatten();
-        cx.evidence.note("exit", exit.map_or_else(|| NOT_RUNNING.to_owned(), |it| it.to_string()));
-        Ok(exit.is_some())
-    }
-}
-
 #[async_trait]
 impl Nemesis for FileCorruption {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         if self.act.mode != CorruptionMode::OldCopy {
-            self.has_begun = self.kill(&mut cx).await?;
+            self.has_begun = kill_node(&mut cx, &self.act.node).await?;
         } else if cx.cluster.pause(&self.act.node).await?.is_some() {
             let copied = cx.cluster.disk(&self.act.node)?.save_copy();
             cx.cluster.resume(&self.act.node).await?;
@@ -229,7 +206,8 @@ impl Nemesis for FileCorruption {
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         if !self.has_begun
-            || self.act.mode == CorruptionMode::OldCopy && !self.kill(&mut cx).await?
+            || self.act.mode == CorruptionMode::OldCopy
+                && !kill_node(&mut cx, &self.act.node).await?
         {
             return Ok(Healed::Over);
         }
@@ -240,10 +218,8 @@ impl Nemesis for FileCorruption {
         let change = cx.cluster.disk(node)?.corrupt(cx.fault, files.clone(), *mode, true)?;
         self.is_recovering = change.is_some();
         cx.evidence.set_effective(change.is_some());
-        cx.evidence.note(
-            "corrupted",
-            change.as_deref().unwrap_or("nothing: no matching file could be changed"),
-        );
+        let change = change.as_deref().unwrap_or("nothing: no matching file could be changed");
+        cx.evidence.note("corrupted", change);
         Healed::restart(from_ref(&self.act.node), cx.cluster).await
     }
 

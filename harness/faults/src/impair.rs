@@ -1,7 +1,7 @@
-//! Faults that impair links without cutting them: delay, loss, duplication, reordering, corruption,
+//! Faults that impair links without blocking them: delay, loss, duplication, reordering, corruption,
 //! or a limited rate.
 //!
-//! The affected links are given by the shape of a partition: the links that it would cut are
+//! The affected links are given by the shape of a partition: the links that it would block are
 //! impaired. So one node can be hard to reach, or only one direction of a link can be bad. If two
 //! faults impair the same link, their impairments add up.
 
@@ -9,7 +9,6 @@ use cluster::LinkStatistics;
 use plan::fault::direction::Direction;
 use plan::fault::links::{Impaired, LinkSelection, Shape, describe_links, validate_impairment};
 use plan::impairment::Impairment;
-use rand::RngExt;
 use run::nemesis::fault::measure_links;
 
 use super::prelude::*;
@@ -72,7 +71,7 @@ impl ImpairSpec {
             if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
         let mut common = self.process();
         if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
-            common.at_once = plan::fault::AtOnce::All;
+            common.at_once = AtOnce::All;
         }
         LinkSelection {
             common,
@@ -94,7 +93,7 @@ impl ImpairSpec {
 
 /// An impairment of links.
 pub struct Impair {
-    what: Impaired,
+    act: Impaired,
     /// What the links had carried before the fault began.
     before: LinkStatistics,
 }
@@ -134,12 +133,7 @@ impl Fault for Impair {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ImpairSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let ImpairSpec { links, like, how, .. } = spec;
         spec.selection().validate("links", suite, at)?;
         if like.is_some() == how.is_some() {
@@ -149,30 +143,26 @@ impl Fault for Impair {
             ));
         }
         if links.is_empty() {
-            return Err(ValidationError::at(&below("links"), "names no shape"));
+            return Err(invalid_key(at, "links", "names no shape"));
         }
         if let Some(how) = how {
-            validate_impairment(how, &below("how"))?;
+            validate_impairment(how, &[at, &["how".into()]].concat())?;
         }
         // A packet that is still under way when the fault ends does not count as delayed, so the
         // fault must last longer than the delay.
         let Impairment { delay, jitter, tail, .. } = spec.impairment();
         if (delay + jitter + tail) * 2 > spec.lasting {
             let message = "delays packets by more than half of the fault's duration";
-            return Err(ValidationError::at(&below("lasting"), message));
+            return Err(invalid_key(at, "lasting", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &ImpairSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ImpairSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
         let selection = spec.selection();
-        let links = selection.draw(selection.shapes.first().and(Some(shape)), scene, rng);
-        vec![scene.whole(Impaired { links, how: spec.impairment() })]
+        let links = selection.draw(selection.shapes.first().and(Some(shape)), cx, rng);
+        vec![cx.whole(Impaired { links, how: spec.impairment() })]
     }
 
     fn describe_options(spec: &ImpairSpec) -> OptionsInfo {
@@ -185,14 +175,12 @@ impl Fault for Impair {
     }
 
     fn describe_act(act: &Impaired) -> ActInfo {
-        ActInfo {
-            impairment: Some(act.how),
-            ..ActInfo::new(act, format!("{}: {}", describe_links(&act.links), act.how))
-        }
+        let summary = format!("{}: {}", describe_links(&act.links), act.how);
+        ActInfo { impairment: Some(act.how), ..ActInfo::new(act, summary) }
     }
 
-    fn nemesis(what: Impaired) -> Impair {
-        Impair { what, before: LinkStatistics::new() }
+    fn nemesis(act: Impaired) -> Impair {
+        Impair { act, before: LinkStatistics::new() }
     }
 }
 
@@ -200,13 +188,13 @@ impl Fault for Impair {
 impl Nemesis for Impair {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.before = cx.cluster.links().carried();
-        cx.cluster.links().impair(cx.fault, &self.what)
+        cx.cluster.links().impair(cx.fault, &self.act)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let after = cx.cluster.links().carried();
         cx.cluster.links().heal(cx.fault)?;
-        measure_links(&self.what, &self.before, &after, cx.evidence);
+        measure_links(&self.act, &self.before, &after, cx.evidence);
         Ok(Healed::Over)
     }
 }

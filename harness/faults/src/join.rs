@@ -1,8 +1,9 @@
 //! Lets a spare node join the running cluster.
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MemberSpec, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
+/// The `join` fault: adds a spare node to the cluster.
 pub struct Join;
 
 impl Fault for Join {
@@ -14,35 +15,26 @@ impl Fault for Join {
         name: "join",
         about: "A spare node joins the running cluster with an empty data directory. \
             `cluster.spares` sets how many nodes start outside the cluster.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "join: { at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
         selects: NodeSelection::Spare,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("join", 16, "at: 500ms, lasting: 6s")],
-        ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &MemberSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         membership::require_spare(suite, at)
     }
 
-    fn draw(
-        spec: &MemberSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, _| nodes)
+    fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, now: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![now.spare(act)?])
+    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
+        Ok(vec![members.spare(act)?])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

@@ -5,6 +5,7 @@
 
 use super::prelude::*;
 
+/// The `kill` fault: sends SIGKILL, and restarts the nodes when it heals.
 pub struct Kill {
     nodes: Vec<String>,
     /// The nodes that this fault killed, and must start again. Nodes that another fault ended are
@@ -33,12 +34,8 @@ impl Fault for Kill {
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(
-        spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_group(scene, rng, |nodes| nodes)
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        spec.draw_group(cx, rng, |nodes| nodes)
     }
 
     fn describe_options(spec: &ProcessSpec) -> OptionsInfo {

@@ -1,21 +1,18 @@
 //! Faults that drop packets between some nodes.
 //!
-//! Partitions may overlap: a link is cut while any fault in force cuts it. The shape determines how
-//! a partition looks, and the seed which nodes are on which side. Most shapes are cut and healed at
-//! once. A `swizzle` cuts nodes off one after another and reconnects them in another order, so that
+//! Partitions may overlap: a link is blocked while any active fault blocks it. The shape determines how
+//! a partition looks, and the seed which nodes are on which side. Most shapes are applied and healed at
+//! once. A `swizzle` isolates nodes one after another and reconnects them in another order, so that
 //! the network changes all the time. Source: the partitions of Jepsen's `jepsen.nemesis`, including
 //! the name `swizzle`.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use cluster::DroppedPackets;
 use plan::configuration;
 use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
-use plan::grudge::Grudge;
 use plan::suite::known_keyspace;
-use rand::RngExt;
 
 use super::prelude::*;
 
@@ -49,7 +46,7 @@ impl PartitionSpec {
     }
 }
 
-/// Cuts nodes off one after another during the first third of `lasting`, and reconnects them in
+/// Isolates nodes one after another during the first third of `lasting`, and reconnects them in
 /// another order during the last third.
 fn swizzle(
     nodes: &[String],
@@ -58,22 +55,23 @@ fn swizzle(
     rng: &mut ChaCha8Rng,
 ) -> Vec<TimedAct<Grudge>> {
     let victims = &shuffled(nodes, rng)[..=nodes.len() / 2];
-    let back = shuffled(victims, rng);
+    let heal_order = shuffled(victims, rng);
     let step = lasting / 3 / victims.len() as u32;
-    let off = victims.iter().zip(0..);
-    off.map(|(node, number)| {
-        let after = step * number;
-        let turn = back.iter().position(|it| it == node).unwrap_or(0) as u32;
-        let stays = lasting.saturating_sub(after + step * turn);
-        TimedAct { after, lasting: stays, act: Grudge::isolate(node, all) }
-    })
-    .collect()
+    let numbered = victims.iter().zip(0..);
+    numbered
+        .map(|(node, number)| {
+            let after = step * number;
+            let heal_position = heal_order.iter().position(|it| it == node).unwrap_or(0) as u32;
+            let duration = lasting.saturating_sub(after + step * heal_position);
+            TimedAct { after, lasting: duration, act: Grudge::isolate(node, all) }
+        })
+        .collect()
 }
 
 /// An active partition.
 pub struct Partition {
     grudge: Grudge,
-    /// The counters before the cut began.
+    /// The counters before the partition began.
     before: DroppedPackets,
 }
 
@@ -100,12 +98,7 @@ impl Fault for Partition {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &PartitionSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+    fn validate(spec: &PartitionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let PartitionSpec { shapes, groups, primaries_of, nodes, .. } = spec;
         spec.selection().validate("shapes", suite, at)?;
         let selects_links =
@@ -116,12 +109,10 @@ impl Fault for Partition {
         }
         if let Some(key) = primaries_of {
             if selects_links {
-                return Err(ValidationError::at(
-                    at,
-                    "takes shapes, groups, nodes or primaries-of, not several of them",
-                ));
+                let message = "takes shapes, groups, nodes or primaries-of, not several of them";
+                return Err(ValidationError::at(at, message));
             }
-            let at = below("primaries-of");
+            let at = [at, &["primaries-of".into()]].concat();
             if !suite.cluster.supports(Capability::Placement) {
                 return Err(ValidationError::at(&at, lacks(suite, Capability::Placement)));
             }
@@ -135,39 +126,30 @@ impl Fault for Partition {
         Ok(())
     }
 
-    fn draw(
-        spec: &PartitionSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &PartitionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
-        let all = spec
-            .selection()
-            .subset(scene.suite, scene.follows_leader)
-            .unwrap_or_else(|| scene.suite.node_names());
+        let subset = spec.selection().subset(cx.suite, cx.follows_leader);
+        let all = subset.unwrap_or_else(|| cx.suite.node_names());
         if let Some(key) = primaries_of {
-            let configuration = configuration::at(scene.suite, scene.planned, scene.window.at);
-            let alone = scene
-                .suite
-                .cluster
-                .target()
-                .keyspaces()
-                .map_or_default(|it| it.primaries(&configuration, key));
-            return vec![scene.whole(spec.direction.between(&alone, &all))];
+            let configuration = configuration::at(cx.suite, cx.planned, cx.window.at);
+            let target = cx.suite.cluster.target();
+            let primaries =
+                target.keyspaces().map_or_default(|it| it.primaries(&configuration, key));
+            return vec![cx.whole(spec.direction.between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
                 let nodes = if spec.nodes.is_empty() { &all } else { &spec.nodes };
-                swizzle(nodes, &all, scene.window.lasting, rng)
+                swizzle(nodes, &all, cx.window.lasting, rng)
             }
-            shape => vec![scene.whole(spec.selection().draw(shape, scene, rng))],
+            shape => vec![cx.whole(spec.selection().draw(shape, cx, rng))],
         }
     }
 
     fn describe_options(spec: &PartitionSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: !(!spec.shapes.contains(&Shape::Swizzle)
-                && spec.selection().draws_around_leader()),
+            selects_leader_alone: spec.shapes.contains(&Shape::Swizzle)
+                || !spec.selection().draws_around_leader(),
             // A data centre stays the same, also while it has no members.
             affects_any: Some(
                 spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre),
@@ -182,7 +164,7 @@ impl Fault for Partition {
         }
     }
 
-    fn validate_act(act: &Grudge, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate_act(act: &Grudge, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if act.is_empty() { Err(ValidationError::at(at, "blocks no links")) } else { Ok(()) }
     }
 
@@ -209,6 +191,7 @@ impl Nemesis for Partition {
     }
 }
 
+/// Records the packets that `links` have dropped between two readings of the counters.
 pub(super) fn note_dropped(
     links: &Grudge,
     before: &DroppedPackets,

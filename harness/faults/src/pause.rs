@@ -8,6 +8,7 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
+/// The `pause` fault: stops these nodes until it heals.
 pub struct Pause(Vec<String>);
 
 impl Fault for Pause {
@@ -25,12 +26,8 @@ impl Fault for Pause {
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(
-        spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_group(scene, rng, |nodes| nodes)
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        spec.draw_group(cx, rng, |nodes| nodes)
     }
 
     fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
@@ -70,6 +67,6 @@ impl Nemesis for Pause {
     }
 }
 
-fn describe(seen: Option<StateEvidence>) -> String {
-    seen.map_or_else(|| NOT_RUNNING.to_owned(), |seen| seen.states)
+fn describe(evidence: Option<StateEvidence>) -> String {
+    evidence.map_or_else(|| NOT_RUNNING.to_owned(), |evidence| evidence.states)
 }

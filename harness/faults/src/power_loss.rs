@@ -14,6 +14,7 @@ use super::prelude::*;
 /// So many changed files of a node are named in the evidence.
 const FILES_NAMED_MAX: usize = 20;
 
+/// The `power-loss` fault: kills nodes, and discards their unsynced writes.
 pub struct PowerLoss {
     nodes: Vec<String>,
     /// The nodes that were running, and must be started again.
@@ -39,12 +40,8 @@ impl Fault for PowerLoss {
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(
-        spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_group(scene, rng, |nodes| nodes)
+    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        spec.draw_group(cx, rng, |nodes| nodes)
     }
 
     fn nemesis(nodes: Vec<String>) -> PowerLoss {

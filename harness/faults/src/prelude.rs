@@ -1,19 +1,42 @@
-//! The names that nearly every fault needs.
+//! The names and small functions that most faults need.
+
+pub use std::time::Duration;
 
 pub use anyhow::Result;
 pub use async_trait::async_trait;
+pub use checker::FaultWindow;
 pub use plan::fault::{
     Act, ActInfo, Affected, AtOnce, CommonOptions, DrawContext, ExploredForm, Fault, FaultInfo,
     FaultSpec, FaultTag, MembershipSnapshot, NodeSelection, OptionsInfo, ProcessSpec, Targeting,
     TimedAct, affects, fault_options, selector,
 };
+pub use plan::grudge::Grudge;
 pub use plan::schema::values::{DurationText, Selectors};
 pub use plan::shuffled;
 pub use plan::suite::{PathSegment, Suite, ValidationError, lacks};
 pub use plan::targets::Capability;
+pub use rand::RngExt;
 pub use rand::rngs::ChaCha8Rng;
 pub use run::nemesis::fault::{
     Evidence, FaultContext, FaultProgress, Healed, NOT_RUNNING, Nemesis, millis,
 };
 pub use schemars::JsonSchema;
 pub use serde::{Deserialize, Serialize};
+
+/// What [`Fault::draw`] returns: the acts of the fault `F` in one window of time.
+pub type TimedActs<F> = Vec<TimedAct<<F as Fault>::Act>>;
+
+/// The result of validating options or an act.
+pub type ValidationResult = Result<(), ValidationError>;
+
+/// Returns an error for `key` of the fault whose path in the file is `at`.
+pub fn invalid_key(at: &[PathSegment], key: &str, message: impl Into<String>) -> ValidationError {
+    ValidationError::at(&[at, &[key.into()]].concat(), message)
+}
+
+/// Kills `node`, records its exit as evidence, and returns whether it was running.
+pub async fn kill_node(cx: &mut FaultContext<'_>, node: &str) -> Result<bool> {
+    let exit = cx.cluster.kill(&[node.to_owned()]).await?.into_values().next().flatten();
+    cx.evidence.note("exit", exit.map_or_else(|| NOT_RUNNING.to_owned(), |it| it.to_string()));
+    Ok(exit.is_some())
+}

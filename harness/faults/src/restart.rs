@@ -1,9 +1,7 @@
 //! Rolling restarts: nodes are shut down and started again, one after the other, as in an upgrade.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
-use checker::FaultWindow;
 use cluster::catch_up;
 use cluster::tasks::{JoinHandle, spawn};
 use itertools::Itertools as _;
@@ -34,20 +32,13 @@ pub struct Restart {
     pub program: Option<String>,
 }
 
-/// Shows the nodes in their order: `n2, n1, n3`.
-impl fmt::Display for Restart {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.nodes.join(", "))?;
-        self.program.as_ref().map_or(Ok(()), |program| write!(f, " with {program}"))
-    }
-}
-
 affects!(Restart.nodes);
 
 /// A rolling restart.
+#[derive(Default)]
 pub struct RollingRestart {
     /// The nodes that have yet to be restarted, the next one last.
-    left: Vec<String>,
+    pending: Vec<String>,
     program: Option<String>,
     /// The node that is shutting down, and since when.
     stopping: Option<(String, Instant)>,
@@ -56,7 +47,7 @@ pub struct RollingRestart {
     /// What the next restart waits for.
     waits_for: watch::Sender<String>,
     exits: BTreeMap<String, String>,
-    took: BTreeMap<String, Value>,
+    recovery_ms: BTreeMap<String, Value>,
     executables: BTreeMap<String, String>,
 }
 
@@ -84,48 +75,31 @@ impl Fault for RollingRestart {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &RestartSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &RestartSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
     }
 
-    fn validate_act(
-        act: &Restart,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(act: &Restart, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         let at = &[at, &["program".into()]].concat();
         if act.program.is_none() {
             return Ok(());
         }
-        suite
-            .cluster
-            .target()
-            .validate_upgrade(&act.nodes)
-            .map_err(|why| ValidationError::at(at, why))?;
+        let target = suite.cluster.target();
+        target.validate_upgrade(&act.nodes).map_err(|why| ValidationError::at(at, why))?;
         if suite.cluster.supports(Capability::Upgrade) {
             return Ok(());
         }
         Err(ValidationError::at(at, lacks(suite, Capability::Upgrade)))
     }
 
-    fn draw(
-        spec: &RestartSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        let nodes = shuffled(
-            &ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(scene, rng),
-            rng,
-        );
+    fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        let nodes =
+            shuffled(&ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(cx, rng), rng);
         if nodes.is_empty() {
             return Vec::new();
         }
-        vec![scene.whole(Restart { nodes, program: spec.program.clone() })]
+        vec![cx.whole(Restart { nodes, program: spec.program.clone() })]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {
@@ -133,23 +107,13 @@ impl Fault for RollingRestart {
     }
 
     fn describe_act(act: &Restart) -> ActInfo {
-        ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.to_string()) }
+        let with = act.program.as_ref().map_or_default(|program| format!(" with {program}"));
+        ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.nodes.join(", ") + &with) }
     }
 
-    fn nemesis(what: Restart) -> RollingRestart {
-        let Restart { nodes: mut left, program } = what;
-        left.reverse();
-        let (last, waits_for) = (None, watch::Sender::default());
-        RollingRestart {
-            left,
-            program,
-            stopping: None,
-            last,
-            waits_for,
-            exits: BTreeMap::new(),
-            took: BTreeMap::new(),
-            executables: BTreeMap::new(),
-        }
+    fn nemesis(act: Restart) -> RollingRestart {
+        let pending = act.nodes.into_iter().rev().collect();
+        RollingRestart { pending, program: act.program, ..RollingRestart::default() }
     }
 }
 
@@ -170,7 +134,7 @@ impl Drop for Restarted {
 impl RollingRestart {
     /// Restarts the next node that runs.
     async fn restart_next(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
-        while let Some(node) = self.left.pop() {
+        while let Some(node) = self.pending.pop() {
             let at = Instant::now();
             if cx.cluster.begin_restart(cx.fault, &node, self.program.clone()).await? {
                 self.waits_for.send_replace(format!("{node} is shutting down"));
@@ -202,9 +166,7 @@ impl RollingRestart {
             None => cx.evidence.set_effective(true),
         }
         let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
-        let health = spawn(async move {
-            catch_up::until_healthy(&name, &nodes, &waits_for).await;
-        });
+        let health = spawn(async move { catch_up::until_healthy(&name, &nodes, &waits_for).await });
         self.last = Some(Restarted { node, at, health });
         Ok(())
     }
@@ -221,8 +183,8 @@ impl Nemesis for RollingRestart {
         let Some(last) = self.last.take_if(|last| last.health.is_finished()) else {
             return Ok(());
         };
-        self.took.insert(last.node.clone(), millis(last.at.elapsed()));
-        cx.evidence.note_each("ms until the cluster was healthy", &self.took);
+        self.recovery_ms.insert(last.node.clone(), millis(last.at.elapsed()));
+        cx.evidence.note_each("ms until the cluster was healthy", &self.recovery_ms);
         let executables = cx.cluster.node(&last.node)?.executables()?;
         self.executables.insert(last.node.clone(), executables.join(", "));
         cx.evidence.note_each("executables", &self.executables);
@@ -230,7 +192,7 @@ impl Nemesis for RollingRestart {
     }
 
     fn progress(&self) -> FaultProgress {
-        if self.left.is_empty() && self.stopping.is_none() {
+        if self.pending.is_empty() && self.stopping.is_none() {
             FaultProgress::Complete
         } else {
             FaultProgress::Applying
@@ -239,16 +201,17 @@ impl Nemesis for RollingRestart {
 
     /// Restarts no further node.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.left.is_empty() {
-            cx.evidence.note("not restarted", &self.left);
+        if !self.pending.is_empty() {
+            cx.evidence.note("not restarted", &self.pending);
             if self.program.is_some() {
-                let left = self.left.iter().rev().join(", ");
-                let why = format!("it ended before {left} had the new program; lengthen `lasting`");
+                let pending = self.pending.iter().rev().join(", ");
+                let why =
+                    format!("it ended before {pending} had the new program; lengthen `lasting`");
                 cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
             cx.evidence.note("because", &*self.waits_for.borrow());
         }
-        self.left.clear();
+        self.pending.clear();
         let stopping = self.stopping.iter().map(|(node, _)| node.clone());
         let nodes = stopping.chain(self.last.take().map(|it| it.node.clone())).collect_vec();
         Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })

@@ -1,11 +1,8 @@
 //! Gives a member of the running cluster another share of the ring.
 
-use std::fmt;
-
 use plan::configuration::WEIGHT_MAX;
-use rand::RngExt;
 
-use super::membership::{self, CANDIDATES, CHANGED, Change, MembershipChange};
+use super::membership::{self, Change, EVIDENCE_HELP, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
 /// The weights from which one is drawn if the suite gives none.
@@ -31,14 +28,9 @@ pub struct Reweighing {
     pub weight: u32,
 }
 
-impl fmt::Display for Reweighing {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} weight={}", self.nodes.join(" or "), self.weight)
-    }
-}
-
 affects!(Reweighing.nodes);
 
+/// The `reweigh` fault: changes a member's share of the ring.
 pub struct Reweigh;
 
 impl Fault for Reweigh {
@@ -49,51 +41,43 @@ impl Fault for Reweigh {
     const INFO: FaultInfo = FaultInfo {
         name: "reweigh",
         about: "A member of the running cluster gets a new weight, and so a different share of the ring.",
-        evidence: CHANGED,
+        evidence: EVIDENCE_HELP,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
         requires: &[Capability::Membership, Capability::Placement],
         selects: NodeSelection::ONE_MEMBER,
-        nodes_help: CANDIDATES,
+        nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         offers: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
-        ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ReweighSpec,
-        suite: &Suite,
-        at: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         membership::validate_nodes(&spec.nodes, suite, at)?;
         if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(ValidationError::at(&[at, &["weight".into()]].concat(), message));
+            return Err(invalid_key(at, "weight", message));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &ReweighSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        membership::draw_change(&spec.nodes, scene, rng, |nodes, rng| {
+    fn draw(spec: &ReweighSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        membership::draw_change(&spec.nodes, cx, rng, |nodes, rng| {
             let drawn = rng.random_range(WEIGHTS);
             Reweighing { nodes, weight: spec.weight.unwrap_or(drawn) }
         })
     }
 
-    fn choose(act: &Reweighing, now: &MembershipSnapshot) -> Result<Reweighing, String> {
+    fn choose(act: &Reweighing, members: &MembershipSnapshot) -> Result<Reweighing, String> {
         let weight = act.weight;
-        let is_possible =
-            |node: &&String| now.weights[*node] != weight && now.suffices_with(node, weight);
-        let node = now.free_members(&act.nodes).find(is_possible);
+        let is_possible = |node: &&String| {
+            members.weights[*node] != weight && members.suffices_with(node, weight)
+        };
+        let node = members.free_members(&act.nodes).find(is_possible);
         let node = node.ok_or_else(|| format!("no member can get the weight {weight} now"))?;
         Ok(Reweighing { nodes: vec![node.clone()], weight })
     }
 
     fn describe_act(act: &Reweighing) -> ActInfo {
-        ActInfo::new(act, act.to_string())
+        ActInfo::new(act, format!("{} weight={}", act.nodes.join(" or "), act.weight))
     }
 
     fn nemesis(act: Reweighing) -> MembershipChange {

@@ -1,7 +1,7 @@
 //! The network between the nodes of a run, wherever they run.
 //!
 //! In namespaces it is a [`Fabric`], on loopback [`Relays`], and between the user's machines their own
-//! network ([`Hosts`]). Each gives nodes their addresses, cuts links, and counts what was dropped.
+//! network ([`Hosts`]). Each gives nodes their addresses, partitions links, and counts what was dropped.
 
 pub(super) mod network_faults;
 
@@ -31,8 +31,9 @@ pub type DroppedPackets = BTreeMap<(String, String), u64>;
 /// What happened to the packets of impaired links so far, by directed pair.
 pub type LinkStatistics = BTreeMap<(String, String), Carried>;
 
-/// Ports on which nodes with an address of their own listen for clients, and for other nodes.
+/// The port on which a node with an address of its own listens for clients.
 pub const CLIENT_PORT: u16 = 7000;
+/// The port on which a node with an address of its own listens for other nodes.
 pub const PEER_PORT: u16 = 7001;
 
 /// Returns the ports on which a node with an address of its own listens, that for clients first.
@@ -101,9 +102,8 @@ impl Network {
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {
-            return Ok(Network::Namespaces(
-                Fabric::with_interfaces(&interfaces(&plan.suite), seed).await?,
-            ));
+            let fabric = Fabric::with_interfaces(&interfaces(&plan.suite), seed).await?;
+            return Ok(Network::Namespaces(fabric));
         }
         if plan.suite.cluster.target().info.needs_sandbox {
             bail!(
@@ -154,7 +154,7 @@ impl Network {
         }
     }
 
-    /// Replaces all cuts by those of `grudge`, on this machine atomically. An empty one heals.
+    /// Replaces all partitions by those of `grudge`, on this machine atomically. An empty one heals.
     pub fn set_cut(&mut self, grudge: &Grudge) -> Result<()> {
         match self {
             Network::Namespaces(fabric) => fabric.set_cut(grudge)?,
@@ -181,7 +181,7 @@ impl Network {
 
     /// Returns what impaired links have carried since the start, for each pair `(from, to)` that
     /// was ever impaired.
-    pub fn carried(&self) -> BTreeMap<(String, String), Carried> {
+    pub fn carried(&self) -> LinkStatistics {
         match self {
             Network::Namespaces(fabric) => fabric.carried(),
             Network::Relays(relays) => relays.carried(),
@@ -189,9 +189,9 @@ impl Network {
         }
     }
 
-    /// Returns what cuts have stopped since the start, for each pair `(from, to)`: dropped packets,
+    /// Returns what partitions have stopped since the start, for each pair `(from, to)`: dropped packets,
     /// or chunks that relays held back.
-    pub fn dropped(&mut self) -> Result<BTreeMap<(String, String), u64>> {
+    pub fn dropped(&mut self) -> Result<DroppedPackets> {
         Ok(match self {
             Network::Namespaces(fabric) => fabric.dropped()?,
             Network::Relays(relays) => relays.dropped(),

@@ -7,7 +7,6 @@ mod options;
 
 use std::marker::PhantomData;
 use std::net::SocketAddr;
-use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use cluster::Cluster;
@@ -88,7 +87,7 @@ pub trait CustomFault: DeserializeOwned + Send + 'static {
     -> impl Future<Output = Result<Evidence>> + Send;
 
     /// Ends the fault, also after an error of `inject`. Schism then restores the links that the
-    /// fault has cut or impaired, and waits until its nodes answer.
+    /// fault has partitioned or impaired, and waits until its nodes answer.
     fn heal(&mut self, injection: Injection<'_>) -> impl Future<Output = Result<Evidence>> + Send;
 }
 
@@ -165,20 +164,16 @@ impl<T: CustomFault> Fault for Custom<T> {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CustomSpec, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(spec: &CustomSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         options::parse::<T>(&spec.options, at).map(drop)
     }
 
-    fn draw(
-        spec: &CustomSpec,
-        scene: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<CustomAct>> {
+    fn draw(spec: &CustomSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.process()
-            .draw_group(scene, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
+            .draw_group(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
-    fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         options::parse::<T>(&act.options, at).map(drop)
     }
 
@@ -200,7 +195,7 @@ struct CustomNemesis<T> {
 
 impl<T: CustomFault> CustomNemesis<T> {
     /// Awaits a `call` of the user's method `verb` for at most `limit`.
-    async fn bounded(
+    async fn with_timeout(
         verb: &str,
         limit: Duration,
         call: impl Future<Output = Result<Evidence>>,
@@ -223,9 +218,8 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
         let fault = options::parse(options, &[T::NAME.into()]).map_err(|it| anyhow!("{it}"))?;
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes, cluster: cx.cluster };
-        cx.evidence.merge(
-            Self::bounded("inject", limit, self.fault.insert(fault).inject(injection)).await?,
-        );
+        let call = self.fault.insert(fault).inject(injection);
+        cx.evidence.merge(Self::with_timeout("inject", limit, call).await?);
         Ok(())
     }
 
@@ -234,7 +228,7 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
         let mut nodes = self.act.nodes.clone();
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes: &nodes, cluster: cx.cluster };
-        let result = Self::bounded("heal", limit, fault.heal(injection)).await;
+        let result = Self::with_timeout("heal", limit, fault.heal(injection)).await;
         cx.cluster.links().heal(cx.fault)?;
         cx.evidence.merge(result?);
         nodes.retain(|node| cx.cluster.is_running(node));

@@ -11,9 +11,9 @@ use plan::suite::steps;
 
 use crate::prelude::*;
 
-pub(crate) const CANDIDATES: &str =
+pub(crate) const NODES_HELP: &str =
     "One of these that is eligible when the fault begins; default: any.";
-pub(crate) const CHANGED: &str = "epoch of the cluster's map and share of each member before and after, bytes \
+pub(crate) const EVIDENCE_HELP: &str = "epoch of the cluster's map and share of each member before and after, bytes \
     exchanged to compare and repair copies, and time until the change was complete; for a YAML target, \
     the members before and after";
 
@@ -27,20 +27,17 @@ pub(crate) fn validate_nodes(
     nodes: &[String],
     suite: &Suite,
     at: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let groups = suite.groups();
     let can_change =
         |node: &String| groups.iter().any(|it| it.changes_members && it.contains(node));
     if nodes.is_empty() || nodes.iter().any(can_change) {
         return Ok(());
     }
-    Err(ValidationError::at(
-        &[at, &["nodes".into()]].concat(),
-        "selects only nodes whose role has no `membership`",
-    ))
+    Err(invalid_key(at, "nodes", "selects only nodes whose role has no `membership`"))
 }
 
-pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> ValidationResult {
     if suite.cluster.spares == 0 {
         let message = "needs a spare node";
         return Err(ValidationError::at(at, message).help("add to the cluster: spares: 1"));
@@ -49,7 +46,7 @@ pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> Result<(), Val
 }
 
 /// Refuses a keyspace in which one member may hold all copies of an acknowledged write.
-pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
+pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
     let keeps_one = |keyspace: &&String| {
         suite.cluster.supports(Capability::Placement)
@@ -60,23 +57,23 @@ pub(crate) fn require_two_copies(suite: &Suite) -> Result<(), ValidationError> {
     Err(ValidationError::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
 }
 
-/// Returns whether another change of members is planned for the same time. Members carry out one at a
+/// Returns whether another membership change is planned for the same time. Members carry out one at a
 /// time.
-pub(crate) fn meets_change(scene: &DrawContext<'_>) -> bool {
-    scene.planned.iter().any(|other| other.act.changes_members() && scene.meets(other))
+pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
+    cx.planned.iter().any(|other| other.act.changes_members() && cx.meets(other))
 }
 
 /// Draws one change. `act` gets the `named` nodes, or all, in a random order.
 pub(crate) fn draw_change<A>(
     named: &[String],
-    scene: &DrawContext<'_>,
+    cx: &DrawContext<'_>,
     rng: &mut ChaCha8Rng,
     act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
 ) -> Vec<TimedAct<A>> {
-    if meets_change(scene) {
+    if overlaps_membership_change(cx) {
         return Vec::new();
     }
-    let all = scene.suite.node_names();
+    let all = cx.suite.node_names();
     let candidates = shuffled(if named.is_empty() { &all } else { named }, rng);
-    vec![scene.whole(act(candidates, rng))]
+    vec![cx.whole(act(candidates, rng))]
 }

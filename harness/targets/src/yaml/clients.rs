@@ -7,17 +7,17 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use plan::Plan;
-use plan::suite::{Suite, ValidationError, steps};
+use plan::suite::{Suite, ValidationError};
 use plan::targets::templates::CLIENTS_DIRECTORY;
 use plan::targets::{Description, LoginSpec, NodeContext};
+use plan::{Plan, registry};
 use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
 use super::{Definition, ReadyMadeTarget};
 
-/// Stands in where users bring their own clients, as under `schism up`.
+/// A placeholder for when users bring their own clients, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
 
 macro_rules! files {
@@ -61,14 +61,14 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
 }
 
 impl Definition {
-    /// Returns a mistake if a workload of `suite` needs a client, and the target has none.
+    /// Returns an error if a workload of `suite` needs a client, and the target has none.
     pub(super) fn require_client(&self, suite: &Suite) -> Result<(), ValidationError> {
         let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
         if self.client == NO_CLIENT
             && workloads.any(|it| it.own_operations().and_then(|it| it.connector(&[])).is_none())
         {
-            return Err(ValidationError::at(
-                steps!["cluster", "target"],
+            return Err(ValidationError::new(
+                "cluster.target",
                 "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
             ));
         }
@@ -82,7 +82,7 @@ impl Definition {
         let is_built_in = python == "python3" && REFERENCE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
-        missing_package(plan::registry::built_in(target)?, has_password && !self.runs_mariadb())
+        missing_package(registry::built_in(target)?, has_password && !self.runs_mariadb())
     }
 
     /// Whether the name of an image or a program says so. Debian's `mysqld` is a link to `mariadbd`.
@@ -101,7 +101,7 @@ impl Definition {
     }
 
     /// Returns the client with its account, for the harness's own requests.
-    pub(super) fn logged_in(&self) -> LoginDriver {
+    pub(super) fn authenticated_client(&self) -> LoginDriver {
         self.client.with_login(self.login().unwrap_or_default())
     }
 
@@ -130,15 +130,13 @@ impl Definition {
     /// Returns the client, with `{{clients}}` below `home`, the directory of a node on this machine.
     /// Its command is no template otherwise, because it belongs to no node.
     pub(crate) fn client_in(&self, home: &Path) -> LoginDriver {
-        let Protocol::Command(words) = &self.client else { return self.logged_in() };
+        let Protocol::Command(words) = &self.client else { return self.authenticated_client() };
         let directory = home.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),
         };
-        Protocol::Command(
-            words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned()).collect(),
-        )
-        .with_login(self.login().unwrap_or_default())
+        let words = words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned());
+        Protocol::Command(words.collect()).with_login(self.login().unwrap_or_default())
     }
 }

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use cluster::http;
 use itertools::Itertools as _;
@@ -33,7 +33,7 @@ use workloads::{Driver, Leadership, Protocol};
 
 pub use self::ready_made::for_role;
 
-/// A complete description.
+/// A target that YAML defines: its description, completed with what it inherits through `like`.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Definition {
     name: String,
@@ -57,11 +57,11 @@ impl Definition {
         // Each role gets a copy of the description, so this cannot wait for the validation.
         if own.roles.len() > NODES_MAX {
             let message = format!("there are more than {NODES_MAX} nodes in all");
-            return Err(ValidationError::at(steps!["cluster", "target", "roles"], message));
+            return Err(ValidationError::new("cluster.target.roles", message));
         }
         let name = own.like.as_ref().or(server_name(own));
         let mut description = own.over(base.map_or_default(ReadyMadeTarget::description));
-        let refuse = |message| Err(ValidationError::at(steps!["cluster", "target"], message));
+        let refuse = |message| Err(ValidationError::new("cluster.target", message));
         if !description.has_command() && description.roles.is_empty() {
             return refuse(
                 "needs `start`, the command that starts a server, or `like`, a built-in target",
@@ -91,26 +91,18 @@ impl Definition {
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
-        let compose = own.compose.clone();
-        Ok(Definition {
-            name,
-            client,
-            compose,
-            base: base.copied(),
-            description,
-            by_role,
-            role_bases,
-        })
+        let (compose, base) = (own.compose.clone(), base.copied());
+        Ok(Definition { name, client, compose, base, description, by_role, role_bases })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
-        let has_standing = self.client.has_standing();
+        let reports_position = self.client.has_standing();
         let capabilities = [
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
-            (Capability::Digests, has_standing),
+            (Capability::Digests, reports_position),
             // A write is in the log before it is acknowledged, so equal positions include it.
-            (Capability::BackgroundWork, has_standing),
+            (Capability::BackgroundWork, reports_position),
             (Capability::Upgrade, self.node_descriptions().iter().any(|it| it.program.is_some())),
         ];
         capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
@@ -177,27 +169,28 @@ impl Target for Definition {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
         let own_ports = self.example_nodes().map(|node| self.port_of(node));
         let other_ports = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
-        let mut info = TargetInfo::new(&self.name, self.restrict(self.logged_in()));
-        info.protocol = Some(self.client.clone());
-        info.environment = Some(Arc::new(self.clone()));
-        info.ports = own_ports.chain(other_ports.copied()).unique().collect();
-        info.groups = self.node_groups(nodes);
-        for group in &mut info.groups {
+        let mut groups = self.node_groups(nodes);
+        for group in &mut groups {
             group.uses_program = group.nodes.first().is_some_and(|it| self.starts_program(it));
         }
-        info.capabilities = self.list_capabilities();
-        info.actions = self.description.actions.clone();
-        info.marks =
-            self.description.marks.clone().into_iter().chain(self.marks_of_roles()).collect();
-        info.uses_program =
-            info.groups.iter().any(|it| it.uses_program && it.program == self.description.program);
-        info.relaunches = true;
-        info.is_always_caught_up = true;
-        info.declared_replicas = self.description.replicas;
-        info.isolated_reads = self.description.isolated_reads;
-        info.quorums = self.description.quorums.clone().unwrap_or_default();
-        info.job_hint = "If it is meant to exit, give it a role with `job: true`";
-        info
+        let Description { program, actions, marks, replicas, quorums, .. } = &self.description;
+        TargetInfo {
+            protocol: Some(self.client.clone()),
+            environment: Some(Arc::new(self.clone())),
+            ports: own_ports.chain(other_ports.copied()).unique().collect(),
+            uses_program: groups.iter().any(|it| it.uses_program && it.program == *program),
+            groups,
+            capabilities: self.list_capabilities(),
+            actions: actions.clone(),
+            marks: marks.clone().into_iter().chain(self.marks_of_roles()).collect(),
+            relaunches: true,
+            is_always_caught_up: true,
+            declared_replicas: *replicas,
+            isolated_reads: self.description.isolated_reads,
+            quorums: quorums.clone().unwrap_or_default(),
+            job_hint: "If it is meant to exit, give it a role with `job: true`",
+            ..TargetInfo::new(&self.name, self.restrict(self.authenticated_client()))
+        }
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
@@ -219,7 +212,7 @@ impl Target for Definition {
             .and_then(|()| self.example_nodes().try_for_each(|it| self.validate_membership(it)))
             .map_err(|it| it.below("cluster"))?;
         let marks = self.description.validate_marks();
-        marks.map_err(|message| ValidationError::at(steps!["cluster", "target", "marks"], message))
+        marks.map_err(|message| ValidationError::new("cluster.target.marks", message))
     }
 
     async fn setup(&self, suite: &Suite, scope: SetupScope, nodes: &[NodeContext]) -> Result<()> {
@@ -247,7 +240,8 @@ impl Target for Definition {
     fn leader(&self) -> Option<&dyn Leader> {
         let has_check =
             self.node_descriptions().iter().any(|it| it.leader.is_some() || !it.promote.is_empty());
-        (has_check || self.client.has_standing() || self.has_role_with_standing()).then_some(self)
+        (has_check || self.client.has_standing() || self.has_role_reporting_leader())
+            .then_some(self)
     }
 
     fn replicas(&self) -> Option<&dyn Replicas> {
@@ -273,31 +267,30 @@ impl ClientEnvironment for Definition {
         let mut bases = self.role_bases.iter().flatten().filter(|it| clients::runs_client(it));
         let missing = bases.find_map(clients::missing_driver);
         let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
-        anyhow::bail!("the client needs python3 with {package}: pip install {package}")
+        bail!("the client needs python3 with {package}: pip install {package}")
     }
 }
 
 #[async_trait]
 impl Leader for Definition {
     async fn role(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
-        let standing = if !has_client(node) {
+        let role = if !has_client(node) {
             None
         } else if self.description_of(&node.name).promote.is_empty() {
             self.client_of(node).standing(node.address, timeout).await?
         } else {
             self.client_of(node).candidate_standing(node.address, timeout).await?
         };
-        let standing = standing.unwrap_or_default();
-        let Some(check) = &self.description_of(&node.name).leader else { return Ok(standing) };
+        let role = role.unwrap_or_default();
+        let Some(check) = &self.description_of(&node.name).leader else { return Ok(role) };
         let timeout = timeout.max(node.timeouts.command());
         let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
-        Ok(Leadership { leads: leads.is_ok(), ..standing })
+        Ok(Leadership { leads: leads.is_ok(), ..role })
     }
 
     async fn promote(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
-        let command = self
-            .templates(node.into())
-            .command("promote", &self.description_of(&node.name).promote)?;
+        let promote = &self.description_of(&node.name).promote;
+        let command = self.templates(node.into()).command("promote", promote)?;
         node.run(&command, timeout).await
     }
 }
