@@ -24,7 +24,7 @@ use crate::supervisor::{Supervisor, assertions, idle_replicas};
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
 
-/// Holds what outlives the phases.
+/// Runs the phases of a run in order, and holds the state that they share.
 pub struct Conductor<'r> {
     supervisor: Supervisor<'r>,
     machine: MachineLoad,
@@ -59,7 +59,7 @@ impl<'r> Conductor<'r> {
             .try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process();
-        supervisor.cluster.supervising(clients.can_connect()).await??;
+        supervisor.cluster.supervising(clients.await_connectable()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
@@ -160,7 +160,7 @@ impl Drop for Conductor<'_> {
             let _ = recorder.gap(full.gap());
             return;
         }
-        let _ = self.machine.record_late_stall(recorder);
+        let _ = self.machine.record_if_missing(recorder);
         let _ = self.supervisor.elections.record_remaining();
         let _ = self.record_log_matches();
         let _ = assertions::record(recorder, &self.supervisor.cluster.local_assertions(), clients);
@@ -171,12 +171,12 @@ impl Drop for Conductor<'_> {
 async fn invoke_serially(
     supervisor: &mut Supervisor<'_>,
     phase: &str,
-    of: impl Fn(&dyn Workload) -> Vec<Invocation>,
+    operations_of: impl Fn(&dyn Workload) -> Vec<Invocation>,
 ) -> Result<()> {
     let run = supervisor.run;
     let Some((node, address)) = supervisor.members().into_iter().next() else { return Ok(()) };
     for workload in &run.clients.workloads {
-        let invocations = of(&**workload);
+        let invocations = operations_of(&**workload);
         if invocations.is_empty() {
             continue;
         }

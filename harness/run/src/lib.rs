@@ -1,4 +1,4 @@
-//! Executes one run, from a plan to a recorded history.
+//! Executes one run, from a plan to a verdict. [`pipeline`] is the entry point.
 //!
 //! ```text
 //! cluster up -> warm-up -> faults -> recovery -> clients stop -> quiesce -> final reads -> probes
@@ -61,9 +61,9 @@ use crate::progress::ProgressDisplay;
 use crate::supervisor::context::RunContext;
 use crate::timeline::container_workloads::ContainerWorkloads;
 
-/// Interval between two checks of the conductor.
-const GLANCE: Duration = Duration::from_millis(50);
-/// From which size on the user is told what the nodes leave on the disk.
+/// Interval between two polls of the cluster while a phase waits.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The user gets a note if the nodes leave at least this much data on the disk.
 const LARGE_MEGABYTES: u64 = 100;
 
 /// Executes `plan`, and leaves its history and logs in `directory`.
@@ -78,11 +78,11 @@ pub(crate) async fn run_with(
     progress: &ProgressDisplay,
     session: Option<&LiveSession>,
 ) -> Result<()> {
-    let result = start_and_conduct(plan, directory, progress, session).await;
+    let result = launch_and_run(plan, directory, progress, session).await;
     result.map_err(|error| DiskFull::behind(&error, directory.path()).map_or(error, Into::into))
 }
 
-async fn start_and_conduct(
+async fn launch_and_run(
     plan: &Plan,
     directory: &RunDirectory,
     progress: &ProgressDisplay,
@@ -98,7 +98,7 @@ async fn start_and_conduct(
         // A lost host takes its node along, which must not be reported as a silent node.
         biased;
         loss = cluster.lost_host() => Err(loss),
-        done = conduct(plan, directory, progress, cluster, &journal, session) => done,
+        result = run_phases(plan, directory, progress, cluster, &journal, session) => result,
     };
     captures.finish(progress);
     if result.is_err()
@@ -123,7 +123,7 @@ pub fn start_journal(
 }
 
 /// Takes a cluster that was started through all phases, and stops it.
-async fn conduct(
+async fn run_phases(
     plan: &Plan,
     directory: &RunDirectory,
     progress: &ProgressDisplay,

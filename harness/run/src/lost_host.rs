@@ -54,7 +54,7 @@ impl HostFailure {
             let event = serde_json::from_str(&line)?;
             is_over |= self.may_explain(&event);
             if is_over {
-                summaries.extend(self.summary(event));
+                summaries.extend(self.as_summary_note(event));
             } else {
                 length += line.len() as u64 + 1;
             }
@@ -69,7 +69,7 @@ impl HostFailure {
     }
 
     /// Returns a note that is recorded at the end of a run, but describes the time before.
-    fn summary(self, event: Event) -> Option<Event> {
+    fn as_summary_note(self, event: Event) -> Option<Event> {
         if let Some(mut note) = Starved::from_event(&event) {
             let delay_ms = u64::try_from(self.longest_delay.as_millis()).ok();
             note.latest_host_ms = note.latest_host_ms.max(delay_ms);

@@ -27,7 +27,7 @@ pub(crate) struct Abandonment(Vec<Arc<WorkloadState>>);
 #[derive(Default)]
 struct WorkloadState {
     is_active: AtomicBool,
-    /// Of the last successful update that was not chosen, or zero. Chosen ones succeed only if they are fast.
+    /// The latency of the last successful update that was not chosen, or zero. Chosen ones succeed only if they are fast.
     latency_nanos: AtomicU64,
     has_abandoned: AtomicBool,
 }
@@ -35,11 +35,11 @@ struct WorkloadState {
 /// Abandons the updates of one worker.
 pub(crate) struct Abandoner {
     workload: Arc<WorkloadState>,
-    choice: Choice,
+    policy: AbandonPolicy,
     rng: ChaCha8Rng,
 }
 
-enum Choice {
+enum AbandonPolicy {
     /// The choice is made ahead, because the update may need another connection.
     Random { share: f64, is_next: bool },
     /// For each remaining line of the worker, whether it is abandoned.
@@ -59,14 +59,14 @@ impl Abandonment {
         worker: usize,
     ) -> Option<Abandoner> {
         let mut rng = Seed(plan.seed).stream(&format!("abandon/{worker}"));
-        let choice = if plan.script.iter().any(|it| it.abandon) {
+        let policy = if plan.script.iter().any(|it| it.abandon) {
             let lines = plan.script.iter().filter(|it| it.client == client.client);
-            Choice::Scripted(lines.map(|it| it.abandon).collect())
+            AbandonPolicy::Scripted(lines.map(|it| it.abandon).collect())
         } else {
             let share = plan.suite.workloads[client.workload].abandon?;
-            Choice::Random { share, is_next: rng.random_bool(share) }
+            AbandonPolicy::Random { share, is_next: rng.random_bool(share) }
         };
-        Some(Abandoner { workload: Arc::clone(&self.0[client.workload]), choice, rng })
+        Some(Abandoner { workload: Arc::clone(&self.0[client.workload]), policy, rng })
     }
 
     /// Starts or stops abandoning random updates.
@@ -94,21 +94,21 @@ impl Abandonment {
 impl Abandoner {
     /// Whether the worker needs a connection that it can abandon.
     pub(crate) fn is_armed(&self) -> bool {
-        match &self.choice {
-            Choice::Random { is_next, .. } => *is_next,
-            Choice::Scripted(lines) => lines.contains(&true),
+        match &self.policy {
+            AbandonPolicy::Random { is_next, .. } => *is_next,
+            AbandonPolicy::Scripted(lines) => lines.contains(&true),
         }
     }
 
     /// Returns after what fraction of the latency to abandon the next operation, if at all.
     fn choose(&mut self, is_update: bool) -> Option<f64> {
-        let is_chosen = match &mut self.choice {
-            Choice::Random { share, is_next } => {
+        let is_chosen = match &mut self.policy {
+            AbandonPolicy::Random { share, is_next } => {
                 is_update
                     && self.workload.is_active.load(Relaxed)
                     && std::mem::replace(is_next, self.rng.random_bool(*share))
             }
-            Choice::Scripted(lines) => lines.pop_front() == Some(true) && is_update,
+            AbandonPolicy::Scripted(lines) => lines.pop_front() == Some(true) && is_update,
         };
         is_chosen.then(|| self.rng.random())
     }

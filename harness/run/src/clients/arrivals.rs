@@ -29,7 +29,7 @@ use crate::history::clock::RunClock;
 
 /// By how much the harness may be late with an operation for which a client is free.
 pub const LATE: Duration = Duration::from_millis(5);
-/// Operations that were never sent are counted for each of these intervals, to tell which fault was in force.
+/// Operations that were never sent are counted for each of these intervals, to tell which fault was active.
 const SHED_INTERVAL_MS: u128 = 100;
 
 /// The times at which the operations of some clients are due.
@@ -37,7 +37,7 @@ pub struct Arrivals {
     /// Locked by the client whose turn it is. The others queue for the lock in the order in which they became free.
     schedule: Mutex<Schedule>,
     /// How long an operation may be due before it is shed.
-    patience: Duration,
+    shed_after: Duration,
 }
 
 struct Schedule {
@@ -74,13 +74,13 @@ impl ArrivalTimes {
 
 impl Arrivals {
     /// Creates a schedule for clients that begin to work at `start` in a run of this `clock`. The first operation is due
-    /// after `offset`. Operations are shed after `patience`.
+    /// after `offset`. Operations are shed after `shed_after`.
     pub fn new(
         times: ArrivalTimes,
         offset: Duration,
         start: Instant,
         clock: RunClock,
-        patience: Duration,
+        shed_after: Duration,
     ) -> io::Result<Arrivals> {
         let schedule = Schedule {
             start,
@@ -90,21 +90,21 @@ impl Arrivals {
             timer: PreciseTimer::new()?,
             tally: notes::Arrivals::default(),
         };
-        Ok(Arrivals { schedule: Mutex::new(schedule), patience })
+        Ok(Arrivals { schedule: Mutex::new(schedule), shed_after })
     }
 
     /// Waits until an operation is due that no other client takes. Returns when it was due. If the call is cancelled,
     /// the operation stays due.
     pub async fn next(&self) -> io::Result<Instant> {
-        let free = Instant::now();
+        let free_since = Instant::now();
         let mut schedule = self.schedule.lock().await;
-        if let Some(before) = Instant::now().checked_sub(self.patience) {
+        if let Some(before) = Instant::now().checked_sub(self.shed_after) {
             schedule.shed(before);
         }
         let due = schedule.due();
         schedule.timer.wait_until(due).await?;
         schedule.advance();
-        schedule.tally.late += u64::from(free.max(due).elapsed() > LATE);
+        schedule.tally.late += u64::from(free_since.max(due).elapsed() > LATE);
         Ok(due)
     }
 
@@ -116,7 +116,7 @@ impl Arrivals {
     /// Ends the schedule `now`. Returns its note, without the keyspace and the nodes.
     pub(crate) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
-        if let Some(before) = now.checked_sub(self.patience) {
+        if let Some(before) = now.checked_sub(self.shed_after) {
             schedule.shed(before);
         }
         while schedule.due() < now {

@@ -54,7 +54,7 @@ pub(crate) fn unsupported_keyspaces(history: &History) -> Vec<String> {
 /// Returns an unknown finding for each workload that had to compare its replicas, and could not. One that has
 /// no other checker always had to.
 pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Finding> {
-    let has_no_other = |keyspace: &str| {
+    let checks_only_convergence = |keyspace: &str| {
         let mut workloads = plan.suite.workloads.iter().map(|load| &load.workload);
         workloads.find(|it| it.keyspace() == keyspace).is_some_and(|workload| {
             let checkers = workload.checkers(1, &Budget::default());
@@ -65,7 +65,7 @@ pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Findi
     };
     let finding = |Limits { no_local_reads, undecided, .. }| {
         let keyspace = no_local_reads?;
-        let detail = if has_no_other(&keyspace) {
+        let detail = if checks_only_convergence(&keyspace) {
             format!("nothing was checked in {keyspace}: {NOT_COMPARED}")
         } else {
             undecided.into_iter().find(|it| it.reason == Reason::NoLocalReads)?.detail

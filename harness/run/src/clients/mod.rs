@@ -24,7 +24,7 @@ use plan::Plan;
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Connector, Datatype, Driver, Invocation, Unsupported, Workload};
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::clients::bounded_client::BoundedConnector;
 
 /// The workloads of a run, and the nodes they use.
@@ -39,7 +39,7 @@ pub struct Clients {
     pub timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
     connect_time: OnceLock<Duration>,
-    startup: Duration,
+    startup_timeout: Duration,
 }
 
 impl Clients {
@@ -53,7 +53,8 @@ impl Clients {
         let are_built_in = plan.suite.cluster.target().info.protocol.is_some();
         let workloads: Vec<_> =
             plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
-        let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
+        let (timeout, startup_timeout) =
+            (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
         Clients {
             nodes,
             workloads,
@@ -61,7 +62,7 @@ impl Clients {
             are_built_in,
             timeout,
             connect_time: OnceLock::new(),
-            startup,
+            startup_timeout,
         }
     }
 
@@ -101,9 +102,9 @@ impl Clients {
 
     /// Waits until a client of each workload can connect, so that a client that never can is an
     /// error and no run without operations.
-    pub(crate) async fn can_connect(&self) -> Result<()> {
+    pub(crate) async fn await_connectable(&self) -> Result<()> {
         let mut longest = Duration::ZERO;
-        let deadline = Instant::now() + self.startup;
+        let deadline = Instant::now() + self.startup_timeout;
         for workload in &self.workloads {
             let connector = self.connector(&**workload);
             for (node, &address) in self.nodes.iter().cycle() {
@@ -119,14 +120,14 @@ impl Clients {
                      limits each attempt, and `timeouts.startup` all of them)",
                     workload.describe().name
                 );
-                sleep(GLANCE).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         self.connect_time.get_or_init(|| longest);
         Ok(())
     }
 
-    /// Returns how long a client takes to start and connect, once `can_connect` has measured it.
+    /// Returns how long a client takes to start and connect, once `await_connectable` has measured it.
     pub(crate) fn connect_time(&self) -> Duration {
         self.connect_time.get().copied().unwrap_or_default()
     }
@@ -140,7 +141,7 @@ pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
 }
 
 /// Returns the reads and transactions that show all data of `workload`, except what needs a drain.
-pub(crate) fn reads_of(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
+pub(crate) fn all_final_reads(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
     let info = workload.describe();
     let mut reads = info.replica_reads(&history.keys(info.keyspace));
     reads.extend(final_transactions(workload, history));

@@ -14,9 +14,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::clients::arrivals::Arrivals;
 
 /// Interval between two checks of how many operations have ended.
-const LOOK_AGAIN: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// By how much a timer may be late. An operation that begins later than that had to wait for the one before.
-const LATE: Duration = Duration::from_millis(5);
+const TIMER_LATENESS_MAX: Duration = Duration::from_millis(5);
 
 /// Determines when a worker begins its next operation.
 pub enum Pacing {
@@ -71,8 +71,8 @@ impl Pacing {
         start: Instant,
         ended: Arc<AtomicU64>,
     ) -> Pacing {
-        let own = lines.iter().filter(|line| line.client == client);
-        let due = own.map(|line| (start + line.at, line.after)).collect();
+        let client_lines = lines.iter().filter(|line| line.client == client);
+        let due = client_lines.map(|line| (start + line.at, line.after)).collect();
         Pacing::Scripted(ScriptSchedule { due, ended })
     }
 
@@ -81,9 +81,9 @@ impl Pacing {
         match self {
             Pacing::AtOnce => {}
             Pacing::Open(arrivals) => return arrivals.next().await.map(Some),
-            Pacing::Paced(ticks) => {
-                sleep_until(ticks.next).await;
-                ticks.begin(Instant::now());
+            Pacing::Paced(schedule) => {
+                sleep_until(schedule.next).await;
+                schedule.begin(Instant::now());
             }
             Pacing::Scripted(ScriptSchedule { due, ended }) => {
                 // After the last line there is nothing to wait for, because the generator has no
@@ -91,7 +91,7 @@ impl Pacing {
                 let Some(&(at, after)) = due.front() else { return Ok(None) };
                 sleep_until(at).await;
                 while ended.load(Relaxed) < after {
-                    sleep(LOOK_AGAIN).await;
+                    sleep(POLL_INTERVAL).await;
                 }
                 due.pop_front();
             }
@@ -105,7 +105,7 @@ impl RateSchedule {
     fn begin(&mut self, now: Instant) {
         // After a slow operation the usual rate continues. A burst to catch up would be a load that the
         // suite did not ask for.
-        let begun = if now > self.next + LATE { now } else { self.next };
+        let begun = if now > self.next + TIMER_LATENESS_MAX { now } else { self.next };
         let since = begun.saturating_duration_since(self.start);
         self.next = self.start + self.rate.after(since, self.part.recip());
     }
@@ -120,15 +120,15 @@ mod tests {
     #[test]
     fn a_slow_operation_is_followed_by_no_burst() {
         let start = Instant::now();
-        let Pacing::Paced(mut ticks) =
+        let Pacing::Paced(mut schedule) =
             Pacing::paced(Some(&Rate::Constant(100.0)), 0.1, start, (1, 4))
         else {
             panic!("it has a rate")
         };
         // The third operation begins late, because the second took long.
         let begun = [0, 2, 250, 1].map(|late| {
-            let now = ticks.next + Duration::from_millis(late);
-            ticks.begin(now);
+            let now = schedule.next + Duration::from_millis(late);
+            schedule.begin(now);
             (now - start).as_millis()
         });
         assert_eq!(begun, [25, 127, 475, 576]);

@@ -38,7 +38,7 @@ impl PreciseTimer {
         poll_fn(|context| self.poll_until(context, moment)).await
     }
 
-    /// Is ready once `moment` has passed.
+    /// Polls the timer, which is ready once `moment` has passed.
     pub fn poll_until(
         &mut self,
         context: &mut Context<'_>,

@@ -8,7 +8,7 @@
 //!
 //! A failed connection attempt is not an operation: no request reached the store, so nothing is
 //! recorded. The pause between attempts grows with each failure, also if a node accepts connections
-//! but then closes them. So a dead cluster costs no processor time and does not fill the history.
+//! but then closes them. So a dead cluster costs no CPU time and does not fill the history.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -36,7 +36,7 @@ pub type Node = (String, SocketAddr);
 pub struct ClientSlot {
     nodes: Vec<Node>,
     home: usize,
-    at: usize,
+    current: usize,
     /// When to try the home node again, while connected to another.
     return_at: Option<Instant>,
     /// Why the last connection attempt failed, if it did.
@@ -56,7 +56,7 @@ pub struct ClientSlot {
 }
 
 impl ClientSlot {
-    /// Creates a seat whose home is the node at index `home` modulo the number of nodes.
+    /// Creates a slot whose home is the node at index `home` modulo the number of nodes.
     ///
     /// *Panics* if `nodes` is empty.
     pub fn new(
@@ -71,7 +71,7 @@ impl ClientSlot {
         ClientSlot {
             nodes,
             home,
-            at: home,
+            current: home,
             return_at,
             connect_error: None,
             pause,
@@ -89,7 +89,7 @@ impl ClientSlot {
     pub(crate) async fn await_resumed(&mut self) {
         if let Some(paused) = &mut self.paused {
             // An error means that the run has ended.
-            let _ = paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.at].0)).await;
+            let _ = paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.current].0)).await;
         }
     }
 
@@ -124,7 +124,7 @@ impl ClientSlot {
     /// *Panics* if there is none.
     pub(crate) fn connected(&mut self) -> (&str, &mut dyn Client) {
         let client = self.client.as_deref_mut().expect("a client was returned before");
-        (&self.nodes[self.at].0, client)
+        (&self.nodes[self.current].0, client)
     }
 
     /// Carries out `invocation` on the connection that [`ClientSlot::client`] returned last, or abandons it.
@@ -137,7 +137,7 @@ impl ClientSlot {
         self.broken = client.broken().cloned();
         Ok(completion.unwrap_or_else(|| {
             self.client = None;
-            self.at = self.home;
+            self.current = self.home;
             Completion::Info(Operation::ABANDONED.to_owned())
         }))
     }
@@ -161,13 +161,13 @@ impl ClientSlot {
         let Some(client) = &self.client else { return };
         if client.is_elsewhere() {
             // The next node that takes writes becomes the home, until it refuses them, too.
-            self.home = (self.at + 1) % self.nodes.len();
+            self.home = (self.current + 1) % self.nodes.len();
         }
         let is_lost = !client.is_usable();
-        self.pause = if is_lost { longer(self.pause) } else { Duration::ZERO };
+        self.pause = if is_lost { double_pause(self.pause) } else { Duration::ZERO };
         if is_lost || self.return_at.is_some_and(|time| Instant::now() >= time) {
             self.client = None;
-            self.at = self.home;
+            self.current = self.home;
         }
     }
 
@@ -176,29 +176,29 @@ impl ClientSlot {
         if !self.pause.is_zero() {
             tokio::time::sleep(self.pause).await;
         }
-        let (_, address) = self.nodes[self.at];
+        let (_, address) = self.nodes[self.current];
         let start = Instant::now();
-        let special = self.connector_for_abandoning();
-        self.is_for_abandoning = special.is_some();
-        let connector = special.unwrap_or_else(|| Arc::clone(&self.connector));
+        let abandonable = self.connector_for_abandoning();
+        self.is_for_abandoning = abandonable.is_some();
+        let connector = abandonable.unwrap_or_else(|| Arc::clone(&self.connector));
         match connector.connect(address, self.timeout).await {
             Ok(client) => {
                 self.client = Some(client);
                 self.connect_error = None;
-                let stay = AWAY_MIN.max(start.elapsed() * AWAY_FACTOR);
-                self.return_at = (self.at != self.home).then(|| Instant::now() + stay);
+                let time_away = AWAY_MIN.max(start.elapsed() * AWAY_FACTOR);
+                self.return_at = (self.current != self.home).then(|| Instant::now() + time_away);
             }
             Err(error) => {
                 self.broken = BrokenClient::of(&error).cloned();
-                self.pause = longer(self.pause);
+                self.pause = double_pause(self.pause);
                 self.connect_error = Some(error.to_string());
-                self.at = (self.at + 1) % self.nodes.len();
+                self.current = (self.current + 1) % self.nodes.len();
             }
         }
     }
 }
 
-fn longer(pause: Duration) -> Duration {
+fn double_pause(pause: Duration) -> Duration {
     (pause * 2).clamp(PAUSE_MIN, PAUSE_MAX)
 }
 

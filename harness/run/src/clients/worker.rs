@@ -50,16 +50,17 @@ impl Worker {
     /// Works until `stop` becomes true or the generator is exhausted. Then every operation that was
     /// begun has a completion in the history. An error means that the run cannot continue.
     pub async fn run(self) -> Result<()> {
-        let Worker { number, workers, mut seat, generator, recorder, mut pacing, mut stop } = self;
+        let Worker { number, workers, seat: mut slot, generator, recorder, mut pacing, mut stop } =
+            self;
         let mut process = number;
         while !is_stopped(&stop) {
             // Guarantees of a session do not carry over to another client process.
-            if seat.disconnect_for_abandoning() {
+            if slot.disconnect_for_abandoning() {
                 process += workers;
             }
             // A client without a connection must not take an operation that another could send.
-            if seat.client(&mut stop).await.is_none() {
-                seat.broken().cloned().map_or(Ok(()), Err)?;
+            if slot.client(&mut stop).await.is_none() {
+                slot.broken().cloned().map_or(Ok(()), Err)?;
                 break;
             }
             let due = tokio::select! {
@@ -67,16 +68,16 @@ impl Worker {
                 due = pacing.wait() => due?,
                 () = stopped(&mut stop) => break,
             };
-            seat.await_resumed().await;
-            let (node, client) = seat.connected();
+            slot.await_resumed().await;
+            let (node, client) = slot.connected();
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
             let Some(invocation) = next(&mut **lock(&generator), number) else { break };
             let mut event = invoked(process, node, &invocation);
             event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64);
             record(&recorder, &generator, &mut event)?;
-            complete(&mut event, seat.invoke(&invocation).await?);
+            complete(&mut event, slot.invoke(&invocation).await?);
             record(&recorder, &generator, &mut event)?;
-            seat.broken().cloned().map_or(Ok(()), Err)?;
+            slot.broken().cloned().map_or(Ok(()), Err)?;
             if event.kind == Kind::Info {
                 process += workers;
             }
@@ -129,13 +130,13 @@ pub fn complete(event: &mut Event, completion: Completion) {
             event.value = value;
             event.version = version;
         }
-        Completion::Fail(why) => {
+        Completion::Fail(error) => {
             event.kind = Kind::Fail;
-            event.error = Some(why);
+            event.error = Some(error);
         }
-        Completion::Info(why) => {
+        Completion::Info(error) => {
             event.kind = Kind::Info;
-            event.error = Some(why);
+            event.error = Some(error);
         }
     }
 }

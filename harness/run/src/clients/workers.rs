@@ -34,44 +34,44 @@ pub struct Workers {
 impl Workers {
     /// Starts workers that each wait for a reply before their next operation is due.
     pub async fn start_closed_loop(plan: &Plan, clients: &Clients, recorder: &Recorder) -> Workers {
-        let seats = take_seats(plan, clients, &Abandonment::new(plan)).await;
-        Workers::start(plan, clients, recorder, seats, Instant::now(), &OpenLoops::default())
+        let slots = create_slots(plan, clients, &Abandonment::new(plan)).await;
+        Workers::start(plan, clients, recorder, slots, Instant::now(), &OpenLoops::default())
     }
 
-    /// Starts a worker on each seat.
+    /// Starts a worker on each slot.
     pub(crate) fn start(
         plan: &Plan,
         clients: &Clients,
         recorder: &Recorder,
-        seats: Vec<ClientSlot>,
+        slots: Vec<ClientSlot>,
         start: Instant,
-        open: &OpenLoops,
+        open_loops: &OpenLoops,
     ) -> Workers {
         let script = Script::of(plan);
-        let workers = seats.len() as u32;
-        let paced = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
+        let workers = slots.len() as u32;
+        let pacings = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
             let load = &plan.suite.workloads[client.workload];
             let part = f64::from(load.clients).recip();
             let pacing = match &script {
                 Some(script) => {
                     Pacing::scripted(&plan.script, client.client, start, script.ended(number))
                 }
-                None => open.of(client).map_or_else(
+                None => open_loops.of(client).map_or_else(
                     || Pacing::paced(load.rate.as_ref(), part, start, (number, workers)),
                     Pacing::Open,
                 ),
             };
             (number, client, pacing)
         });
-        let paced: Vec<_> = paced.collect();
+        let pacings: Vec<_> = pacings.collect();
         let generators = new_generators(plan, clients, script);
         let (stop, stopped) = watch::channel(false);
         let mut running = JoinSet::default();
-        for ((number, client, pacing), seat) in paced.into_iter().zip(seats) {
+        for ((number, client, pacing), slot) in pacings.into_iter().zip(slots) {
             let worker = Worker {
                 number,
                 workers,
-                seat,
+                seat: slot,
                 generator: Arc::clone(&generators[client.workload]),
                 recorder: recorder.clone(),
                 pacing,
@@ -123,28 +123,28 @@ impl Workers {
     }
 }
 
-/// Returns the seat of each worker. Programs of the user are started here, before the timeline:
+/// Returns the slot of each worker. Programs of the user are started here, before the timeline:
 /// they may need seconds, and the first faults would meet no operation.
-pub(crate) async fn take_seats(
+pub(crate) async fn create_slots(
     plan: &Plan,
     clients: &Clients,
     abandonment: &Abandonment,
 ) -> Vec<ClientSlot> {
     let numbered =
         plan.clients.iter().cycle().take(plan.clients.len() * plan.copies as usize).enumerate();
-    let seats = numbered.map(|(number, client)| {
+    let slots = numbered.map(|(number, client)| {
         let nodes = client.nodes.iter().map(|name| (name.clone(), clients.nodes[name]));
         let connector = clients.connector(&*clients.workloads[client.workload]);
         let timeout = plan.suite.workloads[client.workload].timeout;
-        let mut seat = ClientSlot::new(nodes.collect(), number, connector, timeout);
-        seat.abandoner = abandonment.for_worker(plan, client, number);
-        seat
+        let mut slot = ClientSlot::new(nodes.collect(), number, connector, timeout);
+        slot.abandoner = abandonment.for_worker(plan, client, number);
+        slot
     });
-    let mut seats: Vec<ClientSlot> = seats.collect();
+    let mut slots: Vec<ClientSlot> = slots.collect();
     if !clients.driver.is_direct() {
-        join_all(seats.iter_mut().map(ClientSlot::connect_or_advance)).await;
+        join_all(slots.iter_mut().map(ClientSlot::connect_or_advance)).await;
     }
-    seats
+    slots
 }
 
 /// Returns the source of operations for each workload: one script for all, or generators.
@@ -154,10 +154,10 @@ fn new_generators(plan: &Plan, clients: &Clients, script: Option<Script>) -> Vec
         return vec![script; clients.workloads.len()];
     }
     let workloads = clients.workloads.iter().enumerate();
-    let drawn = workloads.map(|(index, workload)| -> SharedGenerator {
+    let generators = workloads.map(|(index, workload)| -> SharedGenerator {
         Arc::new(Mutex::new(new_generator(plan, index, &**workload)))
     });
-    drawn.collect()
+    generators.collect()
 }
 
 /// Returns a generator for the workload with this index, at its first operation.

@@ -23,8 +23,8 @@ pub fn first_acknowledgement(
     history: &History,
     setup: usize,
 ) -> Option<usize> {
-    let past = WorkloadHistory::new(workload, history);
-    let updates = past.successes().filter(|it| it.kind == OperationKind::Update);
+    let workload_history = WorkloadHistory::new(workload, history);
+    let updates = workload_history.successes().filter(|it| it.kind == OperationKind::Update);
     updates.filter_map(|it| it.operation.completed).filter(|&index| index >= setup).min()
 }
 

@@ -10,7 +10,7 @@ use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
 use crate::clients::worker::{SharedGenerator, complete, invoked, lock};
 use crate::clients::workers::new_generator;
-use crate::evidence::workload_history::stands_for;
+use crate::evidence::workload_history::can_substitute;
 
 /// A kind that does not come up in this many operations counts as absent.
 const DRAWS_MAX: usize = 5_000;
@@ -58,7 +58,7 @@ impl OperationSampler {
         // A custom operation may be refused by design, such as the second write of an immutable key.
         let prefers_new_key = self.workload.describe().datatype == Datatype::Custom;
         let is_wanted = |kind: Option<&OperationKind>, next: &Invocation| {
-            kind.is_some_and(|kind| stands_for(kind, wanted)) || is_call_of(next, wanted)
+            kind.is_some_and(|kind| can_substitute(kind, wanted)) || is_call_of(next, wanted)
         };
         let on_new_key = |kind: Option<&OperationKind>, next: &Invocation| {
             is_wanted(kind, next) && (!prefers_new_key || tried.insert(next.key.clone()))

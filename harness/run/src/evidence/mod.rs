@@ -1,4 +1,4 @@
-//! Decides whether a run has earned the verdict Valid, for every workload and target.
+//! Decides whether a run has enough evidence for the verdict Valid, for every workload and target.
 //!
 //! Checkers look for violations, and find none in a run that tested nothing. So a run must also show:
 //!
@@ -8,7 +8,7 @@
 //!    and so did each function and each of several nodes that had worked before the first.
 //!
 //! Missing evidence makes a run Unknown. The decision depends only on the plan and the history;
-//! `warm_up`, `recovery_phase` and `service_probe` wait for the evidence during the run.
+//! `warm_up`, `recovery_phase` and `probes` wait for the evidence during the run.
 
 pub mod crash_state;
 pub(crate) mod draws;
@@ -36,11 +36,12 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     }
     let recorded = recorded_gaps(history);
     if plan.suite.workloads.is_empty() {
-        return without_workload(history).into_iter().chain(recorded).collect();
+        return assess_without_workload(history).into_iter().chain(recorded).collect();
     }
     let mut findings = checker::check_all(history, &checkers(plan));
     for load in &plan.suite.workloads {
-        findings.push(of_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
+        findings
+            .push(assess_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
     }
     findings.extend(recorded);
     findings.extend(local_reads::unchecked_convergence(plan, history));
@@ -55,7 +56,7 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
 
 /// Returns what a run without a workload lacks. In a session, the user's command takes the place of the workload. It
 /// need not meet the faults that it injects, but these must complete.
-fn without_workload(history: &History) -> Option<Finding> {
+fn assess_without_workload(history: &History) -> Option<Finding> {
     if !history.has_note::<CommandExit>() {
         let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
         return Some(Finding::unknown("activity", &idle));
@@ -98,7 +99,7 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
 /// Returns a finding for each reason among the gaps that the run has recorded.
 fn recorded_gaps(history: &History) -> Vec<Finding> {
     let gaps = history.notes_of::<Limits>().flat_map(|it| it.undecided);
-    // That one is reported as the finding of `convergence`.
+    // `NoLocalReads` is reported as the finding of `convergence`.
     let gaps = gaps.filter(|it| it.reason != Reason::NoLocalReads).sorted_by_key(|it| it.reason);
     let finding = |gaps: Vec<Undecided>| {
         let finding = Finding::new("activity", "").with_undecided(gaps);
@@ -107,7 +108,7 @@ fn recorded_gaps(history: &History) -> Vec<Finding> {
     gaps.chunk_by(|it| it.reason).into_iter().map(|(_, gaps)| finding(gaps.collect())).collect()
 }
 
-fn of_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
+fn assess_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
     let parts = [
         had_something_to_lose(plan, workload).map_err(|it| Reason::NothingToLose.because(it)),
         was_served_afterwards(plan, workload).map_err(|it| Reason::NotRecovered.because(it)),
@@ -152,9 +153,9 @@ fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
         return Ok("the suite expects no recovery".to_owned());
     }
     let when = if workload.has_faults() { "after the last fault" } else { "at the end" };
-    let missing = |what: &str, cause: &str, remedy: &str| {
+    let missing = |operation: &str, cause: &str, remedy: &str| {
         format!(
-            "no {what} succeeded {when} ({cause}). {remedy}, or set `expect-recovery: false` if \
+            "no {operation} succeeded {when} ({cause}). {remedy}, or set `expect-recovery: false` if \
              the cluster need not recover"
         )
     };
@@ -230,11 +231,11 @@ fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
         return None;
     }
     let windows = history.faults();
-    let of_clients = plan
+    let client_faults = plan
         .faults
         .iter()
         .filter(|it| it.act.has(FaultTag::BlocksClients) && it.act.scenario().is_none());
-    of_clients.map(|it| it.spec as u64).unique().find_map(|entry| {
+    client_faults.map(|it| it.spec as u64).unique().find_map(|entry| {
         let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.took_effect);
         let nodes = || faults().flat_map(|it| &it.nodes).filter(|it| *it != CLIENTS).unique();
         let kind = &faults().next()?.kind;

@@ -10,12 +10,12 @@ use checker::notes::{FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, Function, Kind, Process, Value};
 use workloads::{Datatype, OperationKind, Workload};
 
-use crate::evidence::workload_history::{is_in, is_test_command};
+use crate::evidence::workload_history::{is_in_keyspace, is_test_command};
 use crate::history::recorder::{Observer, Recorder};
 
 /// A node with fewer successes for each refusal may serve only the keys that it leads.
 const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
-/// So many errors in a row are a new outage, on a node that had none before the faults.
+/// This many errors in a row are a new outage, on a node that had none before the faults.
 const RELAPSE_ERRORS: u64 = 3;
 /// Further outages of a node do not prolong the run.
 const RELAPSES_MAX: u64 = 3;
@@ -30,7 +30,7 @@ pub(crate) struct WorkloadService {
     keyspace: String,
     has_faults: bool,
     /// When the last fault ended.
-    pub(crate) healed: u64,
+    pub(crate) healed_at: u64,
     /// All operations that have a kind.
     pub(crate) all: OperationSeries,
     /// Reads, updates, and each function as [`OperationKind::Named`].
@@ -46,7 +46,7 @@ pub(crate) struct WorkloadService {
 pub(crate) struct OperationSeries {
     pub(crate) cluster: OperationsAfterFaults,
     nodes: BTreeMap<String, NodeService>,
-    last_server: String,
+    last_serving_node: String,
 }
 
 /// What one node did before the faults, and since.
@@ -58,14 +58,14 @@ struct NodeService {
     /// Errors after its first success.
     refusals: u64,
     has_refused_last: bool,
-    resumption: OperationsAfterFaults,
+    after_faults: OperationsAfterFaults,
 }
 
 /// The operations that began after the last fault.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct OperationsAfterFaults {
     pub(crate) first_attempt: Option<u64>,
-    /// The first one since the last outage.
+    /// The time of the first success since the last outage.
     pub(crate) first_success: Option<u64>,
     pub(crate) last_event: Option<u64>,
     /// Whether the latest completion is a success.
@@ -108,7 +108,7 @@ impl WorkloadService {
             keyspace: workload.describe().keyspace.to_owned(),
             workload,
             has_faults: false,
-            healed: 0,
+            healed_at: 0,
             all: OperationSeries::default(),
             by_kind: BTreeMap::new(),
             in_flight: BTreeMap::new(),
@@ -120,22 +120,24 @@ impl WorkloadService {
         match (event.process, event.f.name(), &event.key) {
             (Process::Nemesis, FaultBegin::NAME, _) => self.has_faults = true,
             (Process::Nemesis, FaultEnd::NAME, _) => self.restart_at(event.time),
-            (_, _, Some(key)) if is_in(&self.keyspace, key) && event.f != Function::ReadReplica => {
+            (_, _, Some(key))
+                if is_in_keyspace(&self.keyspace, key) && event.f != Function::ReadReplica =>
+            {
                 self.observe_operation(key, event);
             }
             _ => {}
         }
     }
 
-    fn restart_at(&mut self, healed: u64) {
-        self.healed = healed;
+    fn restart_at(&mut self, healed_at: u64) {
+        self.healed_at = healed_at;
         self.stranded.extend(std::mem::take(&mut self.in_flight).into_keys());
         for series in self.by_kind.values_mut().chain([&mut self.all]) {
             series.cluster = OperationsAfterFaults::default();
             series
                 .nodes
                 .values_mut()
-                .for_each(|it| it.resumption = OperationsAfterFaults::default());
+                .for_each(|it| it.after_faults = OperationsAfterFaults::default());
         }
     }
 
@@ -193,11 +195,11 @@ impl OperationSeries {
         let Some(name) = &event.node else { return };
         let node = self.nodes.entry(name.clone()).or_default();
         self.cluster.observe(event);
-        node.resumption.observe(event);
-        if has_faults && node.refusals == 0 && node.resumption.has_relapsed() {
-            node.resumption.first_success = None;
-            node.resumption.relapses += 1;
-            let successes = self.nodes.values().filter_map(|it| it.resumption.first_success);
+        node.after_faults.observe(event);
+        if has_faults && node.refusals == 0 && node.after_faults.has_relapsed() {
+            node.after_faults.first_success = None;
+            node.after_faults.relapses += 1;
+            let successes = self.nodes.values().filter_map(|it| it.after_faults.first_success);
             self.cluster.first_success = successes.min();
             return;
         }
@@ -209,15 +211,15 @@ impl OperationSeries {
             node.refusals += u64::from(node.successes > 0);
         } else {
             node.successes += 1;
-            node.turns += u64::from(self.last_server != *name);
-            self.last_server.clone_from(name);
+            node.turns += u64::from(self.last_serving_node != *name);
+            self.last_serving_node.clone_from(name);
         }
     }
 
     /// Returns the nodes that took turns in this series, and seldom refused an operation of `refusals`.
-    pub(crate) fn peers(&self, refusals: Option<&OperationSeries>) -> BTreeSet<&str> {
+    pub(crate) fn peers(&self, refusal_series: Option<&OperationSeries>) -> BTreeSet<&str> {
         let is_reliable = |name: &str| {
-            refusals.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
+            refusal_series.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
                 !node.has_refused_last
                     && node.successes >= node.refusals * SUCCESSES_PER_REFUSAL_MIN
             })
@@ -241,7 +243,7 @@ impl OperationSeries {
     }
 
     pub(crate) fn through(&self, node: &str) -> OperationsAfterFaults {
-        self.nodes.get(node).map_or_default(|it| it.resumption)
+        self.nodes.get(node).map_or_default(|it| it.after_faults)
     }
 }
 

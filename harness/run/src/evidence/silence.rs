@@ -10,7 +10,7 @@ use std::time::Duration;
 use checker::notes::{Limits, RunNote as _, Unserved};
 use checker::{Event, Gap, History, Operation, Reason};
 
-use super::workload_history::is_in;
+use super::workload_history::is_in_keyspace;
 
 /// How a request has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub(crate) enum RequestFailure {
 }
 
 /// How the nodes responded to a workload earlier in the run.
-pub(crate) struct Responses {
+pub(crate) struct ResponseBaseline {
     /// The nodes that have served any workload, or refused this one while the cluster was healthy.
     answering: BTreeSet<String>,
     /// The nodes that are expected to answer because their peers did, even if they had no client.
@@ -43,9 +43,9 @@ pub(crate) struct Silence {
     is_outage: bool,
 }
 
-impl Responses {
+impl ResponseBaseline {
     /// `timeout` is that of the clients of `keyspace`.
-    pub(crate) fn of(history: &History, keyspace: &str, timeout: Duration) -> Responses {
+    pub(crate) fn of(history: &History, keyspace: &str, timeout: Duration) -> ResponseBaseline {
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
         let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
         let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
@@ -56,7 +56,7 @@ impl Responses {
         for operation in history.operations().iter().filter(|it| it.is_coordinated()) {
             let Some(node) = &operation.node else { continue };
             let is_healthy = operation.ended.is_some_and(|it| it <= healthy_until)
-                && operation.key.as_ref().is_some_and(|it| is_in(keyspace, it));
+                && operation.key.as_ref().is_some_and(|it| is_in_keyspace(keyspace, it));
             if is_healthy {
                 latest.insert((node, &operation.f), operation);
             }
@@ -65,7 +65,7 @@ impl Responses {
             }
         }
         let errors = latest.values().filter(|it| is_prompt(it)).filter_map(|it| it.error.as_ref());
-        Responses {
+        ResponseBaseline {
             peers: BTreeSet::new(),
             usual_errors: errors.map(|it| without_numbers(it)).collect(),
             has_standby: latest.keys().any(|(node, _)| !answering.contains(node)),
@@ -73,10 +73,10 @@ impl Responses {
         }
     }
 
-    /// Expects an answer of all nodes that the clients may use, if several of them have answered.
-    pub(crate) fn among(self, placed: &BTreeSet<String>) -> Responses {
+    /// Expects an answer from all nodes that the clients may use, if several of them have answered.
+    pub(crate) fn with_placement(self, placed: &BTreeSet<String>) -> ResponseBaseline {
         let are_alike = !self.has_standby && placed.intersection(&self.answering).count() > 1;
-        Responses { peers: if are_alike { placed.clone() } else { BTreeSet::new() }, ..self }
+        ResponseBaseline { peers: if are_alike { placed.clone() } else { BTreeSet::new() }, ..self }
     }
 
     /// Returns `None` if the `failure` of `request` is an answer, or no worse than what its node did before.
@@ -134,7 +134,8 @@ mod tests {
         let history = History::parse(lines.as_bytes()).unwrap();
         let request = Unserved { node: node.into(), error: error.into(), ..Unserved::default() };
         let placed = ["n1", "n2", "n4"].map(str::to_owned).into();
-        let responses = Responses::of(&history, "k", Duration::from_secs(1)).among(&placed);
+        let responses =
+            ResponseBaseline::of(&history, "k", Duration::from_secs(1)).with_placement(&placed);
         let silence = responses.silence(request, failure)?;
         assert_eq!(silence.note(false).f.name(), Limits::NAME);
         Some(silence.note(true).f.name().to_owned())

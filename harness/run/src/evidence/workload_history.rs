@@ -46,7 +46,7 @@ impl<'h> WorkloadHistory<'h> {
     pub(crate) fn new(workload: &dyn Workload, history: &'h History) -> Self {
         let keyspace = workload.describe().keyspace.to_owned();
         let attempt = |operation: &'h Operation| {
-            let key = operation.key.as_deref().filter(|key| is_in(&keyspace, key))?;
+            let key = operation.key.as_deref().filter(|key| is_in_keyspace(&keyspace, key))?;
             Some(Attempt {
                 operation,
                 kind: workload.classify(&operation.f, key, &operation.argument)?,
@@ -100,7 +100,7 @@ impl<'h> WorkloadHistory<'h> {
     ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
         self.attempts
             .iter()
-            .filter(move |it| stands_for(&it.kind, kind) && self.is_after_faults(it))
+            .filter(move |it| can_substitute(&it.kind, kind) && self.is_after_faults(it))
     }
 
     /// Returns how many operations may have changed data without being acknowledged.
@@ -186,7 +186,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 }
 
-pub(crate) fn is_in(keyspace: &str, key: &str) -> bool {
+pub(crate) fn is_in_keyspace(keyspace: &str, key: &str) -> bool {
     key.split_once(':').is_some_and(|(prefix, _)| prefix == keyspace)
 }
 
@@ -200,7 +200,7 @@ pub(crate) fn is_test_command(kind: &OperationKind) -> bool {
 
 /// Whether a success of `kind` after the faults is as good as one of `wanted`. A monitor may succeed
 /// while all drivers hang.
-pub(crate) fn stands_for(kind: &OperationKind, wanted: &OperationKind) -> bool {
+pub(crate) fn can_substitute(kind: &OperationKind, wanted: &OperationKind) -> bool {
     let are_commands = is_test_command(kind) && is_test_command(wanted);
     kind == wanted
         || are_commands && (kind, wanted) != (&OperationKind::Monitor, &OperationKind::Driver)

@@ -14,7 +14,7 @@ use super::lanes::{FinalReads, NodeOptions, Unanswered};
 use super::rule::{CheckedWorkload, CurrentTime, RoundRequest, WaitReason};
 use super::shell::FinalReader;
 use super::{comparison, drain};
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::quiesce::repair::repair_members;
 use crate::supervisor::Supervisor;
 
@@ -35,7 +35,7 @@ pub(super) struct RepairFailed;
 
 pub(super) struct ClusterReader<'a, 'r> {
     supervisor: &'a mut Supervisor<'r>,
-    subjects: &'a [CheckedWorkload],
+    workloads: &'a [CheckedWorkload],
     facts: &'a FinalReadsBegin,
     /// The history before the final reads.
     before: &'a History,
@@ -52,7 +52,7 @@ pub(super) struct ClusterReader<'a, 'r> {
 impl<'a, 'r> ClusterReader<'a, 'r> {
     pub(super) fn new(
         supervisor: &'a mut Supervisor<'r>,
-        subjects: &'a [CheckedWorkload],
+        workloads: &'a [CheckedWorkload],
         facts: &'a FinalReadsBegin,
         before: &'a History,
         slowest_answer: Duration,
@@ -60,7 +60,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         ClusterReader {
             lost: LostTime::start(&supervisor.cluster),
             supervisor,
-            subjects,
+            workloads,
             facts,
             before,
             slowest_answer,
@@ -97,17 +97,17 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 
     /// Returns the nodes whose refusals are not worth retrying within a round.
     fn followers(&mut self, request: &RoundRequest) -> Result<Vec<String>> {
-        let subject = &self.subjects[request.load];
+        let checked = &self.workloads[request.load];
         let is_direct = self.supervisor.run.clients.driver.is_direct();
         Ok(match request.round.reads {
-            RoundKind::Drain => subject.followers(self.facts, &self.history()?),
+            RoundKind::Drain => checked.followers(self.facts, &self.history()?),
             RoundKind::Ordinary => {
-                let peers = subject.peers(self.facts);
+                let peers = checked.peers(self.facts);
                 request.nodes.iter().filter(|it| !peers.contains(it)).cloned().collect()
             }
             RoundKind::Local if self.has_isolated => Vec::new(),
-            _ if subject.needs_all_replicas || is_direct => Vec::new(),
-            _ => subject.followers(self.facts, self.before),
+            _ if checked.needs_all_replicas || is_direct => Vec::new(),
+            _ => checked.followers(self.facts, self.before),
         })
     }
 
@@ -149,7 +149,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     ) -> Result<impl Future<Output = Result<Vec<Unanswered>>> + use<'q, 'a, 'r>> {
         let options = self.options(request)?;
         let mut reads = self.final_reads(request);
-        let workload = &*self.subjects[request.load].workload;
+        let workload = &*self.workloads[request.load].workload;
         let run = self.supervisor.run;
         let before = self.before;
         let members = self.facts.members.len();
@@ -163,7 +163,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
             }
             reads.nodes.retain(|(name, _)| !request.abandoned.contains_key(name));
             reads.timeout = reads.timeout.max(run.clients.timeout);
-            let mut replies = comparison::ask(&reads).await?;
+            let mut replies = comparison::collect_replies(&reads).await?;
             replies.extend(request.abandoned.keys().map(|it| (it.clone(), Vec::new())));
             run.recorder.note(&comparison::compare(
                 workload,
@@ -209,7 +209,7 @@ impl FinalReader for ClusterReader<'_, '_> {
             self.announced.push(awaited);
         }
         while Instant::now() < until {
-            sleep_until(until.min(Instant::now() + GLANCE)).await;
+            sleep_until(until.min(Instant::now() + POLL_INTERVAL)).await;
             self.supervise().await?;
         }
         Ok(())

@@ -14,7 +14,7 @@ use crate::clients::slot::Node;
 pub(super) type Replies = Vec<Option<Value>>;
 
 /// Sends the reads of `round` to its nodes, over one connection each, and returns their replies.
-pub(super) async fn ask(round: &FinalReads) -> Result<Vec<(String, Replies)>> {
+pub(super) async fn collect_replies(round: &FinalReads) -> Result<Vec<(String, Replies)>> {
     let FinalReads { connector, nodes, invocations: reads, timeout, .. } = round;
     let ask_node = async |(name, address): &Node| -> Result<_> {
         let mut replies = Vec::new();

@@ -2,7 +2,7 @@
 //!
 //! Final reads are ordinary operations in the history, by new processes. A node that does not
 //! answer is asked again until the deadline, and each attempt is recorded. Replicas that could not
-//! be read cannot be judged, and the history must show that: if there was never a connection, the
+//! be read cannot be checked, and the history must show that: if there was never a connection, the
 //! read is recorded as failed. A refusal counts as an answer (usually it means that the node is no
 //! replica of the key).
 //!
@@ -107,9 +107,9 @@ impl FinalReads {
                 lanes.push(self.lane(node.clone(), queue.clone(), follow_up, options.clone()));
             }
         }
-        let mut unread: Vec<_> = try_join_all(lanes).await?.into_iter().flatten().collect();
-        unread.sort();
-        Ok(unread)
+        let mut unanswered: Vec<_> = try_join_all(lanes).await?.into_iter().flatten().collect();
+        unanswered.sort();
+        Ok(unanswered)
     }
 
     /// Executes reads from the queue until it is empty. Returns those that were not answered.
@@ -121,18 +121,19 @@ impl FinalReads {
         options: NodeOptions,
     ) -> Result<Vec<Unanswered>> {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
-        let (_running, mut never) = watch::channel(false);
+        let (_running, mut never_stop) = watch::channel(false);
         let (name, mut last_error) = (node.0.clone(), None);
-        let seat_with =
+        let slot_with_timeout =
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
-        let (mut seat, mut timeout) = (seat_with(self.timeout), self.timeout);
+        let (mut slot, mut timeout) = (slot_with_timeout(self.timeout), self.timeout);
         let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.patience };
-        let (mut unread, mut deadline) = (Vec::new(), Instant::now() + limit);
+        let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
         let mut process = None;
         while let Some(invocation) = take(&queue) {
             let mut client = None;
             if Instant::now() < deadline {
-                let answered = tokio::time::timeout_at(deadline, seat.client(&mut never)).await;
+                let answered =
+                    tokio::time::timeout_at(deadline, slot.client(&mut never_stop)).await;
                 let in_time = Instant::now() < deadline;
                 client = answered.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
             }
@@ -144,7 +145,7 @@ impl FinalReads {
             }
             self.recorder.record(&mut event)?;
             let Some(client) = client else {
-                let cause = self.cause(seat.connect_error().or(last_error.as_deref()));
+                let cause = self.cause(slot.connect_error().or(last_error.as_deref()));
                 let (error, cause) = match &options.abandoned {
                     Some(error) => (error.clone(), error.clone()),
                     None => (format!("not sent, because {cause}"), cause),
@@ -152,7 +153,7 @@ impl FinalReads {
                 complete(&mut event, Completion::Fail(error));
                 self.recorder.record(&mut event)?;
                 let read = UnansweredRead { node: name.clone(), key: invocation.key };
-                unread.push(Unanswered { read, cause });
+                unanswered.push(Unanswered { read, cause });
                 continue;
             };
             let start = Instant::now();
@@ -174,7 +175,7 @@ impl FinalReads {
                 // Retries with the same timeout would keep a slow node overloaded, and never succeed.
                 if start.elapsed() >= timeout && timeout < self.patience / 2 {
                     timeout = (timeout * 2).min(self.patience / 2);
-                    seat = seat_with(timeout);
+                    slot = slot_with_timeout(timeout);
                 }
             } else if event.kind == Kind::Ok {
                 deadline = Instant::now() + self.patience;
@@ -183,7 +184,7 @@ impl FinalReads {
                 }
             }
         }
-        Ok(unread)
+        Ok(unanswered)
     }
 
     /// Says why a node was given up.
@@ -251,8 +252,8 @@ mod tests {
     #[tokio::test]
     async fn every_node_is_asked_every_key_once() {
         let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
-        let unread = reads(fake, &tape, 20, &[1, 2, 3]).run().await.unwrap();
-        assert_eq!(unread, []);
+        let unanswered = reads(fake, &tape, 20, &[1, 2, 3]).run().await.unwrap();
+        assert_eq!(unanswered, []);
         let events = tape.events();
         let mut asked = completions(&events);
         asked.dedup();
@@ -290,10 +291,10 @@ mod tests {
         fake.set_dead(&[2]);
         let mut reads = reads(fake, &tape, 2, &[1, 2]);
         reads.patience = Duration::from_millis(300);
-        let unread = reads.run().await.unwrap();
+        let unanswered = reads.run().await.unwrap();
         let expected = ["register:0", "register:1"]
             .map(|key| UnansweredRead { node: "n2".into(), key: key.into() });
-        assert_eq!(unread, expected);
+        assert_eq!(unanswered, expected);
         let events = tape.events();
         let expected =
             ["n1 register:0 Ok", "n1 register:1 Ok", "n2 register:0 Fail", "n2 register:1 Fail"];
@@ -320,11 +321,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_node_is_read_with_a_longer_timeout_up_to_a_limit() {
-        for (latency, unread) in [(PATIENCE / 6, 0), (PATIENCE * 3 / 4, 1)] {
+        for (latency, unanswered) in [(PATIENCE / 6, 0), (PATIENCE * 3 / 4, 1)] {
             let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
             fake.latency.set(latency).unwrap();
             let reads = FinalReads { timeout: PATIENCE / 20, ..reads(fake, &tape, 1, &[1]) };
-            assert_eq!(reads.run().await.unwrap().len(), unread, "{latency:?}");
+            assert_eq!(reads.run().await.unwrap().len(), unanswered, "{latency:?}");
         }
     }
 
@@ -347,8 +348,8 @@ mod tests {
         let tape = Tape::new();
         let mut reads = reads(Fake::new(lost), &tape, 1, &[1]);
         reads.patience = Duration::from_millis(300);
-        let unread = reads.run().await.unwrap();
-        assert_eq!(unread, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
+        let unanswered = reads.run().await.unwrap();
+        assert_eq!(unanswered, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
         let attempts = tape.events().len() / 2;
         assert!((1..30).contains(&attempts), "{attempts} attempts");
     }

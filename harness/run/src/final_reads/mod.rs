@@ -1,7 +1,7 @@
 //! The phase of final reads: rounds of reads that show whether the cluster converged, and kept its data.
 //!
 //! `rule` decides what to read and when to stop, from the plan and the history alone. `shell` carries
-//! that out through a reader: of a run's cluster here, of a crash state in `trials`, or of a simulation.
+//! that out through a reader: of a run's cluster here, of a crash state in the crate `search`, or of a simulation.
 
 mod cluster_reader;
 mod comparison;
@@ -51,13 +51,13 @@ pub(crate) async fn read_final_state(
     let rule = FinalReadRule::new(run.plan, &before);
     let facts = gather_facts(supervisor, timer, target);
     let mut reader =
-        ClusterReader::new(supervisor, &rule.subjects, &facts, &before, timer.slowest_answer());
+        ClusterReader::new(supervisor, &rule.workloads, &facts, &before, timer.slowest_answer());
     let result = shell::execute(&rule, &facts, &mut reader).await;
     if reader.has_isolated {
         reader.isolate(false)?;
         timer.restart();
     }
-    let ending = match result {
+    let summary = match result {
         Err(error) if error.is::<NodeRestarted>() => return Ok(None),
         Err(error) if error.is::<RepairFailed>() => return Ok(Some(false)),
         result => result?,
@@ -70,7 +70,7 @@ pub(crate) async fn read_final_state(
     }
     advise_on_local_reads(run, &history);
     record_refusals(run, &history, before.ledger().entries().len())?;
-    Ok(Some(ending.is_quiescent))
+    Ok(Some(summary.is_quiescent))
 }
 
 fn gather_facts(

@@ -67,9 +67,9 @@ pub async fn execute(
             FinalReadAction::Record(notes) => {
                 notes.into_iter().try_for_each(|it| reader.record(it))?
             }
-            FinalReadAction::Finish(notes, ending) => {
+            FinalReadAction::Finish(notes, summary) => {
                 notes.into_iter().try_for_each(|it| reader.record(it))?;
-                return Ok(ending);
+                return Ok(summary);
             }
         }
         history = reader.history()?;

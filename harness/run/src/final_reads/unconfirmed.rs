@@ -4,7 +4,7 @@ use checker::notes::Limits;
 use checker::{AwaitedData, Checker, Finding, History, Reason, Rounds};
 use itertools::Itertools as _;
 
-/// Makes missing data unknown if it was not due yet, for checkers that judge only the latest reads.
+/// Makes missing data unknown if it was not due yet, for checkers that check only the latest reads.
 pub(crate) fn withdraw_unconfirmed_losses(
     history: &History,
     checkers: &[Box<dyn Checker>],

@@ -3,7 +3,7 @@
 //! All times in histories, histograms and reports use it, so that any two of them can be
 //! subtracted. The wall clock is used only for the origin and the names of run directories, because it may step
 //! backwards. (Clock faults affect only the wall clocks of nodes, see
-//! [`skew`](sandbox::clock).)
+//! [`sandbox::clock`].)
 
 use std::time::{Duration, Instant};
 

@@ -43,7 +43,7 @@ struct Shared {
     clock: RunClock,
     path: PathBuf,
     /// A blocking mutex, because it is held for less than a microsecond, and never across an await.
-    tape: Mutex<Tape>,
+    writer: Mutex<HistoryWriter>,
     /// Outside the lock, so that the progress display never blocks a worker.
     counters: Counters,
 }
@@ -52,7 +52,7 @@ struct Shared {
 const BUFFER_AGE_NANOS: u64 = 250_000_000;
 
 /// The state under the lock, which decides the order of lines.
-struct Tape {
+struct HistoryWriter {
     file: File,
     /// Complete lines that are not yet written.
     buffer: Vec<u8>,
@@ -91,7 +91,7 @@ pub struct EventCounts {
     pub fail: u64,
     /// Completions of operations that may have happened.
     pub info: u64,
-    /// Faults that came into force.
+    /// Faults that became active.
     pub faults: u64,
 }
 
@@ -99,10 +99,10 @@ pub struct EventCounts {
 #[derive(Debug, thiserror::Error)]
 pub enum RecorderError {
     /// The file could not be created, written or synced.
-    #[error("{what} the history {}: {source}", path.display())]
+    #[error("{operation} the history {}: {source}", path.display())]
     File {
         /// The operation: `create`, `write` or `sync`.
-        what: &'static str,
+        operation: &'static str,
         /// Path of the file.
         path: PathBuf,
         /// Error of the system.
@@ -120,7 +120,7 @@ impl Recorder {
     /// Creates the file at `path`, which must not exist yet.
     pub fn create(path: &Path, clock: RunClock) -> Result<Recorder, RecorderError> {
         let file = File::create_new(path).map_err(|source| RecorderError::File {
-            what: "create",
+            operation: "create",
             path: path.to_owned(),
             source,
         })?;
@@ -130,7 +130,7 @@ impl Recorder {
     /// Records to the open `file`. `path` is only used in errors.
     pub(crate) fn over(file: File, path: &Path, clock: RunClock) -> Recorder {
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
-        let tape = Mutex::new(Tape {
+        let writer = Mutex::new(HistoryWriter {
             file,
             buffer,
             oldest: None,
@@ -139,16 +139,16 @@ impl Recorder {
             observers: Vec::new(),
         });
         let (path, counters) = (path.to_owned(), Counters::default());
-        Recorder { shared: Arc::new(Shared { clock, path, tape, counters }) }
+        Recorder { shared: Arc::new(Shared { clock, path, writer, counters }) }
     }
 
     /// Appends `event`, and sets its time to the current one, which is read under the lock that
     /// orders the lines.
     pub fn record(&self, event: &mut Event) -> Result<(), RecorderError> {
         let appended = {
-            let mut tape = self.lock();
+            let mut writer = self.lock();
             event.time = self.shared.clock.now();
-            tape.append(event)
+            writer.append(event)
         };
         appended.map_err(|closed| self.error("write", closed))?;
         self.shared.counters.count(event);
@@ -157,9 +157,9 @@ impl Recorder {
 
     /// Shows all further events to `observer`, until it is dropped.
     pub fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
-        let mut tape = self.lock();
-        tape.observers.retain(|it| it.strong_count() > 0);
-        tape.observers.push(observer);
+        let mut writer = self.lock();
+        writer.observers.retain(|it| it.strong_count() > 0);
+        writer.observers.push(observer);
     }
 
     /// Writes everything recorded to the file, so that it can be read.
@@ -169,14 +169,14 @@ impl Recorder {
 
     /// Writes and syncs everything recorded. No event may follow.
     pub fn finish(&self) -> Result<EventCounts, RecorderError> {
-        let mut tape = self.lock();
-        tape.flush().map_err(|closed| self.error("write", closed))?;
-        tape.file.sync_all().map_err(|source| RecorderError::File {
-            what: "sync",
+        let mut writer = self.lock();
+        writer.flush().map_err(|closed| self.error("write", closed))?;
+        writer.file.sync_all().map_err(|source| RecorderError::File {
+            operation: "sync",
             path: self.shared.path.clone(),
             source,
         })?;
-        tape.closed = Some(Closed::Finished);
+        writer.closed = Some(Closed::Finished);
         Ok(self.tally())
     }
 
@@ -207,21 +207,21 @@ impl Recorder {
         &self.shared.path
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Tape> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, HistoryWriter> {
         // No code panics while a tape is inconsistent, so a poisoned lock can be used.
-        self.shared.tape.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shared.writer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn error(&self, what: &'static str, closed: Closed) -> RecorderError {
+    fn error(&self, operation: &'static str, closed: Closed) -> RecorderError {
         let path = self.shared.path.clone();
         match closed {
             Closed::Finished => RecorderError::Finished { path },
-            Closed::Broken(kind) => RecorderError::File { what, path, source: kind.into() },
+            Closed::Broken(kind) => RecorderError::File { operation, path, source: kind.into() },
         }
     }
 }
 
-impl Tape {
+impl HistoryWriter {
     fn append(&mut self, event: &Event) -> Result<(), Closed> {
         if let Some(closed) = self.closed {
             return Err(closed);

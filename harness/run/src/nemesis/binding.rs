@@ -56,7 +56,7 @@ impl FaultScheduler {
         groups.sort_by_key(rank);
         let mut refusal = "the role of its nodes has no `membership`".to_owned();
         for group in groups {
-            match bound.chosen(&cluster.members().snapshot(&group, self.held())?) {
+            match bound.chosen(&cluster.members().snapshot(&group, self.held_nodes())?) {
                 Ok(act) => {
                     self.changed_groups.insert(group.name);
                     return Ok(vec![act]);
@@ -91,17 +91,17 @@ impl FaultScheduler {
                 .and_then(|it| it.validate(suite, &[]).map(|()| it));
             let window =
                 FaultPeriod { at: fault.at, lasting: fault.lasting, after_operations: None };
-            let scene = DrawContext { suite, planned: &[], window, follows_leader: true };
-            let drawn = spec.map_err(|it| anyhow!(it.message))?.draw(&scene, &mut rng);
+            let context = DrawContext { suite, planned: &[], window, follows_leader: true };
+            let drawn = spec.map_err(|it| anyhow!(it.message))?.draw(&context, &mut rng);
             binding.acts =
                 Some(drawn.into_iter().filter(|it| it.after.is_zero()).map(|it| it.act).collect());
         }
         let siblings = faults.iter().filter(|it| (it.spec, it.at) == (fault.spec, fault.at));
         let earlier = siblings.clone().filter(|it| it.fault < fault.fault).count();
-        let own = |acts: &Vec<Act>| {
+        let own_acts = |acts: &Vec<Act>| {
             acts.iter().skip(earlier).step_by(siblings.count().max(1)).cloned().collect()
         };
-        Ok(binding.acts.as_ref().map(own))
+        Ok(binding.acts.as_ref().map(own_acts))
     }
 
     /// Injects the `acts` of `fault`. Each but the first is a fault of its own, and ends with it.
@@ -163,7 +163,7 @@ impl FaultScheduler {
         });
         let begun =
             self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
-        let mut busy = self.claimed();
+        let mut busy = self.claimed_nodes();
         busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.to_vec()));
         for group in cluster.groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {

@@ -12,18 +12,18 @@ impl FaultScheduler {
     /// Polls the changes that the cluster goes on with, and ends those that are complete.
     pub(crate) async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         self.replace_corrupted_disks(cluster).await?;
-        for state in self.recovering.values_mut().filter(|state| !state.action.is_over()) {
-            let (action, context) = state.on(cluster);
-            action.poll(context).await?;
+        for state in self.recovering.values_mut().filter(|state| !state.nemesis.is_over()) {
+            let (nemesis, context) = state.with_context(cluster);
+            nemesis.poll(context).await?;
         }
         let is_complete =
-            |_: &u64, state: &mut ActiveFault| state.ends_by_itself() && state.action.is_over();
+            |_: &u64, state: &mut ActiveFault| state.ends_by_itself() && state.nemesis.is_over();
         let complete: Vec<_> = self.recovering.extract_if(.., is_complete).collect();
-        complete.iter().try_for_each(|(_, state)| self.ended(state))
+        complete.iter().try_for_each(|(_, state)| self.finish(state))
     }
 
     /// Returns whether a change goes on after its planned end.
-    pub(crate) fn has_late_change(&self) -> bool {
+    pub(crate) fn has_overdue_change(&self) -> bool {
         self.recovering.values().any(ActiveFault::ends_by_itself)
     }
 
@@ -32,9 +32,9 @@ impl FaultScheduler {
         let late: Vec<_> =
             self.recovering.extract_if(.., |_, state| state.ends_by_itself()).collect();
         for (_, mut state) in late {
-            let (action, context) = state.on(cluster);
-            action.measure(context).await?;
-            self.ended(&state)?;
+            let (nemesis, context) = state.with_context(cluster);
+            nemesis.measure(context).await?;
+            self.finish(&state)?;
         }
         Ok(())
     }

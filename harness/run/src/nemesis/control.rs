@@ -34,7 +34,7 @@ pub struct LiveSession {
 #[derive(Default)]
 pub struct SessionOutcome {
     pub recording: LiveRecording,
-    /// That of the user's command, if it has ended the session.
+    /// The exit code of the user's command, if it has ended the session.
     pub exit_code: Option<u8>,
 }
 

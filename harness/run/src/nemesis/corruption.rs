@@ -11,7 +11,7 @@ impl FaultScheduler {
     /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.
     /// A single node gets its intact files instead, if that loses nothing. Returns whether there was one.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
-        let (held, mut has_replaced) = (self.held(), false);
+        let (held, mut has_replaced) = (self.held_nodes(), false);
         let corrupted = cluster
             .nodes()
             .iter()

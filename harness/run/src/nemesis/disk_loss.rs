@@ -28,16 +28,18 @@ impl FaultScheduler {
         if self.is_failing_over {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
-        let mut open = self.active.values().chain(self.recovering.values());
-        let unfinished =
-            reason_to_wait(open.clone().filter_map(ActiveFault::wiped), &CatchUpBacklog::new());
+        let mut unended = self.active.values().chain(self.recovering.values());
+        let unfinished = reason_to_wait(
+            unended.clone().filter_map(ActiveFault::wiped_node),
+            &CatchUpBacklog::new(),
+        );
         if unfinished.is_some() {
             return unfinished;
         }
-        if open.clone().any(ActiveFault::is_change) {
+        if unended.clone().any(ActiveFault::changes_members) {
             return Some("a membership change is in progress".to_owned());
         }
-        if open.any(|other| other.fault.act.moves_keys()) {
+        if unended.any(|other| other.fault.act.moves_keys()) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
         // Health checks can take longer than the fault lasts, which would cancel it.
@@ -46,11 +48,11 @@ impl FaultScheduler {
         }
         let nodes = cluster.probes();
         let ask = || spawn(async move { catch_up::ask(&nodes).await });
-        let answers = timeout(STATUS_TIMEOUT, self.asked.get_or_insert_with(ask)).await;
+        let answers = timeout(STATUS_TIMEOUT, self.backlog_query.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
             return Some("not every node has reported whether it has caught up".to_owned());
         };
-        self.asked = None;
+        self.backlog_query = None;
         reason_to_wait([], &answers.expect("the task that asks the nodes does not panic"))
     }
 }
@@ -59,12 +61,12 @@ impl FaultScheduler {
 /// lost their disk and have not caught up since.
 fn reason_to_wait<'n>(
     unfinished: impl IntoIterator<Item = &'n str>,
-    standings: &CatchUpBacklog,
+    backlogs: &CatchUpBacklog,
 ) -> Option<String> {
     let lost = unfinished.into_iter().next();
     let lost = lost.map(|node| format!("{node} has not caught up since its own disk was lost"));
     lost.or_else(|| {
-        standings.iter().find_map(|(node, standing)| match standing {
+        backlogs.iter().find_map(|(node, backlog)| match backlog {
             Ok(0) | Err(_) => None,
             Ok(replicas) => Some(behind(node, *replicas)),
         })
@@ -75,28 +77,28 @@ fn reason_to_wait<'n>(
 mod tests {
     use super::*;
 
-    fn standings(n2: Result<u64, String>) -> CatchUpBacklog {
+    fn backlogs(n2: Result<u64, String>) -> CatchUpBacklog {
         CatchUpBacklog::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)])
     }
 
     #[test]
     fn a_disk_may_be_lost_where_all_others_are_whole() {
-        assert_eq!(reason_to_wait([], &standings(Ok(0))), None);
+        assert_eq!(reason_to_wait([], &backlogs(Ok(0))), None);
     }
 
     #[test]
     fn no_second_disk_is_lost_before_the_first_is_made_good() {
-        let why = reason_to_wait(["n2"], &standings(Ok(0))).expect("n2 has not caught up");
+        let why = reason_to_wait(["n2"], &backlogs(Ok(0))).expect("n2 has not caught up");
         assert_eq!(why, "n2 has not caught up since its own disk was lost");
         let why =
-            reason_to_wait([], &standings(Ok(1))).expect("n2 has to catch up for another reason");
+            reason_to_wait([], &backlogs(Ok(1))).expect("n2 has to catch up for another reason");
         assert_eq!(why, "n2 has yet to sync with 1 replicas");
     }
 
     #[test]
     fn a_silent_node_that_kept_its_disk_holds_up_nothing() {
-        assert_eq!(reason_to_wait([], &standings(Err("killed".to_owned()))), None);
-        let lost = reason_to_wait(["n2"], &standings(Err("killed".to_owned())));
+        assert_eq!(reason_to_wait([], &backlogs(Err("killed".to_owned()))), None);
+        let lost = reason_to_wait(["n2"], &backlogs(Err("killed".to_owned())));
         assert!(lost.is_some(), "a node that lost its disk must hold up others");
     }
 }

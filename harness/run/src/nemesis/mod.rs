@@ -1,8 +1,8 @@
-//! The nemesis: injects and heals the faults of a plan, and records them with their evidence.
+//! The fault scheduler: injects and heals the faults of a plan, and records them with their evidence.
 //!
 //! Each fault is recorded as four events: begin requested, active, end requested, ended. The last
 //! one has the evidence. A fault without an effect is recorded as such, and `checker::Faults`
-//! judges what that means. How a fault is injected and measured is defined in `faults`; this
+//! decides what that means. Each fault's [`Nemesis`] injects and measures it; this
 //! module keeps track of which faults are active.
 //!
 //! If a node ends by itself or does not come back after a kill, the store is responsible: the run
@@ -35,7 +35,7 @@ use plan::fault::{Act, FaultTag};
 use plan::schedule::PlannedFault;
 use tokio::time::{Instant, sleep};
 
-use self::recording::{describe, describe_request, given_up};
+use self::recording::{describe, describe_request, describe_unrecovered};
 pub(crate) use self::scenario::live::LiveScenario;
 use crate::history::recorder::Recorder;
 use crate::nemesis::fault::{Evidence, FaultContext, Healed, Nemesis, millis};
@@ -53,10 +53,10 @@ pub struct FaultScheduler {
     /// Faults whose nodes were restarted but are not back yet, by number.
     recovering: BTreeMap<u64, ActiveFault>,
     watch: RestartWatch,
-    /// A running question to all nodes whether they have caught up. A paused node delays the
+    /// A pending query to all nodes whether they have caught up. A paused node delays the
     /// answer.
-    asked: Option<JoinHandle<CatchUpBacklog>>,
-    /// By the index of an entry in the suite, and the planned time.
+    backlog_query: Option<JoinHandle<CatchUpBacklog>>,
+    /// The leaders that faults are bound to, by the index of an entry in the suite, and the planned time.
     leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
     /// The further faults that end with a planned one.
@@ -79,7 +79,7 @@ pub struct FaultScheduler {
 /// An active fault, with its evidence so far.
 struct ActiveFault {
     fault: PlannedFault,
-    action: Box<dyn Nemesis>,
+    nemesis: Box<dyn Nemesis>,
     evidence: Evidence,
     /// The nodes that the fault ended, after they were started again.
     started: Vec<String>,
@@ -87,29 +87,32 @@ struct ActiveFault {
 
 impl ActiveFault {
     /// Returns the node whose disk was lost by this fault, if any.
-    fn wiped(&self) -> Option<&str> {
+    fn wiped_node(&self) -> Option<&str> {
         self.fault.act.costs_disk()
     }
 
     /// Returns whether this fault changes the members.
-    fn is_change(&self) -> bool {
+    fn changes_members(&self) -> bool {
         self.fault.act.changes_members()
     }
 
-    /// Whether this fault ends when its action is over, and not when restarted nodes are back.
+    /// Whether this fault ends when its nemesis is done, and not when restarted nodes are back.
     fn ends_by_itself(&self) -> bool {
-        self.is_change() || self.fault.act.has(FaultTag::RunsInBackground)
+        self.changes_members() || self.fault.act.has(FaultTag::RunsInBackground)
     }
 
-    /// Returns the action, and the context it works on.
-    fn on<'a>(&'a mut self, cluster: &'a mut Cluster) -> (&'a mut dyn Nemesis, FaultContext<'a>) {
-        let ActiveFault { fault, action, evidence, .. } = self;
-        (&mut **action, FaultContext { fault: fault.fault, cluster, evidence })
+    /// Returns the nemesis, and the context it works on.
+    fn with_context<'a>(
+        &'a mut self,
+        cluster: &'a mut Cluster,
+    ) -> (&'a mut dyn Nemesis, FaultContext<'a>) {
+        let ActiveFault { fault, nemesis, evidence, .. } = self;
+        (&mut **nemesis, FaultContext { fault: fault.fault, cluster, evidence })
     }
 }
 
 impl FaultScheduler {
-    /// Creates a nemesis that records to `recorder`.
+    /// Creates a scheduler that records to `recorder`.
     pub fn new(recorder: Recorder) -> FaultScheduler {
         FaultScheduler {
             recorder,
@@ -117,7 +120,7 @@ impl FaultScheduler {
             waiting: BTreeMap::new(),
             recovering: BTreeMap::new(),
             watch: RestartWatch::default(),
-            asked: None,
+            backlog_query: None,
             leaders: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
             changed_groups: BTreeSet::new(),
@@ -133,14 +136,14 @@ impl FaultScheduler {
 
     /// Notes whether nodes have yet to follow another primary. Until then no disk may be lost: it may
     /// be the only one with the last writes.
-    pub(crate) fn note_failover(&mut self, is_under_way: bool) {
+    pub(crate) fn set_failing_over(&mut self, is_under_way: bool) {
         self.is_failing_over = is_under_way;
     }
 
     /// Returns the nodes whose processes faults hold now.
-    pub(crate) fn held(&self) -> BTreeSet<String> {
-        let open = self.active.values().flat_map(|state| state.fault.act.holds());
-        open.cloned().collect()
+    pub(crate) fn held_nodes(&self) -> BTreeSet<String> {
+        let faults = self.active.values().flat_map(|state| state.fault.act.holds());
+        faults.cloned().collect()
     }
 
     /// Returns the faults that are active, or whose nodes are not back yet.
@@ -149,20 +152,20 @@ impl FaultScheduler {
     }
 
     /// Returns the nodes that were restarted after a fault and are not back yet.
-    pub(crate) fn restarting(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn restarting_nodes(&self) -> impl Iterator<Item = String> {
         self.recovering.values().flat_map(|state| state.started.iter().cloned())
     }
 
     /// Returns the nodes that faults hold now, or will hold when they no longer have to wait.
-    pub(crate) fn claimed(&self) -> BTreeSet<String> {
+    pub(crate) fn claimed_nodes(&self) -> BTreeSet<String> {
         let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.holds());
-        waiting.cloned().chain(self.held()).collect()
+        waiting.cloned().chain(self.held_nodes()).collect()
     }
 
     /// Returns whether a fault waits, or is active and has more to do by itself.
-    pub(crate) fn goes_on(&self, fault: u64) -> bool {
+    pub(crate) fn is_in_progress(&self, fault: u64) -> bool {
         let state = self.active.get(&fault);
-        self.waiting.contains_key(&fault) || state.is_some_and(|state| !state.action.is_over())
+        self.waiting.contains_key(&fault) || state.is_some_and(|state| !state.nemesis.is_over())
     }
 
     /// Whether a crash was recorded, which makes the run invalid.
@@ -179,15 +182,15 @@ impl FaultScheduler {
     pub(crate) fn record_crash(&mut self, crash: &Crash) -> Result<()> {
         self.recorder.note(crash)?;
         self.crashed_nodes.insert(crash.node.clone());
-        let fell = |_: &u64, it: &mut ActiveFault| {
-            it.wiped().is_none() && it.started.contains(&crash.node)
+        let awaits_node = |_: &u64, it: &mut ActiveFault| {
+            it.wiped_node().is_none() && it.started.contains(&crash.node)
         };
-        let fallen: Vec<_> = self.recovering.extract_if(.., fell).collect();
-        fallen.into_iter().try_for_each(|(_, mut state)| {
-            let told =
+        let ended_faults: Vec<_> = self.recovering.extract_if(.., awaits_node).collect();
+        ended_faults.into_iter().try_for_each(|(_, mut state)| {
+            let description =
                 format!("{} {}; last log output: {}", crash.node, crash.status, crash.last_output);
-            state.evidence.note("after its restart", told);
-            self.ended(&state)
+            state.evidence.note("after its restart", description);
+            self.finish(&state)
         })
     }
 
@@ -198,11 +201,11 @@ impl FaultScheduler {
     }
 
     async fn begin_or_wait(&mut self, cluster: &mut Cluster, fault: PlannedFault) -> Result<()> {
-        let aimed = match self.reason_to_wait(cluster, &fault).await {
+        let acts = match self.reason_to_wait(cluster, &fault).await {
             None => self.bind(cluster, &fault).await.map_err(|why| format!("{why:#}")),
             Some(why) => Err(why),
         };
-        match aimed {
+        match acts {
             Ok(acts) => self.inject_all(cluster, &fault, acts).await,
             Err(why) => {
                 self.waiting.insert(fault.fault, (fault, why));
@@ -213,13 +216,13 @@ impl FaultScheduler {
 
     /// Does the periodic work: polls the active faults, ends those whose nodes are back, and
     /// begins the first fault that was held back, if that is now allowed.
-    pub async fn look(&mut self, cluster: &mut Cluster) -> Result<()> {
+    pub async fn poll(&mut self, cluster: &mut Cluster) -> Result<()> {
         for state in self.active.values_mut() {
-            let (action, context) = state.on(cluster);
-            action.poll(context).await?;
+            let (nemesis, context) = state.with_context(cluster);
+            nemesis.poll(context).await?;
         }
-        while let Some(back) = self.watch.seen() {
-            self.back(cluster, &back).await?;
+        while let Some(recovered) = self.watch.seen() {
+            self.end_recovered(cluster, &recovered).await?;
         }
         self.follow_changes(cluster).await?;
         // Faults that move keys take turns, and do not delay those that only wait for a leader.
@@ -237,12 +240,12 @@ impl FaultScheduler {
     pub async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
         self.end_scenario(cluster, fault).await?;
         for companion in self.companions.remove(&fault).unwrap_or_default() {
-            self.end_action(cluster, companion).await?;
+            self.end_fault(cluster, companion).await?;
         }
-        self.end_action(cluster, fault).await
+        self.end_fault(cluster, fault).await
     }
 
-    async fn end_action(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
+    async fn end_fault(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
         if let Some((fault, why)) = self.waiting.remove(&fault) {
             return self.cancel(&fault, &why);
         }
@@ -251,9 +254,9 @@ impl FaultScheduler {
         if state.fault.act.has(FaultTag::KeepsCorruption) {
             self.served_before_corruption = self.recorder.tally().ok;
         }
-        let (action, context) = state.on(cluster);
-        match action.heal(context).await? {
-            Healed::Over => self.ended(&state),
+        let (nemesis, context) = state.with_context(cluster);
+        match nemesis.heal(context).await? {
+            Healed::Over => self.finish(&state),
             Healed::Started(nodes) => {
                 let recovery = match &state.fault.act {
                     act if act.has(FaultTag::RestoresOldData) => RecoveryCondition::Reconnected,
@@ -272,11 +275,11 @@ impl FaultScheduler {
     }
 
     /// Heals every active fault, in the order in which they began, and waits until all nodes are
-    /// back, up to a deadline. If one fault cannot be healed, the others still are. A change of
-    /// members that takes longer goes on.
+    /// back, up to a deadline. If one fault cannot be healed, the others still are. A membership
+    /// change that takes longer goes on.
     pub async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
-        let mut healed = Ok(());
-        let open: Vec<u64> = self
+        let mut result = Ok(());
+        let faults: Vec<u64> = self
             .scenarios
             .active
             .keys()
@@ -284,21 +287,23 @@ impl FaultScheduler {
             .chain(self.active.keys())
             .copied()
             .collect();
-        for fault in open {
-            healed = healed.and(self.end(cluster, fault).await);
+        for fault in faults {
+            result = result.and(self.end(cluster, fault).await);
         }
-        healed.and(self.wait_for_restarted(cluster).await)
+        result.and(self.wait_for_restarted(cluster).await)
     }
 
     async fn wait_for_restarted(&mut self, cluster: &mut Cluster) -> Result<()> {
         if self.recovering.is_empty() {
             return Ok(());
         }
-        cluster.finish_restarts(&self.restarting().collect::<Vec<_>>()).await?;
+        cluster.finish_restarts(&self.restarting_nodes().collect::<Vec<_>>()).await?;
         let deadline = Instant::now() + cluster.timeouts.startup();
-        while Instant::now() < deadline && self.recovering.values().any(|it| runs(cluster, it)) {
+        while Instant::now() < deadline
+            && self.recovering.values().any(|it| may_still_recover(cluster, it))
+        {
             match self.watch.next(POLL_INTERVAL).await {
-                Some(back) => self.back(cluster, &back).await?,
+                Some(recovered) => self.end_recovered(cluster, &recovered).await?,
                 None => sleep(POLL_INTERVAL).await,
             }
             self.follow_changes(cluster).await?;
@@ -307,17 +312,16 @@ impl FaultScheduler {
         }
         // The exit status of a node that ended during this wait belongs in the evidence of its fault.
         cluster.take_crashes()?.iter().try_for_each(|crash| self.record_crash(crash))?;
-        let standings = catch_up::ask(&cluster.probes()).await;
-        let left: Vec<_> =
+        let backlogs = catch_up::ask(&cluster.probes()).await;
+        let unrecovered: Vec<_> =
             self.recovering.extract_if(.., |_, state| !state.ends_by_itself()).collect();
-        left.into_iter().try_for_each(|(_, mut state)| {
-            let (action, context) = state.on(cluster);
-            action.give_up(context)?;
-            let standing = state.started.first().and_then(|node| standings.get(node));
-            let asked =
-                if state.fault.act.moves_keys() { "caught up" } else { "after its restart" };
-            state.evidence.note(asked, given_up(standing));
-            self.ended(&state)
+        unrecovered.into_iter().try_for_each(|(_, mut state)| {
+            let (nemesis, context) = state.with_context(cluster);
+            nemesis.give_up(context)?;
+            let backlog = state.started.first().and_then(|node| backlogs.get(node));
+            let name = if state.fault.act.moves_keys() { "caught up" } else { "after its restart" };
+            state.evidence.note(name, describe_unrecovered(backlog));
+            self.finish(&state)
         })
     }
 
@@ -325,11 +329,12 @@ impl FaultScheduler {
         if let Some(scenario) = fault.act.scenario() {
             return self.begin_scenario(fault, scenario.clone());
         }
-        let action = fault::nemesis_of(&fault.act);
+        let nemesis = fault::nemesis_of(&fault.act);
         let evidence = Evidence::default();
-        let mut state = ActiveFault { fault: fault.clone(), action, evidence, started: Vec::new() };
-        let (action, context) = state.on(cluster);
-        let result = action.inject(context).await;
+        let mut state =
+            ActiveFault { fault: fault.clone(), nemesis, evidence, started: Vec::new() };
+        let (nemesis, context) = state.with_context(cluster);
+        let result = nemesis.inject(context).await;
         let note = Fault { evidence: Some(state.evidence.notes().clone()), ..describe(fault) };
         // Inserted even after an error, because a fault that was injected in part must be healed as
         // well.
@@ -338,19 +343,23 @@ impl FaultScheduler {
         self.record_begin(Kind::Info, note)
     }
 
-    async fn back(&mut self, cluster: &mut Cluster, back: &RecoveredNodes) -> Result<()> {
-        let Some(mut state) = self.recovering.remove(&back.fault) else { return Ok(()) };
-        let (action, context) = state.on(cluster);
-        action.measure(context).await?;
-        state.evidence.note(FaultWindow::ANSWERED_MS, millis(back.answered));
-        if let Some(took) = back.caught_up {
+    async fn end_recovered(
+        &mut self,
+        cluster: &mut Cluster,
+        recovered: &RecoveredNodes,
+    ) -> Result<()> {
+        let Some(mut state) = self.recovering.remove(&recovered.fault) else { return Ok(()) };
+        let (nemesis, context) = state.with_context(cluster);
+        nemesis.measure(context).await?;
+        state.evidence.note(FaultWindow::ANSWERED_MS, millis(recovered.answered));
+        if let Some(took) = recovered.caught_up {
             state.evidence.note("ms until it had caught up", millis(took));
         }
-        self.ended(&state)
+        self.finish(&state)
     }
 
     /// Records the end of a fault with all its evidence.
-    fn ended(&mut self, state: &ActiveFault) -> Result<()> {
+    fn finish(&mut self, state: &ActiveFault) -> Result<()> {
         if !state.evidence.shows_effect() {
             self.ineffective.insert(state.fault.fault, state.evidence.notes().clone());
         }
@@ -360,7 +369,7 @@ impl FaultScheduler {
 
 /// Returns whether a fault may still end by itself: a node of it runs, or the cluster goes on with a
 /// change.
-fn runs(cluster: &mut Cluster, state: &ActiveFault) -> bool {
-    !state.action.is_over()
+fn may_still_recover(cluster: &mut Cluster, state: &ActiveFault) -> bool {
+    !state.nemesis.is_over()
         || state.started.iter().any(|node| cluster.is_running_or_restarting(node))
 }

@@ -49,8 +49,8 @@ impl FaultScheduler {
 }
 
 /// Returns the last state of a node that did not come back in time.
-pub(super) fn given_up(standing: Option<&Result<u64, String>>) -> String {
-    match standing {
+pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> String {
+    match backlog {
         Some(Ok(0)) => {
             "not within `timeouts.startup` after all faults healed: its copy is behind".to_owned()
         }

@@ -128,8 +128,8 @@ pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     let ports = ports(suite).iter().join(", ");
     observer.message(&format!("opens   ports {ports} there, to anyone who can reach the hosts"));
     observer.message("stops   the nodes that this run starts there, and no other process");
-    let cuts = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
-    observer.message(&format!("blocks  {}", if cuts_links { cuts } else { "nothing" }));
+    let traffic = "all IPv4 traffic between these hosts but SSH, in the nftables table `ip schism`";
+    observer.message(&format!("blocks  {}", if cuts_links { traffic } else { "nothing" }));
 }
 
 /// Says what each service does in the test, and which keys have no effect.

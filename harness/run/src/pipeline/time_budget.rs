@@ -16,21 +16,21 @@ use checker::Budget;
 pub struct TimeBudget {
     budget: Budget,
     /// Never sends. Dropping it disconnects the channel, which ends the sleeping thread.
-    _counting: Sender<()>,
+    _cancel: Sender<()>,
 }
 
 impl TimeBudget {
-    /// Starts a timer that sets the stop flag after `allowed`.
-    pub fn start(allowed: Duration) -> TimeBudget {
-        let flag = Arc::new(AtomicBool::new(allowed.is_zero()));
+    /// Starts a timer that sets the stop flag after `limit`.
+    pub fn start(limit: Duration) -> TimeBudget {
+        let flag = Arc::new(AtomicBool::new(limit.is_zero()));
         let budget = Budget { stop: Some(Arc::clone(&flag)), ..Budget::default() };
-        let (counting, dropped) = mpsc::channel();
+        let (cancel, dropped) = mpsc::channel();
         std::thread::spawn(move || {
-            if dropped.recv_timeout(allowed) == Err(RecvTimeoutError::Timeout) {
+            if dropped.recv_timeout(limit) == Err(RecvTimeoutError::Timeout) {
                 flag.store(true, Ordering::Relaxed);
             }
         });
-        TimeBudget { budget, _counting: counting }
+        TimeBudget { budget, _cancel: cancel }
     }
 
     /// Returns the budget for the checkers.

@@ -8,7 +8,7 @@ use cluster::tasks::try_join_all;
 use plan::targets::Capability;
 use workloads::{Completion, Datatype, Invocation, OperationKind};
 
-use super::{Outcome, Probes, Refusal, Request};
+use super::{Outcome, Prober, Refusal, Request};
 use crate::clients::slot::Node;
 use crate::evidence::draws::is_call_of;
 use crate::evidence::service_log::OperationSeries;
@@ -17,7 +17,7 @@ use crate::supervisor::probe_client::ProbeClient;
 /// How many other updates are sent at most to make a function come up, as a `release` needs an `acquire`.
 const PREPARATIONS_MAX: usize = 20;
 
-impl Probes<'_, '_> {
+impl Prober<'_, '_> {
     /// Records `reads` through the nodes that clients might have used and did not. `must-recover` takes their
     /// answers for a recovery, so those must be checked.
     pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
@@ -51,7 +51,7 @@ impl Probes<'_, '_> {
         let service = self.service.clone();
         let mut requests = requests.to_vec();
         for (kind, series) in service.required() {
-            if matches!(kind, OperationKind::Named(_)) && self.past.has_faults() {
+            if matches!(kind, OperationKind::Named(_)) && self.workload_history.has_faults() {
                 let request = Request::Function(kind);
                 if !series.cluster.is_serving && !self.probe(request).await? {
                     return Ok(());
@@ -80,7 +80,7 @@ impl Probes<'_, '_> {
 
     /// Repeats an update that has only failed since the faults, although others succeeded.
     async fn probe_partial_outage(&mut self) -> Result<()> {
-        let Some((outage, failed)) = self.past.partial_outage() else { return Ok(()) };
+        let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
         if self.service.by_kind.get(&function).is_some_and(OperationSeries::has_refusals) {
             let gap = format!("whether all of the cluster recovered: {outage}, as some did before");
@@ -109,7 +109,7 @@ impl Probes<'_, '_> {
             return Ok(());
         }
         members.retain(|(name, _)| !self.silent.contains(name));
-        let served = self.read_side_by_side(&members, requests).await?;
+        let served = self.read_concurrently(&members, requests).await?;
         for (node @ (name, _), served) in members.iter().zip(served) {
             let node = std::slice::from_ref(node);
             let mut may_be_follower = false;
@@ -148,7 +148,7 @@ impl Probes<'_, '_> {
     }
 
     /// Sends the reads at the start of `requests` to all `nodes` at once, and returns how many each has served.
-    async fn read_side_by_side(
+    async fn read_concurrently(
         &mut self,
         nodes: &[Node],
         requests: &[Request<'_>],
@@ -207,17 +207,17 @@ impl Probes<'_, '_> {
             self.workload.describe().datatype == Datatype::Custom && self.prepared.remove(&node.0);
         for _ in (0..PREPARATIONS_MAX).filter(|_| !needs_new_key) {
             self.prepared.insert(node.0.clone());
-            let Some(next) = self.draws.next_of_or_update(function) else { break };
+            let Some(next) = self.sampler.next_of_or_update(function) else { break };
             if is_call_of(&next, function) {
                 return Ok(Some(next));
             }
             let completion =
                 self.supervisor.cluster.supervising(self.client.send(node, &next)).await??;
-            self.draws.report(&next, completion.clone());
+            self.sampler.report(&next, completion.clone());
             if !matches!(completion, Completion::Ok(..)) {
                 break;
             }
         }
-        Ok(self.draws.next_of(function))
+        Ok(self.sampler.next_of(function))
     }
 }

@@ -21,11 +21,11 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
-use crate::clients::{final_transactions, reads_of, start_drain};
+use crate::clients::{all_final_reads, final_transactions, start_drain};
 use crate::evidence::draws::OperationSampler;
 use crate::evidence::service_log::{WorkloadService, shows_function};
 use crate::evidence::workload_history::{
-    WorkloadHistory, is_in, is_test_command, probed_after_faults, repeatable,
+    WorkloadHistory, is_in_keyspace, is_test_command, probed_after_faults, repeatable,
 };
 use crate::final_reads::unanswered_reads;
 use crate::supervisor::Supervisor;
@@ -39,27 +39,27 @@ const KEYS: usize = 8;
 const EXTRA_ROUNDS: usize = 8;
 
 /// The probes of one workload.
-struct Probes<'a, 'r> {
+struct Prober<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
     timer: &'a RecoveryTimer,
     workload: Arc<dyn Workload>,
     history: &'a History,
-    past: WorkloadHistory<'a>,
+    workload_history: WorkloadHistory<'a>,
     service: WorkloadService,
     client: ProbeClient,
-    draws: OperationSampler,
+    sampler: OperationSampler,
     /// The nodes of which one must serve.
     nodes: Vec<Node>,
     /// The members outside the workload's placement.
     others: Vec<Node>,
-    /// The members within it.
+    /// The members within the workload's placement.
     placed: BTreeSet<String>,
     /// The nodes whose last probe of a function followed other updates.
     prepared: BTreeSet<String>,
     /// The nodes that the probes of any workload have found silent.
     silent: &'a mut BTreeSet<String>,
-    /// That of the workload's clients.
+    /// The timeout of the workload's clients.
     timeout: Duration,
 }
 
@@ -120,8 +120,8 @@ pub(crate) async fn probe_service(
         }
         // A script has no operations left.
         let generator = plan.script.is_empty().then(|| Arc::clone(&generators[index]));
-        let past = WorkloadHistory::new(&*workload, history);
-        let mut kinds = past.kinds();
+        let workload_history = WorkloadHistory::new(&*workload, history);
+        let mut kinds = workload_history.kinds();
         for kind in [OperationKind::Read, OperationKind::Update] {
             if generator.is_some() && !kinds.contains(&kind) {
                 kinds.extend(OperationSampler::new(plan, index, None).kinds_until(&kind));
@@ -130,24 +130,25 @@ pub(crate) async fn probe_service(
         // Without faults there is nothing to recover from, so the clients' last successes are evidence.
         let service = run.service.of(&*workload);
         let is_served = |kind| {
-            past.was_served_after_faults(kind)
+            workload_history.was_served_after_faults(kind)
                 && service.by_kind.get(kind).is_none_or(|it| it.cluster.is_serving)
         };
-        let has_evidence =
-            !past.has_faults() && !plan.suite.must_recover && kinds.iter().all(is_served);
-        let draws = OperationSampler::new(plan, index, generator);
+        let has_evidence = !workload_history.has_faults()
+            && !plan.suite.must_recover
+            && kinds.iter().all(is_served);
+        let sampler = OperationSampler::new(plan, index, generator);
         let client = ProbeClient::new(run, timer, run.clients.connector(&*workload));
         let prepared = BTreeSet::new();
-        let mut probes = Probes {
+        let mut probes = Prober {
             run,
             supervisor,
             timer,
             workload,
             history,
-            past,
+            workload_history,
             service,
             client,
-            draws,
+            sampler,
             nodes,
             others,
             placed,
@@ -174,10 +175,10 @@ fn requests<'a>(reads: &'a [Invocation], kinds: &'a [OperationKind]) -> Vec<Requ
     reads.iter().map(Request::Repeat).chain(drawn).collect()
 }
 
-impl Probes<'_, '_> {
+impl Prober<'_, '_> {
     /// Probes until something is not served.
     async fn probe_all(&mut self, reads: &[Invocation], kinds: &[OperationKind]) -> Result<()> {
-        let has_read = self.past.was_served_after_faults(&OperationKind::Read);
+        let has_read = self.workload_history.was_served_after_faults(&OperationKind::Read);
         self.set_recording(!has_read);
         for read in reads {
             if !self.probe(Request::Repeat(read)).await? {
@@ -194,7 +195,7 @@ impl Probes<'_, '_> {
         }
         self.read_through_unused_nodes(reads).await?;
         // A test command checks for itself, and may not follow a destructive `finally_`.
-        let was_served = |kind: &OperationKind| self.past.was_served_after_faults(kind);
+        let was_served = |kind: &OperationKind| self.workload_history.was_served_after_faults(kind);
         let may_run = |kind| {
             !is_test_command(kind)
                 || !was_served(kind)
@@ -217,18 +218,22 @@ impl Probes<'_, '_> {
     }
 
     fn has_final_reads(&self) -> bool {
-        !reads_of(&*self.workload, self.history).is_empty()
+        !all_final_reads(&*self.workload, self.history).is_empty()
             || !start_drain(&*self.workload, self.history).is_empty()
     }
 
     /// Returns reads of data that should be there: first those that no node answered in the final
     /// phase, then some that once succeeded.
     fn earlier_reads(&self) -> Vec<Invocation> {
-        let reads = || self.past.successes().filter(|it| it.kind == OperationKind::Read);
+        let reads =
+            || self.workload_history.successes().filter(|it| it.kind == OperationKind::Read);
         let plain_read = reads().find(|it| it.operation.f == Function::Read);
         let transactions = final_transactions(&*self.workload, self.history);
         let unanswered = unanswered_reads(self.history).into_iter().filter_map(|read| {
-            let key = read.key.clone().filter(|key| is_in(&self.past.keyspace, key))?;
+            let key = read
+                .key
+                .clone()
+                .filter(|key| is_in_keyspace(&self.workload_history.keyspace, key))?;
             // A client need not support replica reads, so an ordinary read takes their place.
             if read.f == Function::ReadReplica {
                 return Some(Invocation {
@@ -273,7 +278,8 @@ impl Probes<'_, '_> {
         };
         // What has never worked says more about the client or the suite than about recovery. So does
         // a custom operation that the healthy server refused too.
-        let has_worked = matches!(request, Request::Function(_)) || self.past.has_worked(kind);
+        let has_worked =
+            matches!(request, Request::Function(_)) || self.workload_history.has_worked(kind);
         if served_by.is_none() && has_worked && !self.service.is_refused_by_design(kind) {
             self.record_outage(kind, &refusal)?;
         }
@@ -286,7 +292,8 @@ impl Probes<'_, '_> {
         if is_test_command(request.kind()) {
             return self.try_each(&nodes[..nodes.len().min(1)], request).await;
         }
-        if !self.past.has_faults() && !self.past.has_worked(request.kind()) {
+        if !self.workload_history.has_faults() && !self.workload_history.has_worked(request.kind())
+        {
             return self.try_each(nodes, request).await;
         }
         let mut retries = self.timer.retries(self.supervisor);
@@ -314,8 +321,8 @@ impl Probes<'_, '_> {
     /// Other steps may have left time for only one, which says little about a server that is slow at times.
     async fn retry_intermittent(&mut self, request: Request<'_>) -> Result<Option<Outcome>> {
         if is_test_command(request.kind())
-            || !self.past.was_served_after_faults(request.kind())
-            || self.supervisor.nemesis.has_seen_crash()
+            || !self.workload_history.was_served_after_faults(request.kind())
+            || self.supervisor.scheduler.has_seen_crash()
         {
             return Ok(None);
         }
@@ -335,14 +342,14 @@ impl Probes<'_, '_> {
         for node @ (name, _) in nodes {
             let invocation = match request {
                 Request::Repeat(read) => Some(read.clone()),
-                Request::Draw(kind) => self.draws.next_of(kind),
+                Request::Draw(kind) => self.sampler.next_of(kind),
                 Request::Function(function) => self.draw_function(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
             let completion =
                 self.supervisor.cluster.supervising(self.client.send(node, &invocation)).await??;
             if !matches!(request, Request::Repeat(_)) {
-                self.draws.report(&invocation, completion.clone());
+                self.sampler.report(&invocation, completion.clone());
             }
             let is_evidence = |reply: &Value| match request {
                 Request::Function(_) => shows_function(&*self.workload, &invocation.f, reply),
@@ -379,7 +386,7 @@ impl Probes<'_, '_> {
         error: Option<String>,
         served_by: Option<String>,
     ) -> Result<()> {
-        let keyspace = self.past.keyspace.clone();
+        let keyspace = self.workload_history.keyspace.clone();
         self.run.recorder.note(&Probe { keyspace, operation, error, served_by })
     }
 }

@@ -1,18 +1,18 @@
-//! Probes whether each node answers, be it with a refusal. [`Responses`] decides what counts.
+//! Probes whether each node answers, even if only with a refusal. [`ResponseBaseline`] decides what counts.
 
 use anyhow::Result;
 use checker::CorruptValues;
 use checker::notes::Unserved;
 use itertools::Itertools as _;
 
-use super::{Outcome, Probes, Refusal, Request};
+use super::{Outcome, Prober, Refusal, Request};
 use crate::clients::slot::Node;
-use crate::evidence::silence::{Responses, Silence};
+use crate::evidence::silence::{ResponseBaseline, Silence};
 
 /// Other steps may have used up `timeouts.recovery`, and one timeout may be chance.
 const ATTEMPTS_MIN: usize = 2;
 
-impl Probes<'_, '_> {
+impl Prober<'_, '_> {
     /// Sends each kind of `requests` to the nodes that were not serving it when the clients stopped, and
     /// records those that stay silent. `is_probed_later` selects what a node must even serve.
     pub(super) async fn probe_silent_nodes(
@@ -22,13 +22,13 @@ impl Probes<'_, '_> {
     ) -> Result<()> {
         let members = self.supervisor.members();
         // A crash has decided the verdict, and ends all waiting.
-        if members.len() == 1 || self.supervisor.nemesis.has_seen_crash() {
+        if members.len() == 1 || self.supervisor.scheduler.has_seen_crash() {
             return Ok(());
         }
         self.set_recording(false);
-        let responses =
-            Responses::of(self.history, self.workload.describe().keyspace, self.timeout)
-                .among(&self.placed);
+        let baseline =
+            ResponseBaseline::of(self.history, self.workload.describe().keyspace, self.timeout)
+                .with_placement(&self.placed);
         let requests = requests.iter().filter(|it| !matches!(it, Request::Function(_)));
         let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
@@ -39,7 +39,7 @@ impl Probes<'_, '_> {
             {
                 continue;
             }
-            if let Some(silence) = self.await_answer(node, request, &responses).await? {
+            if let Some(silence) = self.await_answer(node, request, &baseline).await? {
                 self.run.recorder.record(&mut silence.note(self.run.plan.suite.must_recover))?;
                 self.silent.insert(name.clone());
             }
@@ -52,7 +52,7 @@ impl Probes<'_, '_> {
         &mut self,
         node: &Node,
         request: Request<'_>,
-        responses: &Responses,
+        baseline: &ResponseBaseline,
     ) -> Result<Option<Silence>> {
         let (mut retries, mut attempts) = (self.timer.retries(self.supervisor), 0);
         loop {
@@ -66,7 +66,7 @@ impl Probes<'_, '_> {
             }
             let cause = format!("{node}: {error}");
             let unserved = Unserved { node, operation: request.kind().to_string(), key, error };
-            let silence = responses.silence(unserved, self.client.failure);
+            let silence = baseline.silence(unserved, self.client.failure);
             attempts += 1;
             if silence.is_none()
                 || !retries.may_retry(self.supervisor, &cause).await? && attempts >= ATTEMPTS_MIN

@@ -101,10 +101,10 @@ impl ProgressDisplay {
         status_line::clear();
     }
 
-    fn update(&self, silence: Duration) {
+    fn update(&self, log_interval: Duration) {
         let mut state = self.lock();
         if !state.is_hidden {
-            status_line::update(silence, || state.line(self.start, self.planned_faults));
+            status_line::update(log_interval, || state.line(self.start, self.planned_faults));
         }
     }
 
@@ -114,8 +114,8 @@ impl ProgressDisplay {
 }
 
 /// Returns the number of operations that have ended, whatever the result.
-fn completed(tally: &EventCounts) -> u64 {
-    tally.ok + tally.fail + tally.info
+fn completed(counts: &EventCounts) -> u64 {
+    counts.ok + counts.fail + counts.info
 }
 
 impl State {

@@ -23,19 +23,19 @@ fn display() -> MutexGuard<'static, Display> {
     DISPLAY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Shows `status` if an update is due, which in a log is after `silence`. *Requires* that `status` prints nothing.
-pub fn update(silence: Duration, status: impl FnOnce() -> String) {
+/// Shows `status` if an update is due, which in a log is after `log_interval`. *Requires* that `status` prints nothing.
+pub fn update(log_interval: Duration, status: impl FnOnce() -> String) {
     let Display { bar, last_output } = &mut *display();
-    if let Some(prefix) = vm::guest::status_prefix(silence) {
+    if let Some(prefix) = vm::guest::status_prefix(log_interval) {
         return write_line(&(prefix + &status()));
     }
     let bar = bar.get_or_insert_with(|| {
         let style = ProgressStyle::with_template("{wide_msg}").expect("the template is valid");
         ProgressBar::no_length().with_style(style)
     });
-    if !bar.is_hidden() && last_output.elapsed() >= silence.min(REDRAW_INTERVAL) {
+    if !bar.is_hidden() && last_output.elapsed() >= log_interval.min(REDRAW_INTERVAL) {
         bar.set_message(status());
-    } else if last_output.elapsed() >= silence {
+    } else if last_output.elapsed() >= log_interval {
         write_line(&status());
     } else {
         return;

@@ -21,7 +21,7 @@ use crate::supervisor::context::RunContext;
 use crate::supervisor::cpu_credit::CpuCredit;
 use crate::supervisor::recovery_timer::RecoveryTimer;
 
-/// How long the replicas must be at rest before the final reads.
+/// How long the replicas must be quiescent before the final reads.
 pub const SETTLE: Duration = Duration::from_millis(500);
 
 /// Waits for the target's report, and returns it. Without digests, the final reads record whether the
@@ -46,7 +46,7 @@ impl QuiescePhase<'_, '_> {
         if let Some(why) = self.within_phase(await_changes).await? {
             self.run.progress.note(&why);
         }
-        self.supervisor.nemesis.abandon_changes(&mut self.supervisor.cluster).await?;
+        self.supervisor.scheduler.abandon_changes(&mut self.supervisor.cluster).await?;
         self.supervisor.replace_corrupted_disks().await?;
         if !repair::repair_after_background_work(self.supervisor).await? {
             return Ok(None);
@@ -54,17 +54,17 @@ impl QuiescePhase<'_, '_> {
         // A membership change is a fault, so the time for the recovery begins after it.
         timer.exclude_time(before_changes);
         let start = Instant::now();
-        let mut unrest = self.within_phase(Self::await_rest).await?;
+        let mut pending_reason = self.within_phase(Self::await_convergence).await?;
         while self.supervisor.replace_corrupted_disks().await? {
-            unrest = self.within_phase(Self::await_rest).await?;
+            pending_reason = self.within_phase(Self::await_convergence).await?;
         }
-        if let Some(why) = &unrest {
+        if let Some(why) = &pending_reason {
             self.run.progress.note(&format!(
                 "not quiescent after {:.1?} (`phases.quiesce`): {why}",
                 start.elapsed()
             ));
         }
-        let is_quiescent = unrest.is_none();
+        let is_quiescent = pending_reason.is_none();
         let state = if !is_quiescent {
             TargetState::Unsettled
         } else if !self.has_digests().await {
@@ -75,7 +75,11 @@ impl QuiescePhase<'_, '_> {
             TargetState::Converged
         };
         if state != TargetState::Ready {
-            self.run.recorder.note(&Quiesce { is_quiescent, because: unrest, compared: None })?;
+            self.run.recorder.note(&Quiesce {
+                is_quiescent,
+                because: pending_reason,
+                compared: None,
+            })?;
         }
         if self.run.plan.suite.cluster.must_reap() {
             self.run.recorder.note(&self.count_reaped().await)?;
@@ -110,20 +114,20 @@ impl QuiescePhase<'_, '_> {
         }
     }
 
-    /// Returns why the replicas are not at rest after `timeout`, or `None` as soon as they are.
-    async fn await_rest(&mut self, timeout: Duration) -> Result<Option<String>> {
+    /// Returns why the replicas are not quiescent after `timeout`, or `None` as soon as they are.
+    async fn await_convergence(&mut self, timeout: Duration) -> Result<Option<String>> {
         let deadline = Instant::now() + timeout;
         self.supervisor.await_failover(deadline).await?;
-        let mut unrest = self.supervisor.settle_members(deadline).await?;
-        if unrest.is_none() {
+        let mut pending_reason = self.supervisor.settle_members(deadline).await?;
+        if pending_reason.is_none() {
             let probes = self.supervisor.cluster.probes();
-            let rest = quiesce(&probes, timeout, SETTLE);
-            unrest = self.supervisor.cluster.supervising(rest).await?.err();
+            let quiescence = quiesce(&probes, timeout, SETTLE);
+            pending_reason = self.supervisor.cluster.supervising(quiescence).await?.err();
         }
-        Ok(unrest)
+        Ok(pending_reason)
     }
 
-    /// Whether the target compares replicas. One of another crate must show a digest for that.
+    /// Whether the target compares replicas. A target of another crate must show a digest for that.
     async fn has_digests(&self) -> bool {
         let is_claimed = self.run.plan.suite.cluster.supports(Capability::Digests);
         if !is_claimed || self.run.clients.are_built_in {

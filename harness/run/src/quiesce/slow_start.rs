@@ -46,19 +46,19 @@ impl SlowStart<'_, '_> {
         self.supervisor.replace_corrupted_disks().await?;
         let history = self.run.recorder.history()?;
         for (index, workload) in self.run.clients.workloads.clone().into_iter().enumerate() {
-            let past = WorkloadHistory::new(&*workload, &history);
+            let workload_history = WorkloadHistory::new(&*workload, &history);
             let (driver, is_script) = (OperationKind::Driver, !self.run.plan.script.is_empty());
             let is_drained = !start_drain(&*workload, &history).is_empty();
             if !is_script
-                && past.kinds().contains(&driver)
-                && !past.was_served_after_faults(&driver)
+                && workload_history.kinds().contains(&driver)
+                && !workload_history.was_served_after_faults(&driver)
             {
                 self.await_success(index, &driver).await?;
-            } else if !is_script && is_drained && past.serving_nodes().is_empty() {
+            } else if !is_script && is_drained && workload_history.serving_nodes().is_empty() {
                 // Each dequeue that timed out would excuse a lost value.
                 self.await_success(index, &OperationKind::Update).await?;
             } else {
-                self.await_reads(&*workload, &past, &history).await?;
+                self.await_reads(&*workload, &workload_history, &history).await?;
             }
         }
         Ok(())
@@ -66,7 +66,7 @@ impl SlowStart<'_, '_> {
 
     /// Sends further operations of the workload with this index, until one succeeds.
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
-        let mut draws =
+        let mut sampler =
             OperationSampler::new(self.run.plan, index, Some(self.generators[index].clone()));
         let mut client = ProbeClient::new(
             self.run,
@@ -79,10 +79,10 @@ impl SlowStart<'_, '_> {
         let has_leader = self.run.plan.suite.cluster.supports(Capability::Leader);
         let mut retries = self.timer.retries(self.supervisor);
         for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
-            let Some(invocation) = draws.next_of(kind) else { break };
+            let Some(invocation) = sampler.next_of(kind) else { break };
             let completion =
                 self.supervisor.cluster.supervising(client.send(node, &invocation)).await??;
-            draws.report(&invocation, completion.clone());
+            sampler.report(&invocation, completion.clone());
             // A driver that fails has found a violation.
             let is_decided =
                 matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
@@ -100,10 +100,10 @@ impl SlowStart<'_, '_> {
     async fn await_reads(
         &mut self,
         workload: &dyn Workload,
-        past: &WorkloadHistory<'_>,
+        workload_history: &WorkloadHistory<'_>,
         history: &History,
     ) -> Result<()> {
-        let serving = past.serving_nodes();
+        let serving = workload_history.serving_nodes();
         let members = self.supervisor.members();
         let (answering, silent): (Vec<_>, Vec<_>) =
             members.iter().cloned().partition(|(name, _)| serving.contains(&**name));
@@ -127,7 +127,9 @@ impl SlowStart<'_, '_> {
         }
         if serving.is_empty() {
             reads.extend(final_transactions(workload, history).into_iter().take(1));
-            reads.extend(past.successes().find_map(|it| repeatable(workload, it.operation)));
+            reads.extend(
+                workload_history.successes().find_map(|it| repeatable(workload, it.operation)),
+            );
             self.await_any_answer(workload, &members, &reads).await?;
         }
         Ok(())
@@ -162,7 +164,8 @@ impl SlowStart<'_, '_> {
                 }
             }
             // A node that joins or leaves answers only when its change is carried on.
-            let Some(error) = last_error.filter(|_| !self.supervisor.nemesis.has_late_change())
+            let Some(error) =
+                last_error.filter(|_| !self.supervisor.scheduler.has_overdue_change())
             else {
                 return Ok(true);
             };

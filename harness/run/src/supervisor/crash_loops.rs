@@ -12,7 +12,7 @@ use checker::notes::Crash;
 use cluster::{catch_up, has_fatal_signal};
 use tokio::time::{Instant, sleep};
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
 
 /// Allows for uptimes that vary, together with a factor of 1.5.
@@ -36,7 +36,7 @@ impl StabilityWatch {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
         let is_test = !suite.workloads.is_empty() || supervisor.run.session.is_some();
-        let may_be_valid = is_test && !supervisor.nemesis.has_seen_crash();
+        let may_be_valid = is_test && !supervisor.scheduler.has_seen_crash();
         if !may_be_valid || !suite.expects_recovery() {
             return Ok(true);
         }
@@ -90,7 +90,7 @@ impl StabilityWatch {
                 && !dependencies.is_some_and(|it| it.contains_key(&crash.node))
         });
         match catch_up::lag(&catch_up::ask(&peers).await) {
-            None => supervisor.nemesis.record_crash(crash),
+            None => supervisor.scheduler.record_crash(crash),
             Some(why) => {
                 let detail = format!("{} keeps exiting, perhaps because {why}", crash.node);
                 supervisor.run.recorder.gap(gap(detail))
@@ -124,7 +124,7 @@ impl StabilityWatch {
 pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let mut watch = StabilityWatch::start();
     while !watch.is_over(supervisor).await? {
-        sleep(GLANCE).await;
+        sleep(POLL_INTERVAL).await;
         supervisor.supervise().await?;
     }
     for (name, node) in supervisor.cluster.nodes() {

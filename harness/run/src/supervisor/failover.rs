@@ -1,13 +1,13 @@
 //! Appoints another primary when the first is lost, for servers that do not elect one themselves.
 //!
-//! It does what such servers are run with in practice. If a majority of the nodes has not reached the
+//! It acts as the failover manager that such servers use in production. If a majority of the nodes has not reached the
 //! primary for a second, the one among them that has received most is promoted. The others are
 //! started again as soon as they reach it, and follow it. An earlier primary that still runs goes on
 //! answering its clients until then: nothing stops it.
 //!
 //! A primary that is merely slow is not replaced: that would lose writes in a run without faults.
 //!
-//! Before the choice it is fenced: cut off from the other nodes, until it follows the new primary.
+//! Before the choice it is fenced: partitioned from the other nodes, until it follows the new primary.
 //! Otherwise a replica could confirm a write to it that the new primary never sees. So with
 //! synchronous replication nothing is lost: a majority has a node with every write that was
 //! confirmed, and none is confirmed later.
@@ -26,7 +26,7 @@ use crate::history::recorder::Recorder;
 use crate::nemesis::FaultScheduler;
 
 /// How long the primary may be missing.
-const PATIENCE: Duration = Duration::from_secs(1);
+const PRIMARY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Appoints the primary of a cluster.
 pub(crate) struct Failover {
@@ -35,17 +35,17 @@ pub(crate) struct Failover {
     nodes: Vec<String>,
     primary: String,
     /// Since when the primary is missing.
-    missing: Option<Instant>,
+    missing_since: Option<Instant>,
     /// Earlier primaries that do not follow the primary yet, and the one that is being replaced.
     fenced: BTreeSet<String>,
     /// Nodes that have yet to be started again, to follow the primary.
     followers: BTreeSet<String>,
     /// Nodes that were started again and do not answer yet, because they copy its data.
     copying: BTreeSet<String>,
-    /// A running question to all nodes.
-    asked: Option<JoinHandle<ReportedRoles>>,
+    /// A pending query for the roles of all nodes.
+    role_query: Option<JoinHandle<ReportedRoles>>,
     /// The running promotion of a node.
-    promoted: Option<(String, JoinHandle<Result<()>>)>,
+    promotion: Option<(String, JoinHandle<Result<()>>)>,
 }
 
 impl Failover {
@@ -55,20 +55,20 @@ impl Failover {
             recorder,
             primary: nodes[0].clone(),
             nodes,
-            missing: None,
+            missing_since: None,
             fenced: BTreeSet::new(),
             followers: BTreeSet::new(),
             copying: BTreeSet::new(),
-            asked: None,
-            promoted: None,
+            role_query: None,
+            promotion: None,
         }
     }
 
     /// Takes the first node that claims to lead as the primary.
     pub(crate) async fn find_primary(&mut self, cluster: &Cluster) {
         for name in &self.nodes {
-            let standing = cluster.nodes()[name].probe.role(cluster.timeouts.command()).await;
-            if standing.is_ok_and(|it| it.leads) {
+            let role = cluster.nodes()[name].probe.role(cluster.timeouts.command()).await;
+            if role.is_ok_and(|it| it.leads) {
                 return self.primary.clone_from(name);
             }
         }
@@ -77,19 +77,21 @@ impl Failover {
     /// Whether the nodes follow the primary, as far as they can.
     pub(crate) fn is_settled(&self) -> bool {
         let nodes = [&self.fenced, &self.followers, &self.copying];
-        self.missing.is_none() && self.promoted.is_none() && nodes.iter().all(|it| it.is_empty())
+        self.missing_since.is_none()
+            && self.promotion.is_none()
+            && nodes.iter().all(|it| it.is_empty())
     }
 
     /// Does what is due, without waiting for any node.
-    pub(crate) async fn look(
+    pub(crate) async fn poll(
         &mut self,
         cluster: &mut Cluster,
-        nemesis: &FaultScheduler,
+        scheduler: &FaultScheduler,
     ) -> Result<()> {
-        if let Some((name, promoted)) = self.promoted.take_if(|(_, task)| task.is_finished()) {
-            match promoted.await? {
+        if let Some((name, promotion)) = self.promotion.take_if(|(_, task)| task.is_finished()) {
+            match promotion.await? {
                 Ok(()) => {
-                    self.missing = None;
+                    self.missing_since = None;
                     let nodes = self.nodes.iter().cloned();
                     self.followers = nodes.filter(|node| *node != name).collect();
                     let from = Some(std::mem::replace(&mut self.primary, name.clone()));
@@ -102,41 +104,40 @@ impl Failover {
                 }
             }
         }
-        if self.promoted.is_some() {
+        if self.promotion.is_some() {
             return Ok(());
         }
         let mut nodes = cluster.probes();
         nodes.retain(|name, _| self.nodes.contains(name));
-        let asked = self.asked.get_or_insert_with(|| spawn(ask(nodes)));
-        if !asked.is_finished() {
+        let role_query = self.role_query.get_or_insert_with(|| spawn(ask(nodes)));
+        if !role_query.is_finished() {
             return Ok(());
         }
-        let standings = asked.await?;
-        self.asked = None;
-        self.copying.retain(|node| !standings.contains_key(node));
+        let roles = role_query.await?;
+        self.role_query = None;
+        self.copying.retain(|node| !roles.contains_key(node));
         let nodes = self.nodes.clone();
-        let is_faulted = self.is_primary_faulted(cluster, nemesis, &nodes);
+        let is_faulted = self.is_primary_faulted(cluster, scheduler, &nodes);
         let links = &*cluster.links();
         let connects = |one: &str, other: &str| links.connects(one, other);
-        if has_majority(&self.primary, &nodes, &standings, connects) {
-            self.missing = None;
-            return self.start_followers(cluster, nemesis).await;
+        if has_majority(&self.primary, &nodes, &roles, connects) {
+            self.missing_since = None;
+            return self.start_followers(cluster, scheduler).await;
         }
-        if self.missing.is_none() && !is_faulted {
+        if self.missing_since.is_none() && !is_faulted {
             return Ok(());
         }
-        if self.missing.get_or_insert_with(Instant::now).elapsed() < PATIENCE {
+        if self.missing_since.get_or_insert_with(Instant::now).elapsed() < PRIMARY_TIMEOUT {
             return Ok(());
         }
-        if let Some(next) = successor(&self.primary, &nodes, &standings, connects) {
+        if let Some(next) = successor(&self.primary, &nodes, &roles, connects) {
             if self.fenced.insert(self.primary.clone()) {
                 // The others are asked again, because they may have received more until now.
                 return cluster.links().fence(&self.fenced, &nodes);
             }
             cluster.appoint(&next)?;
             let (probe, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
-            let promotion = async move { probe.promote(timeout).await };
-            self.promoted = Some((next, spawn(promotion)));
+            self.promotion = Some((next, spawn(async move { probe.promote(timeout).await })));
         }
         Ok(())
     }
@@ -146,10 +147,11 @@ impl Failover {
     fn is_primary_faulted(
         &self,
         cluster: &mut Cluster,
-        nemesis: &FaultScheduler,
+        scheduler: &FaultScheduler,
         nodes: &[String],
     ) -> bool {
-        let held: BTreeSet<_> = nemesis.held().into_iter().chain(nemesis.restarting()).collect();
+        let held: BTreeSet<_> =
+            scheduler.held_nodes().into_iter().chain(scheduler.restarting_nodes()).collect();
         let up: Vec<_> =
             nodes.iter().filter(|it| cluster.is_running(it) && !held.contains(*it)).collect();
         let reached = up
@@ -163,9 +165,9 @@ impl Failover {
     async fn start_followers(
         &mut self,
         cluster: &mut Cluster,
-        nemesis: &FaultScheduler,
+        scheduler: &FaultScheduler,
     ) -> Result<()> {
-        let held = nemesis.held();
+        let held = scheduler.held_nodes();
         self.followers.retain(|node| cluster.is_running(node));
         let mut is_due = |node: &String| {
             !held.contains(node) && cluster.links().would_connect(&self.primary, node)
@@ -187,23 +189,23 @@ impl Failover {
 fn has_majority(
     node: &str,
     nodes: &[String],
-    standings: &BTreeMap<String, workloads::Leadership>,
+    roles: &BTreeMap<String, workloads::Leadership>,
     connects: impl Fn(&str, &str) -> bool,
 ) -> bool {
-    let reached = standings.keys().filter(|other| *other == node || connects(node, other)).count();
-    standings.contains_key(node) && reached > nodes.len() / 2
+    let reached = roles.keys().filter(|other| *other == node || connects(node, other)).count();
+    roles.contains_key(node) && reached > nodes.len() / 2
 }
 
 /// Returns the node that has received most among those with a majority.
 fn successor(
     primary: &str,
     nodes: &[String],
-    standings: &BTreeMap<String, workloads::Leadership>,
+    roles: &BTreeMap<String, workloads::Leadership>,
     connects: impl Fn(&str, &str) -> bool + Copy,
 ) -> Option<String> {
-    let others = standings.iter().filter(|(name, _)| *name != primary);
-    let able = others.filter(|(name, _)| has_majority(name, nodes, standings, connects));
-    able.max_by_key(|(_, standing)| standing.received).map(|(name, _)| name.clone())
+    let others = roles.iter().filter(|(name, _)| *name != primary);
+    let candidates = others.filter(|(name, _)| has_majority(name, nodes, roles, connects));
+    candidates.max_by_key(|(_, role)| role.received).map(|(name, _)| name.clone())
 }
 
 #[cfg(test)]
@@ -216,36 +218,36 @@ mod tests {
         ["n1", "n2", "n3"].map(str::to_owned).to_vec()
     }
 
-    fn standings(received: &[(&str, u64)]) -> BTreeMap<String, Leadership> {
-        let standing = |&(name, received): &(&str, u64)| {
+    fn roles(received: &[(&str, u64)]) -> BTreeMap<String, Leadership> {
+        let role = |&(name, received): &(&str, u64)| {
             (name.to_owned(), Leadership { received, ..Leadership::default() })
         };
-        received.iter().map(standing).collect()
+        received.iter().map(role).collect()
     }
 
     #[test]
     fn the_node_that_has_received_most_succeeds_a_primary_that_is_gone() {
-        let left = standings(&[("n2", 5), ("n3", 7)]);
+        let left = roles(&[("n2", 5), ("n3", 7)]);
         assert!(!has_majority("n1", &nodes(), &left, |_, _| true));
         assert_eq!(successor("n1", &nodes(), &left, |_, _| true), Some("n3".to_owned()));
     }
 
     #[test]
     fn a_fenced_primary_does_not_succeed_its_successor() {
-        let all = standings(&[("n1", 9), ("n2", 5), ("n3", 7)]);
+        let all = roles(&[("n1", 9), ("n2", 5), ("n3", 7)]);
         let n1_is_fenced = |one: &str, other: &str| one != "n1" && other != "n1";
         assert_eq!(successor("n3", &nodes(), &all, n1_is_fenced), Some("n2".to_owned()));
-        let left = standings(&[("n1", 9), ("n2", 5)]);
+        let left = roles(&[("n1", 9), ("n2", 5)]);
         assert_eq!(successor("n3", &nodes(), &left, n1_is_fenced), None);
     }
 
     #[test]
     fn nobody_succeeds_without_a_majority() {
-        let all = standings(&[("n1", 9), ("n2", 5), ("n3", 7)]);
+        let all = roles(&[("n1", 9), ("n2", 5), ("n3", 7)]);
         let n1_is_alone = |one: &str, other: &str| one != "n1" && other != "n1";
         assert!(!has_majority("n1", &nodes(), &all, n1_is_alone));
         assert_eq!(successor("n1", &nodes(), &all, n1_is_alone), Some("n3".to_owned()));
         assert_eq!(successor("n1", &nodes(), &all, |_, _| false), None);
-        assert_eq!(successor("n1", &nodes(), &standings(&[("n2", 5)]), |_, _| true), None);
+        assert_eq!(successor("n1", &nodes(), &roles(&[("n2", 5)]), |_, _| true), None);
     }
 }

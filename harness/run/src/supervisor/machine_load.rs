@@ -56,7 +56,7 @@ impl MachineLoad {
 
     /// Records the measurements of a run that has ended while its clients worked. A stall after their
     /// work needs no note, because it has extended the deadlines.
-    pub(crate) fn record_late_stall(&mut self, recorder: &Recorder) -> Result<()> {
+    pub(crate) fn record_if_missing(&mut self, recorder: &Recorder) -> Result<()> {
         if self.is_recorded { Ok(()) } else { self.record(MachineDelays::default(), recorder) }
     }
 }

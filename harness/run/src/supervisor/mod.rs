@@ -24,7 +24,7 @@ use plan::schedule::PlannedFault;
 use plan::suite::Load;
 use tokio::time::{Instant, sleep};
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::clients::slot::Node;
 use crate::nemesis::FaultScheduler;
 use crate::supervisor::context::RunContext;
@@ -35,7 +35,7 @@ use crate::supervisor::failover::Failover;
 pub(crate) struct Supervisor<'r> {
     pub(crate) run: RunContext<'r>,
     pub(crate) cluster: Cluster,
-    pub(crate) nemesis: FaultScheduler,
+    pub(crate) scheduler: FaultScheduler,
     pub(crate) elections: ElectionWatch,
     /// One for each target whose servers do not elect their primary.
     failovers: Vec<Failover>,
@@ -50,7 +50,7 @@ impl<'r> Supervisor<'r> {
         Supervisor {
             run,
             cluster,
-            nemesis: FaultScheduler::new(run.recorder.clone()),
+            scheduler: FaultScheduler::new(run.recorder.clone()),
             elections,
             failovers,
         }
@@ -59,14 +59,14 @@ impl<'r> Supervisor<'r> {
     /// Does the periodic work while faults may be active.
     pub(crate) async fn poll(&mut self) -> Result<()> {
         self.supervise().await?;
-        self.nemesis.look(&mut self.cluster).await?;
+        self.scheduler.poll(&mut self.cluster).await?;
         self.fail_over().await
     }
 
     /// Records crashes, watches elections, and applies the restart policies.
     pub(crate) async fn supervise(&mut self) -> Result<()> {
         self.record_crashes()?;
-        self.elections.poll(&mut self.cluster, &self.nemesis)?;
+        self.elections.poll(&mut self.cluster, &self.scheduler)?;
         self.cluster.supervise().await
     }
 
@@ -80,7 +80,7 @@ impl<'r> Supervisor<'r> {
     /// Records the nodes that have exited unexpectedly or shut down uncleanly since the last call.
     pub(crate) fn record_crashes(&mut self) -> Result<()> {
         for crash in self.cluster.take_crashes()? {
-            self.nemesis.record_crash(&crash)?;
+            self.scheduler.record_crash(&crash)?;
             // The verdict of a session may be hours away.
             if self.run.session.is_some() {
                 let checker::notes::Crash { node, status, last_output, .. } = crash;
@@ -97,19 +97,19 @@ impl<'r> Supervisor<'r> {
 
     /// Heals all faults, and waits for the nodes that were restarted.
     pub(crate) async fn heal(&mut self) -> Result<()> {
-        self.nemesis.heal(&mut self.cluster).await
+        self.scheduler.heal(&mut self.cluster).await
     }
 
     /// Restarts the nodes that have exited on a corrupted file. Returns whether there was one.
     pub(crate) async fn replace_corrupted_disks(&mut self) -> Result<bool> {
-        self.nemesis.replace_corrupted_disks(&mut self.cluster).await
+        self.scheduler.replace_corrupted_disks(&mut self.cluster).await
     }
 
     pub(crate) async fn fail_over(&mut self) -> Result<()> {
         for failover in &mut self.failovers {
-            failover.look(&mut self.cluster, &self.nemesis).await?;
+            failover.poll(&mut self.cluster, &self.scheduler).await?;
         }
-        self.nemesis.note_failover(self.is_failing_over());
+        self.scheduler.set_failing_over(self.is_failing_over());
         Ok(())
     }
 
@@ -121,7 +121,7 @@ impl<'r> Supervisor<'r> {
     pub(crate) async fn finish_elections(&mut self) -> Result<()> {
         let start = Instant::now();
         while self.elections.is_settling(start.elapsed()) {
-            sleep(GLANCE).await;
+            sleep(POLL_INTERVAL).await;
             self.supervise().await?;
             self.fail_over().await?;
         }
@@ -133,32 +133,31 @@ impl<'r> Supervisor<'r> {
         while self.is_failing_over() && Instant::now() < deadline {
             self.supervise().await?;
             self.fail_over().await?;
-            sleep(GLANCE).await;
+            sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    /// Carries on with the changes that the nemesis has begun. Returns `None` as soon as they are complete.
-    pub(crate) async fn await_changes(&mut self, patience: Duration) -> Result<Option<String>> {
-        let deadline = Instant::now() + patience;
-        while self.nemesis.has_late_change() {
+    /// Carries on with the changes that the scheduler has begun. Returns `None` as soon as they are complete.
+    pub(crate) async fn await_changes(&mut self, timeout: Duration) -> Result<Option<String>> {
+        let deadline = Instant::now() + timeout;
+        while self.scheduler.has_overdue_change() {
             if Instant::now() > deadline {
                 return Ok(Some(
                     "a command or a membership change was not complete in time".to_owned(),
                 ));
             }
-            sleep(GLANCE).await;
+            sleep(POLL_INTERVAL).await;
             self.supervise().await?;
-            self.nemesis.follow_changes(&mut self.cluster).await?;
+            self.scheduler.follow_changes(&mut self.cluster).await?;
         }
         Ok(None)
     }
 
-    /// Waits until no change of members is under way, if the plan has any. Returns what is, after a
-    /// timeout.
+    /// Waits until no membership change is in progress. After `deadline`, describes the one that still is.
     pub(crate) async fn settle_members(&mut self, deadline: Instant) -> Result<Option<String>> {
         let mut groups = self.cluster.groups.to_vec();
-        groups.retain(|it| self.nemesis.changed_groups.contains(&it.name));
+        groups.retain(|it| self.scheduler.changed_groups.contains(&it.name));
         while let Some(group) = groups.last() {
             let nodes = self.cluster.members().peers_of(&group.nodes[0]);
             let survey = survey(&nodes).await.map_err(|error| error.to_string());
@@ -167,7 +166,7 @@ impl<'r> Supervisor<'r> {
             match settled.and_then(|view| self.cluster.members().dismiss_refused(group, &view)) {
                 Ok(()) => drop(groups.pop()),
                 Err(why) if Instant::now() > deadline => return Ok(Some(why)),
-                Err(_) => sleep(GLANCE).await,
+                Err(_) => sleep(POLL_INTERVAL).await,
             }
         }
         Ok(None)
@@ -200,6 +199,6 @@ impl<'r> Supervisor<'r> {
         }
         // With `after_operations`, a fault begins before its `at`.
         let timed = PlannedFault { at: fault.at.min(now), ..fault.clone() };
-        Ok(PlannedFault { at: fault.at, ..self.nemesis.among_members(&mut self.cluster, timed)? })
+        Ok(PlannedFault { at: fault.at, ..self.scheduler.among_members(&mut self.cluster, timed)? })
     }
 }

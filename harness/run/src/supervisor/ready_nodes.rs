@@ -5,7 +5,7 @@ use checker::Reason;
 use cluster::tasks::join_all;
 use tokio::time::{Instant, sleep};
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
 
 /// Waits until the members agree on a leader, and each that runs passes its `ready` check. Records those that do not in `timeouts.recovery`.
@@ -16,13 +16,13 @@ pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result
     }
     let start = Instant::now();
     while supervisor.elections.is_settling(start.elapsed()) {
-        sleep(GLANCE).await;
+        sleep(POLL_INTERVAL).await;
         supervisor.poll().await?;
     }
     let deadline = Instant::now() + run.plan.suite.recovery_timeout();
     let mut pending = supervisor.cluster.probes();
     // The others may need the node that has crashed.
-    while !supervisor.nemesis.has_seen_crash() {
+    while !supervisor.scheduler.has_seen_crash() {
         pending.retain(|name, _| supervisor.cluster.is_running_or_restarting(name));
         let is_last_round = Instant::now() >= deadline;
         let checks = pending.iter().map(|(name, probe)| async move {
@@ -37,7 +37,7 @@ pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result
             });
         }
         pending.retain(|name, _| failures.iter().any(|(failed, _)| failed == name));
-        sleep(GLANCE).await;
+        sleep(POLL_INTERVAL).await;
         supervisor.poll().await?;
     }
     Ok(())

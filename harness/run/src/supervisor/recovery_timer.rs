@@ -90,7 +90,7 @@ impl Retries {
             self.deadline = Instant::now() + credit.extend(supervisor)?.unwrap_or_default();
         }
         let left = self.deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() || supervisor.nemesis.has_seen_crash() {
+        if left.is_zero() || supervisor.scheduler.has_seen_crash() {
             return Ok(false);
         }
         let waited = self.start.elapsed();

@@ -19,7 +19,7 @@ use workloads::test_template::containers::{
     Command, Container, Manifest, is_driver, is_final_check, runs_under_faults,
 };
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
 use crate::timeline::template_choice::{TemplateCandidate, TemplateChoice};
 
@@ -155,7 +155,7 @@ impl ContainerWorkloads {
             }
             run.progress.phase("workload");
             while cluster.is_running(name) && Instant::now() < deadline {
-                cluster.supervising(sleep(GLANCE)).await?;
+                cluster.supervising(sleep(POLL_INTERVAL)).await?;
             }
             if !cluster.is_running(name) {
                 continue;

@@ -23,11 +23,11 @@ use plan::schedule::PlannedFault;
 use plan::timeline::{Phase, Timeline, TimelineStep};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::clients::abandon::Abandonment;
 use crate::clients::open_loops::OpenLoops;
 use crate::clients::worker::SharedGenerator;
-use crate::clients::workers::{Workers, take_seats};
+use crate::clients::workers::{Workers, create_slots};
 use crate::nemesis::control::LiveSession;
 use crate::nemesis::fault;
 use crate::supervisor::Supervisor;
@@ -51,8 +51,8 @@ const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
 /// Bounds the history of clients without a rate, while they wait for the cluster to serve.
 const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 
-/// The state of the working phases.
-struct Work<'a, 'r> {
+/// Executes the timeline while the clients work.
+struct TimelineRunner<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
     machine: &'a mut MachineLoad,
@@ -87,15 +87,15 @@ pub(crate) async fn run_timeline(
     run.service.follow(recorder);
     let quiet = QuietPeriods::listen(&clients.workloads)?;
     let abandonment = Abandonment::new(plan);
-    let mut seats = take_seats(plan, clients, &abandonment).await;
-    for seat in &mut seats {
-        seat.paused = Some(supervisor.nemesis.paused_clients());
+    let mut slots = create_slots(plan, clients, &abandonment).await;
+    for slot in &mut slots {
+        slot.paused = Some(supervisor.scheduler.paused_clients());
     }
     let delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
     let (cpu, began) = (CpuShare::start(), recorder.clock().now());
     let start = Instant::now();
-    let open = OpenLoops::new(plan, start, recorder.clock())?;
-    let mut work = Work {
+    let open_loops = OpenLoops::new(plan, start, recorder.clock())?;
+    let mut runner = TimelineRunner {
         run,
         supervisor,
         machine,
@@ -105,36 +105,36 @@ pub(crate) async fn run_timeline(
         last_poll: None,
         successes: (0, start),
         timeline: Timeline::of(plan),
-        workers: Workers::start(plan, clients, recorder, seats, start, &open),
+        workers: Workers::start(plan, clients, recorder, slots, start, &open_loops),
         abandonment,
         warm_up,
         gate,
         quiet,
         scaling: Scaling::of(plan),
     };
-    let followed = work.follow().await;
+    let result = runner.run_steps().await;
     // A failed step may have left faults active.
-    followed.and(work.supervisor.heal().await)?;
-    if !plan.script.is_empty() && !work.supervisor.nemesis.has_seen_crash() {
-        work.supervisor.cluster.supervising(work.workers.await_script()).await??;
+    result.and(runner.supervisor.heal().await)?;
+    if !plan.script.is_empty() && !runner.supervisor.scheduler.has_seen_crash() {
+        runner.supervisor.cluster.supervising(runner.workers.await_script()).await??;
     }
-    work.abandonment.record_gaps(plan, recorder)?;
-    work.await_stranded_clients().await?;
-    let mut timer = RecoveryTimer::start(work.supervisor);
-    let has_recovered = work.extend_recovery(&timer).await?;
+    runner.abandonment.record_gaps(plan, recorder)?;
+    runner.await_stranded_clients().await?;
+    let mut timer = RecoveryTimer::start(runner.supervisor);
+    let has_recovered = runner.extend_recovery(&timer).await?;
     if has_recovered {
-        work.await_stable_nodes().await?;
+        runner.await_stable_nodes().await?;
     }
     run.phase(Phase::Over.name())?;
     let (end, period) = (Instant::now(), began..recorder.clock().now());
-    let generators = work.stop().await?;
+    let generators = runner.stop().await?;
     // Only the time that clients have waited in vain counts against `timeouts.recovery`.
     if has_recovered {
         timer = RecoveryTimer::start(supervisor);
     } else {
         timer.exclude_time(end);
     }
-    open.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
+    open_loops.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
     machine.record(delays.finish().await?, recorder)?;
     let serves_again = has_recovered && plan.suite.expects_recovery();
     let recovery = if serves_again { plan.suite.phases.recovery } else { Duration::ZERO };
@@ -150,7 +150,7 @@ pub(crate) async fn run_timeline(
     Ok((generators, timer))
 }
 
-impl<'r> Work<'_, 'r> {
+impl<'r> TimelineRunner<'_, 'r> {
     async fn stop(self) -> Result<Vec<SharedGenerator>> {
         self.workers.request_stop();
         // A test command may be waiting for a quiet period.
@@ -168,7 +168,7 @@ impl<'r> Work<'_, 'r> {
 
     /// Lets the clients work until restarted nodes stay up, because a crash loop may need requests.
     async fn await_stable_nodes(&mut self) -> Result<()> {
-        if !self.may_extend() || self.supervisor.nemesis.has_late_change() {
+        if !self.may_extend() || self.supervisor.scheduler.has_overdue_change() {
             return Ok(());
         }
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
@@ -179,7 +179,7 @@ impl<'r> Work<'_, 'r> {
                     "whether restarted nodes stay up under load: give the clients a `rate`",
                 ));
             }
-            sleep(GLANCE).await;
+            sleep(POLL_INTERVAL).await;
             self.poll().await?;
         }
         Ok(())
@@ -191,7 +191,7 @@ impl<'r> Work<'_, 'r> {
     }
 
     /// Executes every step of the timeline at its time.
-    async fn follow(&mut self) -> Result<()> {
+    async fn run_steps(&mut self) -> Result<()> {
         while self.await_next_step().await? {
             self.postpone_next_step().await?;
             if let Some(step) = self.timeline.take(self.position()) {
@@ -218,20 +218,20 @@ impl<'r> Work<'_, 'r> {
                 self.serve(session).await
             }
             TimelineStep::Begin(number) => {
-                let fault = self.planned(number)?;
+                let fault = self.planned_fault(number)?;
                 if self.quiet.admit(fault)? {
                     let fault = self.supervisor.among_members(fault, self.position())?;
-                    self.supervisor.nemesis.begin(&mut self.supervisor.cluster, &fault).await?;
+                    self.supervisor.scheduler.begin(&mut self.supervisor.cluster, &fault).await?;
                 } else {
                     self.supervisor
-                        .nemesis
+                        .scheduler
                         .skip(fault, "a test command ran ANTITHESIS_STOP_FAULTS")?;
                 }
                 self.run.progress.fault();
                 Ok(())
             }
             TimelineStep::End(number) => {
-                self.supervisor.nemesis.end(&mut self.supervisor.cluster, number).await
+                self.supervisor.scheduler.end(&mut self.supervisor.cluster, number).await
             }
         }
     }
@@ -240,14 +240,14 @@ impl<'r> Work<'_, 'r> {
     async fn serve(&mut self, session: &LiveSession) -> Result<()> {
         let position = self.position();
         let mut controller = Controller::start(session, self.supervisor)?;
-        while Box::pin(controller.serve(self.supervisor, GLANCE)).await? {
+        while Box::pin(controller.serve(self.supervisor, POLL_INTERVAL)).await? {
             self.poll().await?;
         }
         self.delay = self.start.elapsed().saturating_sub(position);
         Ok(())
     }
 
-    fn planned(&self, number: u64) -> Result<&'r PlannedFault> {
+    fn planned_fault(&self, number: u64) -> Result<&'r PlannedFault> {
         let fault = self.run.plan.faults.iter().find(|fault| fault.fault == number);
         fault.with_context(|| format!("fault {number} is not planned"))
     }
@@ -256,7 +256,7 @@ impl<'r> Work<'_, 'r> {
     async fn await_next_step(&mut self) -> Result<bool> {
         loop {
             self.poll().await?;
-            self.supervisor.nemesis.advance_scenario(&mut self.supervisor.cluster).await?;
+            self.supervisor.scheduler.advance_scenario(&mut self.supervisor.cluster).await?;
             let waits = self.timeline.waits();
             if waits {
                 self.timeline.reached(self.run.recorder.tally().invoked, self.position());
@@ -266,8 +266,8 @@ impl<'r> Work<'_, 'r> {
             if Instant::now() >= due {
                 return Ok(true);
             }
-            let is_urgent = waits || self.supervisor.nemesis.runs_scenario();
-            let interval = if is_urgent { FAST_POLL_INTERVAL } else { GLANCE };
+            let is_urgent = waits || self.supervisor.scheduler.runs_scenario();
+            let interval = if is_urgent { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
             sleep_until(due.min(Instant::now() + interval)).await;
         }
     }
@@ -282,7 +282,7 @@ impl<'r> Work<'_, 'r> {
             sleep(FAST_POLL_INTERVAL).await;
             self.poll().await?;
             if matches!(self.timeline.next_step(), Some(TimelineStep::End(_))) {
-                self.supervisor.nemesis.advance_scenario(&mut self.supervisor.cluster).await?;
+                self.supervisor.scheduler.advance_scenario(&mut self.supervisor.cluster).await?;
             }
             self.delay = earlier_delay + due.elapsed();
         }
@@ -291,7 +291,7 @@ impl<'r> Work<'_, 'r> {
 
     /// Describes what the next step waits for, which has been due for `waited`.
     fn awaited(&self, waited: Duration) -> Result<Option<String>> {
-        let is_futile = self.workers.is_empty() || self.supervisor.nemesis.has_seen_crash();
+        let is_futile = self.workers.is_empty() || self.supervisor.scheduler.has_seen_crash();
         Ok(match self.timeline.next_step() {
             Some(TimelineStep::Phase(Phase::Faults)) => {
                 let awaited = self.warm_up.awaited(waited).filter(|_| !is_futile);
@@ -303,17 +303,17 @@ impl<'r> Work<'_, 'r> {
                 Some("the application to serve (`recovery-seconds`)".to_owned())
             }
             Some(TimelineStep::Begin(number))
-                if self.quiet.postpones(self.planned(number)?, waited) =>
+                if self.quiet.postpones(self.planned_fault(number)?, waited) =>
             {
                 Some("the end of a test command's quiet period".to_owned())
             }
             Some(TimelineStep::End(number))
-                if !is_futile && self.supervisor.nemesis.is_in_overtime(number, waited) =>
+                if !is_futile && self.supervisor.scheduler.is_in_overtime(number, waited) =>
             {
                 Some("a complete round of the scenario (`overtime`)".to_owned())
             }
             Some(TimelineStep::End(number))
-                if !is_futile && self.awaits_election(self.planned(number)?, waited) =>
+                if !is_futile && self.awaits_election(self.planned_fault(number)?, waited) =>
             {
                 Some("an election or a scenario's first round (`must-elect-within`)".to_owned())
             }
@@ -323,17 +323,17 @@ impl<'r> Work<'_, 'r> {
 
     /// Whether `fault` has to last beyond its planned end, which was `waited` ago.
     fn awaits_election(&self, fault: &PlannedFault, waited: Duration) -> bool {
-        let Supervisor { elections, nemesis, .. } = &*self.supervisor;
+        let Supervisor { elections, scheduler, .. } = &*self.supervisor;
         // A cluster that has served nothing for the longest wait has had that wait already.
         let may_finish = elections.may_wait(self.successes.1.elapsed());
         fault.needs_leader()
             && elections.may_wait(waited)
-            && (elections.is_pending() || may_finish && nemesis.lacks_round(fault.fault))
+            && (elections.is_pending() || may_finish && scheduler.lacks_round(fault.fault))
     }
 
     /// Does the periodic work, if it is time to.
     async fn poll(&mut self) -> Result<()> {
-        if self.last_poll.is_some_and(|last| last.elapsed() < GLANCE) {
+        if self.last_poll.is_some_and(|last| last.elapsed() < POLL_INTERVAL) {
             return Ok(());
         }
         self.last_poll = Some(Instant::now());
@@ -347,7 +347,7 @@ impl<'r> Work<'_, 'r> {
         let may_scale =
             self.timeline.next_step().is_some_and(|it| it != TimelineStep::Phase(Phase::Faults));
         if let Some(scaling) = self.scaling.as_mut().filter(|_| may_scale) {
-            scaling.look(now, self.supervisor).await?;
+            scaling.poll(now, self.supervisor).await?;
         }
         if self.quiet.is_requested()? {
             self.heal_early().await?;

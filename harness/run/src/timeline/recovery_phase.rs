@@ -12,8 +12,8 @@ use plan::fault::FaultTag;
 use plan::targets::Capability;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{EXTRA_OPERATIONS_MAX, Work};
-use crate::GLANCE;
+use super::{EXTRA_OPERATIONS_MAX, TimelineRunner};
+use crate::POLL_INTERVAL;
 use crate::clients::workers::Workers;
 use crate::evidence::service_log::{OperationsAfterFaults, WorkloadService};
 use crate::supervisor::Supervisor;
@@ -38,10 +38,10 @@ pub(crate) struct ExpectedTraffic<'a> {
     /// Those with clients that use no other node.
     pub(crate) pinned: Vec<&'a str>,
     /// Clients have given up what they have not tried since this time.
-    pub(crate) recently: u64,
+    pub(crate) recent_since: u64,
 }
 
-impl Work<'_, '_> {
+impl TimelineRunner<'_, '_> {
     /// Waits while the cluster has not served again, and clients wait for replies that a power loss may have taken.
     /// Only their own timeout ends that wait, so it must not count against `timeouts.recovery`.
     pub(super) async fn await_stranded_clients(&mut self) -> Result<()> {
@@ -52,13 +52,13 @@ impl Work<'_, '_> {
         }
         while run.clients.workloads.iter().any(|it| !run.service.of(&**it).stranded.is_empty())
             && !self.workers.is_empty()
-            && !self.supervisor.nemesis.has_seen_crash()
+            && !self.supervisor.scheduler.has_seen_crash()
             && matches!(
                 RecoveryState::of(self.supervisor, &self.workers),
                 RecoveryState::Awaiting(_)
             )
         {
-            sleep(GLANCE).await;
+            sleep(POLL_INTERVAL).await;
             self.poll().await?;
         }
         Ok(())
@@ -79,8 +79,8 @@ impl Work<'_, '_> {
         let may_wait = self.may_extend();
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
-        while !self.supervisor.nemesis.has_seen_crash()
-            && !self.supervisor.nemesis.has_late_change()
+        while !self.supervisor.scheduler.has_seen_crash()
+            && !self.supervisor.scheduler.has_overdue_change()
         {
             match RecoveryState::of(self.supervisor, &self.workers) {
                 RecoveryState::ServingSince(time) => {
@@ -89,13 +89,13 @@ impl Work<'_, '_> {
                     if Instant::now() >= end {
                         break;
                     }
-                    sleep_until(end.min(Instant::now() + GLANCE)).await;
+                    sleep_until(end.min(Instant::now() + POLL_INTERVAL)).await;
                 }
-                RecoveryState::Awaiting(what) => {
-                    let gap = format!("no {what} has succeeded since the last fault");
+                RecoveryState::Awaiting(operation) => {
+                    let gap = format!("no {operation} has succeeded since the last fault");
                     let has_room = self.run.recorder.tally().invoked < operations_max;
                     if !(may_wait && has_room && retries.may_retry(self.supervisor, &gap).await?) {
-                        self.record_missing_traffic(&what, may_wait && has_room)?;
+                        self.record_missing_traffic(&operation, may_wait && has_room)?;
                         return Ok(false);
                     }
                 }
@@ -105,16 +105,16 @@ impl Work<'_, '_> {
         Ok(true)
     }
 
-    /// Records that the clients stop before `what` has succeeded again. If they have waited for all of
+    /// Records that the clients stop before `operation` has succeeded again. If they have waited for all of
     /// `timeouts.recovery`, a probe that succeeds a moment later must not make the run valid.
-    fn record_missing_traffic(&self, what: &str, has_timed_out: bool) -> Result<()> {
+    fn record_missing_traffic(&self, operation: &str, has_timed_out: bool) -> Result<()> {
         let suite = &self.run.plan.suite;
         let may_miss_leader = suite.cluster.supports(Capability::Leader)
             && suite
                 .workloads
                 .iter()
                 .any(|it| !self.supervisor.members_by_placement(it).1.is_empty());
-        let gap = format!("the clients stopped before any {what} succeeded again");
+        let gap = format!("the clients stopped before any {operation} succeeded again");
         if has_timed_out && !may_miss_leader {
             self.run.recorder.gap(
                 Reason::NotRecovered.because(format!("`timeouts.recovery` ran out, and {gap}")),
@@ -140,8 +140,8 @@ impl RecoveryState {
             let clients = run.plan.clients.iter().filter(|it| it.workload == index);
             let pinned = clients.filter(|it| it.nodes.len() == 1).map(|it| &*it.nodes[0]).collect();
             let gap = run.plan.suite.workloads[index].timeout + RETRY_GAP_MAX;
-            let recently = run.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
-            let traffic = ExpectedTraffic { nodes: &nodes, pinned, recently };
+            let recent_since = run.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
+            let traffic = ExpectedTraffic { nodes: &nodes, pinned, recent_since };
             latest = latest
                 .max(traffic.recovery(workload.describe().keyspace, &run.service.of(&**workload)));
         }
@@ -153,30 +153,32 @@ impl ExpectedTraffic<'_> {
     pub(crate) fn recovery(&self, keyspace: &str, service: &WorkloadService) -> RecoveryState {
         let mut states = Vec::new();
         if !service.all.is_empty() {
-            states.push(demanded(service.all.cluster, format!("operation of {keyspace}")));
+            states.push(required_recovery(service.all.cluster, format!("operation of {keyspace}")));
         }
         for node in service.all.peers(Some(&service.all)) {
-            let since = service.all.through(node);
+            let after_faults = service.all.through(node);
             // Clients that a fault has driven to other nodes return after a moment.
             let is_expected = self.pinned.contains(&node)
-                || since.first_success.is_some()
-                || since.last_event.unwrap_or(service.healed) >= self.recently;
+                || after_faults.first_success.is_some()
+                || after_faults.last_event.unwrap_or(service.healed_at) >= self.recent_since;
             if self.is_running(node) && is_expected {
-                let what = format!("operation of {keyspace} through {node}");
-                states.push(demanded(since, what));
+                let operation = format!("operation of {keyspace} through {node}");
+                states.push(required_recovery(after_faults, operation));
             }
         }
         for (kind, series) in service.required() {
             states.extend(self.if_tried(service, series.cluster, format!("{kind} of {keyspace}")));
             for node in service.peers(kind).into_iter().filter(|node| self.is_running(node)) {
-                let what = format!("{kind} of {keyspace} through {node}");
-                states.extend(self.if_tried(service, series.through(node), what));
+                let operation = format!("{kind} of {keyspace} through {node}");
+                states.extend(self.if_tried(service, series.through(node), operation));
             }
         }
         let awaited = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_)));
         match awaited {
             Some(broadest) => states.swap_remove(broadest),
-            None => states.into_iter().fold(RecoveryState::ServingSince(service.healed), Ord::max),
+            None => {
+                states.into_iter().fold(RecoveryState::ServingSince(service.healed_at), Ord::max)
+            }
         }
     }
 
@@ -188,19 +190,22 @@ impl ExpectedTraffic<'_> {
     fn if_tried(
         &self,
         service: &WorkloadService,
-        since: OperationsAfterFaults,
-        what: String,
+        after_faults: OperationsAfterFaults,
+        operation: String,
     ) -> Option<RecoveryState> {
-        let Some(success) = since.first_success else {
-            return (since.last_event? >= self.recently).then_some(RecoveryState::Awaiting(what));
+        let Some(success) = after_faults.first_success else {
+            return (after_faults.last_event? >= self.recent_since)
+                .then_some(RecoveryState::Awaiting(operation));
         };
-        let idle = since.first_attempt?.saturating_sub(service.all.cluster.first_success?);
+        let idle = after_faults.first_attempt?.saturating_sub(service.all.cluster.first_success?);
         Some(RecoveryState::ServingSince(success - idle))
     }
 }
 
-fn demanded(since: OperationsAfterFaults, what: String) -> RecoveryState {
-    since.first_success.map_or(RecoveryState::Awaiting(what), RecoveryState::ServingSince)
+fn required_recovery(after_faults: OperationsAfterFaults, operation: String) -> RecoveryState {
+    after_faults
+        .first_success
+        .map_or(RecoveryState::Awaiting(operation), RecoveryState::ServingSince)
 }
 
 #[cfg(test)]
@@ -211,16 +216,17 @@ mod tests {
     use crate::evidence::tests::history_of;
 
     /// Each operation takes two ticks, the start of a fault one, and its end two.
-    fn recovery(steps: &str, pinned: &[&str], recently: u64) -> RecoveryState {
+    fn recovery(steps: &str, pinned: &[&str], recent_since: u64) -> RecoveryState {
         let mut service = WorkloadService::new(RegisterOptions::default().build());
         history_of(steps).events().iter().for_each(|event| service.observe(event));
         let nodes = ["n1", "n2"].map(String::from);
-        ExpectedTraffic { nodes: &nodes, pinned: pinned.to_vec(), recently }.recovery("r", &service)
+        ExpectedTraffic { nodes: &nodes, pinned: pinned.to_vec(), recent_since }
+            .recovery("r", &service)
     }
 
     #[test]
     fn the_recovery_counts_from_the_end_of_the_last_outage() {
-        for (steps, since) in [
+        for (steps, after_faults) in [
             ("write [ write ] write write", 9),
             ("write [ ] write [ ] write! write", 14),
             ("write read [ ] read write! write", 12),
@@ -229,7 +235,11 @@ mod tests {
             // A rare operation that succeeds at once adds only its latency.
             ("write cas [ ] write write write cas", 10),
         ] {
-            assert_eq!(recovery(steps, &[], 0), RecoveryState::ServingSince(since), "{steps}");
+            assert_eq!(
+                recovery(steps, &[], 0),
+                RecoveryState::ServingSince(after_faults),
+                "{steps}"
+            );
         }
     }
 

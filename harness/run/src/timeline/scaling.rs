@@ -1,7 +1,8 @@
 //! Lets the cluster of a run grow and shrink with its load, by the policy of its suite.
 //!
-//! A [`Scaler`] decides, as for `schism scale`. Each decision is recorded with its reason and the load, and carried out like a fault: a spare node joins, or a member leaves, and the history has
-//! the evidence. Members change only in the phase in which faults do, so that the run ends at rest.
+//! A [`Scaler`] decides, as for `schism scale`. Each decision is recorded with its reason and the load, and
+//! carried out like a fault: a spare node joins, or a member leaves, and the history has the evidence.
+//! Members change only in the phase in which faults do, so that the run ends quiescent.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -19,26 +20,26 @@ use serde_json::json;
 use crate::nemesis::FaultScheduler;
 use crate::supervisor::Supervisor;
 
-/// How long a change may wait for other faults before it is called off. One that has begun goes on.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// How long a change may wait for other faults before it is cancelled. One that has begun goes on.
+const CHANGE_WAIT_MAX: Duration = Duration::from_secs(20);
 
 /// Watches the load of a run, and changes the members.
 pub(crate) struct Scaling {
     meter: Meter,
     scaler: Scaler,
-    /// The interval between two looks.
+    /// The interval between two surveys of the load.
     every: Duration,
-    next: Duration,
+    next_survey: Duration,
     /// When members may change.
     phase: Range<Duration>,
     /// All nodes, in the order in which they join. They leave in the opposite one.
     nodes: Vec<String>,
-    /// A running question to all members.
-    asked: Option<JoinHandle<LoadSurvey>>,
+    /// A pending query for the load of all members.
+    load_query: Option<JoinHandle<LoadSurvey>>,
     /// The change under way: its number as a fault, and when it was decided.
     change: Option<(u64, Duration)>,
     /// The number of the next change, above those of all planned faults.
-    number: u64,
+    next_fault: u64,
     /// The index that stands for scaling among the entries of the suite's faults.
     entry: usize,
 }
@@ -53,32 +54,35 @@ impl Scaling {
             meter: Meter::new(nodes.iter().cloned()),
             every: policy.every,
             scaler: Scaler::new(policy),
-            next: phases.warm_up,
+            next_survey: phases.warm_up,
             phase: phases.warm_up..phases.warm_up + phases.faults,
             nodes,
-            asked: None,
+            load_query: None,
             change: None,
-            number: last.unwrap_or(0) + 1,
+            next_fault: last.unwrap_or(0) + 1,
             entry: plan.suite.faults.len(),
         })
     }
 
-    /// Looks at the load if it is time to, and changes the members if that is decided. `now` is the time
+    /// Surveys the load if it is time to, and changes the members if that is decided. `now` is the time
     /// since clients began to work.
-    pub(crate) async fn look(
+    pub(crate) async fn poll(
         &mut self,
         now: Duration,
         supervisor: &mut Supervisor<'_>,
     ) -> Result<()> {
-        let Supervisor { run, cluster, nemesis, .. } = supervisor;
-        self.follow_change(now, cluster, nemesis).await?;
-        if self.asked.is_none() && now >= self.next && self.phase.contains(&now) {
+        let Supervisor { run, cluster, scheduler, .. } = supervisor;
+        self.follow_change(now, cluster, scheduler).await?;
+        if self.load_query.is_none() && now >= self.next_survey && self.phase.contains(&now) {
             let nodes = cluster.addresses().into_values().collect();
-            self.asked = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
-            self.next = now + self.every;
+            self.load_query = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
+            self.next_survey = now + self.every;
         }
-        let Some(asked) = self.asked.take_if(|asked| asked.is_finished()) else { return Ok(()) };
-        let mut survey = asked.await?;
+        let Some(load_query) = self.load_query.take_if(|load_query| load_query.is_finished())
+        else {
+            return Ok(());
+        };
+        let mut survey = load_query.await?;
         if !self.phase.contains(&now) {
             return Ok(());
         }
@@ -89,37 +93,37 @@ impl Scaling {
         let decision = self.scaler.decide(&observation);
         run.recorder.note(&self.note(&decision, &observation))?;
         if decision.action != ScalingAction::Hold {
-            let change = self.planned(decision.action, now);
-            self.change = Some((self.number, now));
-            self.number += 1;
-            nemesis.begin(cluster, &change).await?;
+            let change = self.plan_change(decision.action, now);
+            self.change = Some((self.next_fault, now));
+            self.next_fault += 1;
+            scheduler.begin(cluster, &change).await?;
         }
         Ok(())
     }
 
-    /// Ends the last change once it is complete, or calls it off if it cannot begin.
+    /// Ends the last change once it is complete, or cancels it if it cannot begin.
     async fn follow_change(
         &mut self,
         now: Duration,
         cluster: &mut Cluster,
-        nemesis: &mut FaultScheduler,
+        scheduler: &mut FaultScheduler,
     ) -> Result<()> {
         let Some((number, since)) = self.change else { return Ok(()) };
-        if nemesis.goes_on(number) && now < since + PATIENCE {
+        if scheduler.is_in_progress(number) && now < since + CHANGE_WAIT_MAX {
             return Ok(());
         }
         self.change = None;
-        nemesis.end(cluster, number).await
+        scheduler.end(cluster, number).await
     }
 
     /// Returns the change that carries out `action`.
-    fn planned(&self, action: ScalingAction, at: Duration) -> PlannedFault {
+    fn plan_change(&self, action: ScalingAction, at: Duration) -> PlannedFault {
         let nodes = self.nodes.clone();
         let act = match action {
-            ScalingAction::Grow => change("join", nodes),
-            _ => change("leave", nodes.into_iter().rev().collect()),
+            ScalingAction::Grow => membership_act("join", nodes),
+            _ => membership_act("leave", nodes.into_iter().rev().collect()),
         };
-        let (fault, spec, lasting) = (self.number, self.entry, PATIENCE);
+        let (fault, spec, lasting) = (self.next_fault, self.entry, CHANGE_WAIT_MAX);
         PlannedFault {
             fault,
             spec,
@@ -141,13 +145,13 @@ impl Scaling {
             },
             reason: decision.reason.clone(),
             load: observation.load.as_ref().ok().map(|load| json!(load)),
-            fault: (decision.action != ScalingAction::Hold).then_some(self.number),
+            fault: (decision.action != ScalingAction::Hold).then_some(self.next_fault),
         }
     }
 }
 
 /// Returns the act by which the first possible one of `candidates` joins or leaves.
-fn change(kind: &str, candidates: Vec<String>) -> Act {
+fn membership_act(kind: &str, candidates: Vec<String>) -> Act {
     let entry = serde_json::json!({ kind: candidates });
     plan::through_yaml::parse_entry(&entry).expect("`join` and `leave` take a list of nodes")
 }
@@ -164,13 +168,13 @@ mod tests {
         let plan = Plan::resolve(Suite::parse("elastic", text).expect("it is valid"), 1);
         let scaling = Scaling::of(&plan).expect("its suite asks for it");
         let mut nodes = plan.suite.node_names();
-        let join = scaling.planned(ScalingAction::Grow, Duration::ZERO);
+        let join = scaling.plan_change(ScalingAction::Grow, Duration::ZERO);
         assert!(plan.faults.iter().all(|fault| fault.fault < join.fault));
-        assert_eq!(join.act, change("join", nodes.clone()));
+        assert_eq!(join.act, membership_act("join", nodes.clone()));
         nodes.reverse();
         assert_eq!(
-            scaling.planned(ScalingAction::Shrink, Duration::ZERO).act,
-            change("leave", nodes)
+            scaling.plan_change(ScalingAction::Shrink, Duration::ZERO).act,
+            membership_act("leave", nodes)
         );
     }
 }

@@ -14,7 +14,7 @@ use plan::Plan;
 use plan::suite::{Load, Rate};
 use workloads::WorkloadSpec;
 
-use crate::evidence::workload_history::is_in;
+use crate::evidence::workload_history::is_in_keyspace;
 use crate::history::recorder::Recorder;
 
 /// Fewer operations allow no conclusion.
@@ -37,7 +37,7 @@ pub(super) struct WorkingTime {
 
 /// The operations of one workload outside the faults.
 #[derive(Default)]
-struct Tally<'h> {
+struct LoadCounts<'h> {
     /// Whether a definite error may be the right answer to any operation.
     may_refuse: bool,
     length: u64,
@@ -72,20 +72,23 @@ impl WorkingTime {
             return None;
         }
         let keyspace = spec.keyspace();
-        let is_own = |it: &&Operation| it.key.as_deref().is_some_and(|key| is_in(keyspace, key));
+        let is_own =
+            |it: &&Operation| it.key.as_deref().is_some_and(|key| is_in_keyspace(keyspace, key));
         let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
-        let mut tally =
-            Tally { may_refuse: matches!(spec, WorkloadSpec::Custom(_)), ..Tally::default() };
+        let mut counts = LoadCounts {
+            may_refuse: matches!(spec, WorkloadSpec::Custom(_)),
+            ..LoadCounts::default()
+        };
         for period in self.periods_without_faults(history) {
-            tally.add(&operations, period);
+            counts.add(&operations, period);
         }
         // Idle clients had nothing to send. A ramp may rise beyond the server's limit on purpose.
         let were_held_up =
-            self.was_crowded_out || tally.waited * 2 > tally.length * u64::from(load.clients);
+            self.was_crowded_out || counts.waited * 2 > counts.length * u64::from(load.clients);
         let rate = load.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
-        let length = Duration::from_nanos(tally.length);
-        let demand = tally.ended.max((rate * length.as_secs_f64()) as usize);
-        let served = tally.ended - tally.failures.len();
+        let length = Duration::from_nanos(counts.length);
+        let demand = counts.ended.max((rate * length.as_secs_f64()) as usize);
+        let served = counts.ended - counts.failures.len();
         if demand < DEMAND_MIN || served * 2 >= demand {
             return None;
         }
@@ -94,7 +97,7 @@ impl WorkingTime {
                 "only {served} of {demand} operations of {keyspace} succeeded in {length:.1?} without faults ({cause})"
             )
         };
-        if let Some(last) = tally.failures.last().filter(|_| served * 2 < tally.ended) {
+        if let Some(last) = counts.failures.last().filter(|_| served * 2 < counts.ended) {
             let (node, error) = (last.node.as_deref(), last.error.as_deref());
             let cause = format!("{}: {}", node.unwrap_or("a node"), error.unwrap_or("no reply"));
             return Some(Reason::LowLoad.because(detail(&cause)).into());
@@ -128,7 +131,7 @@ impl WorkingTime {
     }
 }
 
-impl<'h> Tally<'h> {
+impl<'h> LoadCounts<'h> {
     /// Adds the part of `period` from the first request that succeeded.
     fn add(&mut self, operations: &[&'h Operation], Range { start, end }: Range<u64>) {
         let begins_in = |it: &Operation| (start..end).contains(&it.began);

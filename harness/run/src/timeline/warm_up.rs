@@ -11,19 +11,19 @@ use workloads::{OperationKind, Workload};
 
 use crate::evidence::draws::OperationSampler;
 use crate::evidence::workload_history::{
-    Attempt, WorkloadHistory, is_in, is_test_command, required_before_faults,
+    Attempt, WorkloadHistory, is_in_keyspace, is_test_command, required_before_faults,
 };
 use crate::history::recorder::{Observer, Recorder};
 use crate::supervisor::context::RunContext;
 
 /// Watches a run's events for the operations that must precede the faults.
 pub(crate) struct WarmUp {
-    pending: Arc<Mutex<Vec<Pending>>>,
+    pending: Arc<Mutex<Vec<PendingWorkload>>>,
     timeout: Duration,
 }
 
 /// A workload that has nothing to lose yet.
-struct Pending {
+struct PendingWorkload {
     workload: Arc<dyn Workload>,
     keyspace: String,
     missing: Vec<OperationKind>,
@@ -40,7 +40,7 @@ impl WarmUp {
                 OperationSampler::new(plan, index, None).kinds_until(&OperationKind::Update);
             let (workload, missing) = (load.workload.build(), required_before_faults(&kinds));
             let keyspace = load.workload.keyspace().to_owned();
-            Pending {
+            PendingWorkload {
                 workload,
                 keyspace,
                 missing,
@@ -50,7 +50,7 @@ impl WarmUp {
         });
         let pending: Vec<_> = pending.filter(|it| !it.missing.is_empty()).collect();
         let pending = Arc::new(Mutex::new(pending));
-        recorder.observe(Arc::<Mutex<Vec<Pending>>>::downgrade(&pending));
+        recorder.observe(Arc::<Mutex<Vec<PendingWorkload>>>::downgrade(&pending));
         WarmUp { pending, timeout: plan.suite.timeouts.warm_up() }
     }
 
@@ -58,23 +58,23 @@ impl WarmUp {
     pub(crate) fn awaited(&self, extension: Duration) -> Option<String> {
         let pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
         // A first operation always gets its own timeout, which is long for a test command.
-        let is_at_first = |it: &Pending| !it.has_completions && !it.in_flight.is_empty();
+        let is_at_first = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();
         let first = pending.iter().find(|it| extension < self.timeout || is_at_first(it))?;
         Some(format!("a successful {} of {}", first.missing[0], first.keyspace))
     }
 }
 
-impl Observer for Vec<Pending> {
+impl Observer for Vec<PendingWorkload> {
     fn observe(&mut self, event: &Event) {
         let Some(key) = &event.key else { return };
-        for pending in self.iter_mut().filter(|it| is_in(&it.keyspace, key)) {
+        for pending in self.iter_mut().filter(|it| is_in_keyspace(&it.keyspace, key)) {
             pending.observe(key, event);
         }
         self.retain(|it| !it.missing.is_empty());
     }
 }
 
-impl Pending {
+impl PendingWorkload {
     fn observe(&mut self, key: &str, event: &Event) {
         if event.kind == Kind::Invoke {
             let kind = self.workload.classify(&event.f, key, &event.value);
@@ -100,13 +100,13 @@ pub(crate) fn record_early_faults(
     if run.plan.awaits_updates() || run.plan.faults.is_empty() {
         return Ok(());
     }
-    let past = WorkloadHistory::new(workload, history);
-    let required = required_before_faults(&past.kinds());
-    if required.iter().all(|kind| past.before_faults(kind).any(Attempt::succeeded)) {
+    let workload_history = WorkloadHistory::new(workload, history);
+    let required = required_before_faults(&workload_history.kinds());
+    if required.iter().all(|kind| workload_history.before_faults(kind).any(Attempt::succeeded)) {
         return Ok(());
     }
     run.recorder.gap(checker::Gap::scope(format!(
         "{}: whether the first fault loses data, because it came before any acknowledged update",
-        past.keyspace
+        workload_history.keyspace
     )))
 }

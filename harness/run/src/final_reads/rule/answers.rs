@@ -8,7 +8,7 @@ use itertools::Itertools as _;
 use workloads::Invocation;
 
 use super::differences::differences;
-use super::{CheckedWorkload, Context};
+use super::{CheckedWorkload, RuleContext};
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::evidence::workload_history::WorkloadHistory;
 
@@ -23,8 +23,8 @@ pub(super) struct RoundAnswers<'a> {
     /// The nodes that were asked, and answered nothing, each with an error of its own. After a sample, they
     /// must have been silent before too, because it has just the keys that have failed.
     pub(super) silent: BTreeMap<String, String>,
-    /// One for each missing answer that it needs.
-    pub(super) gaps: Vec<MissingAnswer>,
+    /// The answers that the round needs and lacks.
+    pub(super) missing_answers: Vec<MissingAnswer>,
     /// Whether a node that it needs is silent, and so may still be starting.
     pub(super) awaits_recovery: bool,
     /// The largest number of nodes that answered the same read.
@@ -32,7 +32,7 @@ pub(super) struct RoundAnswers<'a> {
     /// Whether a client has declined a local read as unsupported.
     pub(super) has_declined: bool,
     /// Whether a node has said that it is no replica of a key.
-    pub(super) has_disowned: bool,
+    pub(super) has_non_replica: bool,
     /// How the replies to the final transactions differ, if only they can show that replicas agree.
     pub(super) comparison: Option<Comparison>,
 }
@@ -46,10 +46,10 @@ pub struct MissingAnswer {
     pub error: String,
 }
 
-/// Whose answers a round needs.
+/// The nodes whose answers a round needs.
 enum Quorum<'a> {
     Nobody,
-    /// This many replicas. With 0, every node that does not disown the key.
+    /// This many replicas. With 0, every node that does not answer that it is no replica of the key.
     Replicas(usize),
     /// This many replicas, unless the missing ones answer no read at all.
     Responding(usize),
@@ -59,13 +59,13 @@ enum Quorum<'a> {
 
 impl<'a> RoundAnswers<'a> {
     pub(super) fn of(
-        cx: &Context<'_>,
-        subject: &CheckedWorkload,
+        cx: &RuleContext<'_>,
+        checked: &CheckedWorkload,
         round: &'a RecordedRound,
         previous: Option<&RoundAnswers<'_>>,
     ) -> RoundAnswers<'a> {
         let kind = round.note.reads;
-        let quorum = Quorum::of(cx, subject, kind);
+        let quorum = Quorum::of(cx, checked, kind);
         let operations = round.operations(cx.history);
         // A drain sends many operations for one key, of which the last shows how far it got.
         let request = |it: &Operation| match kind {
@@ -84,18 +84,19 @@ impl<'a> RoundAnswers<'a> {
             silent.retain(|node, _| previous.silent.contains_key(*node));
         }
         let is_silent = |read: &Operation| silent.contains_key(node(read));
-        let gaps: Vec<_> = reads.values().flat_map(|it| quorum.missing(it, is_silent)).collect();
+        let missing_answers: Vec<_> =
+            reads.values().flat_map(|it| quorum.missing(it, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
             // A node that has served before may hold the missing messages.
-            let past = WorkloadHistory::new(&*subject.workload, cx.history);
-            silent.keys().any(|it| past.was_served_by(it))
+            let workload_history = WorkloadHistory::new(&*checked.workload, cx.history);
+            silent.keys().any(|it| workload_history.was_served_by(it))
         } else {
-            gaps.iter().any(|it| is_silent(it))
+            missing_answers.iter().any(|it| is_silent(it))
         };
         let copies = reads.values().map(|nodes| nodes.values().filter(|it| it.is_ok()).count());
         let comparison = (kind == RoundKind::Transactions && cx.compares()).then(|| {
             let reads = reads.values().filter_map(replies);
-            differences(&*subject.workload, cx.history, reads)
+            differences(&*checked.workload, cx.history, reads)
         });
         let mut answers = RoundAnswers {
             comparison,
@@ -107,11 +108,11 @@ impl<'a> RoundAnswers<'a> {
                 .map(MissingAnswer::of)
                 .map(|it| (it.node, it.error))
                 .collect(),
-            gaps: gaps.into_iter().map(MissingAnswer::of).collect(),
+            missing_answers: missing_answers.into_iter().map(MissingAnswer::of).collect(),
             awaits_recovery,
             copies: copies.max().unwrap_or_default(),
             has_declined: operations.iter().any(|it| has_error(it, NOT_SUPPORTED)),
-            has_disowned: operations.iter().any(|it| has_error(it, NOT_A_REPLICA)),
+            has_non_replica: operations.iter().any(|it| has_error(it, NOT_A_REPLICA)),
         };
         answers.add_comparison(&quorum);
         answers
@@ -119,9 +120,9 @@ impl<'a> RoundAnswers<'a> {
 
     /// Returns why each node with missing answers keeps the run from being valid.
     pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
-        self.gaps.iter().unique_by(|it| &it.node).map(
+        self.missing_answers.iter().unique_by(|it| &it.node).map(
             |MissingAnswer { node, key, error, .. }| {
-                let others = self.gaps.iter().filter(|it| it.node == *node).count() - 1;
+                let others = self.missing_answers.iter().filter(|it| it.node == *node).count() - 1;
                 let (reason, keys) = match others {
                     _ if self.silent.contains_key(node) => {
                         (Reason::UnansweredFinalReads, key.clone())
@@ -145,35 +146,35 @@ impl<'a> RoundAnswers<'a> {
         self.copies = if comparison.has_compared { 2 } else { 0 };
         let Quorum::Nodes(needed) = quorum else { return };
         let missing = needed.iter().filter(|it| self.silent.contains_key(*it));
-        self.gaps.extend(missing.map(|node| MissingAnswer {
+        self.missing_answers.extend(missing.map(|node| MissingAnswer {
             node: node.clone(),
             function: "read".to_owned(),
             key: self.round.note.keyspace.clone(),
             error: NO_REPLY.to_owned(),
         }));
-        self.awaits_recovery = !self.gaps.is_empty();
+        self.awaits_recovery = !self.missing_answers.is_empty();
     }
 }
 
 impl<'a> Quorum<'a> {
-    fn of(cx: &'a Context<'_>, subject: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
-        let is_awaited = subject.has_obligations(kind) || subject.awaiting(kind).next().is_some();
+    fn of(cx: &'a RuleContext<'_>, checked: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
+        let is_awaited = checked.has_obligations(kind) || checked.awaiting(kind).next().is_some();
         let is_only_view =
-            kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(subject.keyspace());
+            kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(checked.keyspace());
         let has_transactions = matches!(kind, RoundKind::Comparison | RoundKind::Transactions);
         match kind {
             RoundKind::Local if cx.isolated_reads.is_some() => Quorum::Replicas(0),
-            RoundKind::Local if subject.needs_all_replicas => Quorum::Replicas(subject.replicas),
+            RoundKind::Local if checked.needs_all_replicas => Quorum::Replicas(checked.replicas),
             RoundKind::Local if cx.expects_recovery() && !cx.is_crash_state() => {
-                Quorum::Responding(subject.replicas)
+                Quorum::Responding(checked.replicas)
             }
-            RoundKind::Local if subject.has_ordinary_reads => Quorum::Nobody,
+            RoundKind::Local if checked.has_ordinary_reads => Quorum::Nobody,
             _ if cx.is_crash_state() => Quorum::Nodes(&[]),
             RoundKind::Local => Quorum::Nobody,
             // Any node may deliver a message, and the checkers know whether one has.
-            RoundKind::Drain if subject.awaits(AwaitedData::Messages) => Quorum::Nobody,
+            RoundKind::Drain if checked.awaits(AwaitedData::Messages) => Quorum::Nobody,
             _ if cx.expects_recovery() && (is_awaited || has_transactions) => {
-                Quorum::Nodes(subject.peers(&cx.facts))
+                Quorum::Nodes(checked.peers(&cx.facts))
             }
             _ if is_only_view && is_awaited => Quorum::Nodes(&[]),
             _ => Quorum::Nobody,

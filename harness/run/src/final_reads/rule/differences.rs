@@ -10,7 +10,7 @@ use itertools::Itertools as _;
 use workloads::{Invocation, ReplyPart, Workload};
 
 use super::answers::RoundAnswers;
-use super::{CheckedWorkload, Context};
+use super::{CheckedWorkload, RuleContext};
 use crate::evidence::workload_history::WorkloadHistory;
 
 /// Compares the replies to each of `reads`, given the `history` of the updates.
@@ -37,13 +37,13 @@ pub(crate) fn differences<'v>(
         let known = comparison.spreading.len();
         for object in 0..replies.iter().map(Vec::len).min().unwrap_or_default() {
             let parts = replies.iter().map(|it| &it[object]).collect_vec();
-            let mut rests = parts.iter().filter_map(|it| it.rest.as_ref());
-            comparison.is_unexplained |= !rests.all_equal();
-            let effects = spreading(&parts).map(|it| hash(&format!("{index} {object} {it}")));
+            let mut remainders = parts.iter().filter_map(|it| it.rest.as_ref());
+            comparison.is_unexplained |= !remainders.all_equal();
+            let effects = partial_effects(&parts).map(|it| hash(&format!("{index} {object} {it}")));
             let effects = effects.unique().collect_vec();
-            // One that may hide the others extends their time.
-            let together = if parts.iter().all(|it| it.is_itemized) { 1 } else { usize::MAX };
-            comparison.spreading.extend(effects.chunks(together).map(<[_]>::to_vec));
+            // Unless replies are itemized, one effect may hide others, so they share the deadline of the newest.
+            let group_size = if parts.iter().all(|it| it.is_itemized) { 1 } else { usize::MAX };
+            comparison.spreading.extend(effects.chunks(group_size).map(<[_]>::to_vec));
         }
         comparison.is_unexplained |= comparison.spreading.len() == known;
     }
@@ -51,7 +51,7 @@ pub(crate) fn differences<'v>(
 }
 
 /// Returns the effects of indeterminate updates that some of `parts` show, and others do not.
-fn spreading<'p>(parts: &[&'p ReplyPart]) -> impl Iterator<Item = &'p Value> {
+fn partial_effects<'p>(parts: &[&'p ReplyPart]) -> impl Iterator<Item = &'p Value> {
     let effects = parts.iter().flat_map(|it| &it.indeterminate);
     effects.filter(|effect| !parts.iter().all(|it| it.indeterminate.contains(effect)))
 }
@@ -61,28 +61,28 @@ fn hash(text: &str) -> String {
 }
 
 /// Returns until when indeterminate updates explain the differences in the latest of `rounds`. Each group of
-/// effects has `quiesce` after the first sight of its newest one.
+/// effects has `quiesce` after its newest one was first observed.
 pub(super) fn excused_until(
-    cx: &Context<'_>,
-    subject: &CheckedWorkload,
+    cx: &RuleContext<'_>,
+    checked: &CheckedWorkload,
     rounds: &[RoundAnswers<'_>],
 ) -> Option<u64> {
     let last = rounds.last()?;
     let comparison =
         last.comparison.as_ref().filter(|it| it.differing.is_some() && !it.is_unexplained)?;
     let mut due = BTreeMap::new();
-    let mut late_sights = 0;
+    let mut late_observations = 0;
     for RoundAnswers { round, ended, comparison, .. } in rounds {
         let known = due.len();
         for effect in comparison.iter().flat_map(|it| it.spreading.iter().flatten()) {
             due.entry(effect).or_insert_with(|| last.round.due_after_sight(round, *ended));
         }
-        late_sights += usize::from(round.is_due() && due.len() > known);
+        late_observations += usize::from(round.is_due() && due.len() > known);
     }
     // In an opaque reply, any new value passes for an effect. But each update changes each node only once.
     let updates =
-        WorkloadHistory::new(&*subject.workload, cx.history).count_indeterminate_updates();
-    let is_plausible = updates > 0 && late_sights <= updates * cx.facts.members.len();
+        WorkloadHistory::new(&*checked.workload, cx.history).count_indeterminate_updates();
+    let is_plausible = updates > 0 && late_observations <= updates * cx.facts.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
     groups.filter_map(|effects| effects.iter().map(|it| due[it]).max()).min()
 }

@@ -17,7 +17,7 @@ use checker::notes::{ReadIsolation, RunNote as _};
 
 use super::deadlines::nanos;
 use super::stage::ReadStage;
-use super::{Context, FinalReadAction, RoundRequest, WaitReason};
+use super::{FinalReadAction, RoundRequest, RuleContext, WaitReason};
 
 /// The pause before unanswered reads are repeated.
 const PAUSE: u64 = nanos(Duration::from_millis(500));
@@ -48,7 +48,7 @@ impl Isolation {
 
 /// Returns the next step for `stages`, the local ones with the indexes of their workloads. `None`: they are over.
 pub(super) fn next(
-    cx: &Context<'_>,
+    cx: &RuleContext<'_>,
     stages: &[(usize, ReadStage<'_>)],
     time: u64,
 ) -> Option<FinalReadAction> {
@@ -60,7 +60,10 @@ pub(super) fn next(
         [] if !stages.is_empty() => {
             ("the end of `background-work`", cx.deadlines.background_end, false)
         }
-        [first] if all().any(ReadStage::has_misses) && all().all(|it| it.gap().is_none()) => {
+        [first]
+            if all().any(ReadStage::has_misses)
+                && all().all(|it| it.missing_answer().is_none()) =>
+        {
             if cx.repaired.is_some_and(|it| it <= first.began) {
                 return Some(FinalReadAction::Repair);
             }
@@ -79,10 +82,10 @@ pub(super) fn next(
             cause: Some((awaited.to_owned(), until)),
         }));
     }
-    Some(change(true, is_due))
+    Some(set_isolation(true, is_due))
 }
 
-fn change(is_active: bool, is_due: bool) -> FinalReadAction {
+fn set_isolation(is_active: bool, is_due: bool) -> FinalReadAction {
     let mut note = ReadIsolation::default();
     note.is_active = is_active;
     note.is_due = is_due;
@@ -91,7 +94,7 @@ fn change(is_active: bool, is_due: bool) -> FinalReadAction {
 
 /// Returns the next step while the nodes are isolated.
 fn read(
-    cx: &Context<'_>,
+    cx: &RuleContext<'_>,
     stages: &[(usize, ReadStage<'_>)],
     active: Isolation,
     time: u64,
@@ -100,23 +103,23 @@ fn read(
     let is_first = cx.isolations.len() == 1;
     let next_round = |stage: &ReadStage<'_>| match stage.last() {
         Some(last) if last.round.began >= active.began => {
-            let is_complete = last.gaps.is_empty() && !last.round.note.is_sample;
-            let is_given_up = !last.gaps.is_empty() && last.ended >= deadline;
-            let pause = if last.gaps.is_empty() { 0 } else { PAUSE };
+            let is_complete = last.missing_answers.is_empty() && !last.round.note.is_sample;
+            let is_given_up = !last.missing_answers.is_empty() && last.ended >= deadline;
+            let pause = if last.missing_answers.is_empty() { 0 } else { PAUSE };
             (!is_complete && !is_given_up).then_some(last.ended + pause)
         }
         _ => (is_first || stage.has_misses()).then_some(0),
     };
-    let open: Vec<_> = stages
+    let unfinished: Vec<_> = stages
         .iter()
         .filter_map(|(load, stage)| Some((next_round(stage)?, *load, stage)))
         .collect();
     let due = if active.is_due { active.began } else { cx.deadlines.never_due(time) };
-    let ready = open.iter().filter(|(until, ..)| *until <= time);
+    let ready = unfinished.iter().filter(|(until, ..)| *until <= time);
     let requests: Vec<RoundRequest> =
         ready.map(|(_, load, stage)| stage.isolated_request(*load, due)).collect();
-    match open.iter().map(|(until, ..)| *until).min() {
-        None => change(false, false),
+    match unfinished.iter().map(|(until, ..)| *until).min() {
+        None => set_isolation(false, false),
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
         Some(until) => {
             let awaited = "the isolated nodes to answer (`timeouts.recovery`)".to_owned();

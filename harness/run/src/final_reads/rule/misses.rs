@@ -1,7 +1,7 @@
 //! Asks a workload's checkers what the latest round has missed.
 //!
 //! The checkers of single keys state an [`Obligation`] for each. Any other says only that it awaits data,
-//! and judges the latest reads. Its stage therefore ends with the first miss that is due.
+//! and checks the latest reads. Its stage therefore ends with the first miss that is due.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use checker::{Convergence, Obligation, Obligations, Reason, Status, Verdict};
 
 use super::answers::RoundAnswers;
 use super::differences::excused_until;
-use super::{CheckedWorkload, Context};
+use super::{CheckedWorkload, RuleContext};
 
 /// What the latest round has missed.
 #[derive(Default)]
@@ -29,18 +29,18 @@ pub(super) struct MissedObligations {
 
 impl MissedObligations {
     pub(super) fn of(
-        cx: &Context<'_>,
-        subject: &CheckedWorkload,
+        cx: &RuleContext<'_>,
+        checked: &CheckedWorkload,
         rounds: &[RoundAnswers<'_>],
     ) -> MissedObligations {
         let Some(last) = rounds.last() else { return MissedObligations::default() };
         let note = &last.round.note;
         let mut misses = MissedObligations::default();
         let of_checker = |it| undecided_obligations(cx, it, note.reads);
-        let mut obligations: Vec<_> = subject.obligations().flat_map(of_checker).collect();
+        let mut obligations: Vec<_> = checked.obligations().flat_map(of_checker).collect();
         // Whatever its checkers are, a run must show that its replicas converge.
         if note.reads == RoundKind::Local && cx.facts.target == TargetState::Ready {
-            let equal = Convergence::new(subject.keyspace()).obligations_of_values(cx.history);
+            let equal = Convergence::new(checked.keyspace()).obligations_of_values(cx.history);
             // Isolated reads may end before a difference is due.
             let mut differing = equal.iter().filter(|it| match it.status {
                 Status::Pending { .. } => cx.isolated_reads.is_none(),
@@ -61,12 +61,12 @@ impl MissedObligations {
         }
         if let Some(comparison) = &last.comparison {
             misses.differing.clone_from(&comparison.differing);
-            match excused_until(cx, subject, rounds).filter(|due| *due > last.round.began) {
+            match excused_until(cx, checked, rounds).filter(|due| *due > last.round.began) {
                 Some(due) => misses.keys.extend(comparison.differing.clone().map(|key| (key, due))),
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
-        misses.lacks_data |= subject.awaiting(note.reads).any(|(checker, needs)| {
+        misses.lacks_data |= checked.awaiting(note.reads).any(|(checker, needs)| {
             let finding = checker.check(cx.history);
             // An early crash state is often too short to decide, and no wait changes that.
             let is_missing = match finding.verdict() {
@@ -86,7 +86,7 @@ impl MissedObligations {
 /// Returns the obligations of one checker, except those of ordinary reads on a key whose copies have already
 /// violated it. Waiting for these could not change its finding.
 fn undecided_obligations(
-    cx: &Context<'_>,
+    cx: &RuleContext<'_>,
     required: &Obligations,
     kind: RoundKind,
 ) -> Vec<Obligation> {

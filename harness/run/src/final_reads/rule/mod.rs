@@ -52,14 +52,14 @@ const CONVERGING: &[RoundKind] = STAGES.split_at(2).0;
 /// The obligations of a plan's workloads.
 pub struct FinalReadRule<'p> {
     plan: &'p Plan,
-    pub(super) subjects: Vec<CheckedWorkload>,
+    pub(super) workloads: Vec<CheckedWorkload>,
     isolated_reads: Option<IsolatedRead>,
     has_repair: bool,
     /// Whether queues and logs are drained. A crash state that will crash again must keep its messages.
     pub drains: bool,
 }
 
-/// The present, on the clock of the history.
+/// The current time, on the clock of the history.
 #[derive(Clone, Copy, Default)]
 pub struct CurrentTime {
     /// In nanoseconds since the run began.
@@ -113,7 +113,7 @@ pub struct FinalReadSummary {
 }
 
 /// The history, as the stages see it.
-struct Context<'a> {
+struct RuleContext<'a> {
     plan: &'a Plan,
     history: &'a History,
     rounds: Rounds,
@@ -132,16 +132,16 @@ impl<'p> FinalReadRule<'p> {
     /// *Requires* that `history` has all changes of the configuration.
     pub fn new(plan: &'p Plan, history: &History) -> FinalReadRule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
-        let subjects =
+        let workloads =
             suite.workloads.iter().map(|load| CheckedWorkload::new(&suite, load)).collect();
         let isolated_reads = suite.cluster.target().info.isolated_reads;
         let has_repair = suite.cluster.supports(Capability::Repair);
-        FinalReadRule { plan, subjects, isolated_reads, has_repair, drains: true }
+        FinalReadRule { plan, workloads, isolated_reads, has_repair, drains: true }
     }
 
     /// Returns what to do next. *Panics* unless `history` has the note that begins the final reads.
     pub(crate) fn next(&self, history: &History, now: CurrentTime) -> FinalReadAction {
-        let cx = Context::new(self, history, now);
+        let cx = RuleContext::new(self, history, now);
         let mut kinds = if cx.is_quiescent.is_none() { CONVERGING } else { STAGES };
         if cx.isolated_reads.is_some() {
             if let Some(action) = self.read_in_isolation(&cx, now) {
@@ -149,26 +149,28 @@ impl<'p> FinalReadRule<'p> {
             }
             kinds = &kinds[1..];
         }
-        let mut open = Vec::new();
-        for (load, subject) in self.subjects.iter().enumerate() {
-            let latest = cx.rounds_of(subject).map(|it| it.note.reads).max().unwrap_or_default();
-            for stage in self.stages(&cx, subject, kinds.iter().filter(|it| **it >= latest)) {
-                if let Some(note) = stage.withdrawal().or_else(|| stage.postponement(now)) {
+        let mut unfinished = Vec::new();
+        for (load, checked) in self.workloads.iter().enumerate() {
+            let latest = cx.rounds_of(checked).map(|it| it.note.reads).max().unwrap_or_default();
+            for stage in self.stages(&cx, checked, kinds.iter().filter(|it| **it >= latest)) {
+                if let Some(note) =
+                    stage.local_read_fallback().or_else(|| stage.starved_round_note(now))
+                {
                     return FinalReadAction::Record(vec![note.to_event(0)]);
                 }
                 if stage.needs_repair() {
                     return FinalReadAction::Repair;
                 }
                 if !stage.is_finished() {
-                    open.push((load, stage.wait(), stage));
+                    unfinished.push((load, stage.wait(), stage));
                     break;
                 }
             }
         }
-        let ready = open.iter().filter(|(_, wait, _)| wait.until <= now.time);
+        let ready = unfinished.iter().filter(|(_, wait, _)| wait.until <= now.time);
         let requests: Vec<_> =
             ready.map(|(load, _, stage)| stage.request(*load, now.time)).collect();
-        match open.into_iter().map(|(_, wait, _)| wait).min_by_key(|it| it.until) {
+        match unfinished.into_iter().map(|(_, wait, _)| wait).min_by_key(|it| it.until) {
             Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
             Some(wait) => FinalReadAction::Wait(wait),
             None if cx.is_quiescent.is_none() => {
@@ -179,37 +181,41 @@ impl<'p> FinalReadRule<'p> {
     }
 
     /// Returns what the local stages do next, unless they are over.
-    fn read_in_isolation(&self, cx: &Context<'_>, now: CurrentTime) -> Option<FinalReadAction> {
-        let mut rounds = self.subjects.iter().flat_map(|it| cx.rounds_of(it));
+    fn read_in_isolation(&self, cx: &RuleContext<'_>, now: CurrentTime) -> Option<FinalReadAction> {
+        let mut rounds = self.workloads.iter().flat_map(|it| cx.rounds_of(it));
         if rounds.any(|it| it.note.reads > RoundKind::Local) {
             return None;
         }
         let assess =
-            |(load, subject)| Some((load, ReadStage::assess(cx, subject, RoundKind::Local)?));
-        let stages: Vec<_> = self.subjects.iter().enumerate().filter_map(assess).collect();
-        match stages.iter().find_map(|(_, stage)| stage.withdrawal()) {
+            |(load, checked)| Some((load, ReadStage::assess(cx, checked, RoundKind::Local)?));
+        let stages: Vec<_> = self.workloads.iter().enumerate().filter_map(assess).collect();
+        match stages.iter().find_map(|(_, stage)| stage.local_read_fallback()) {
             Some(note) => Some(FinalReadAction::Record(vec![note.to_event(0)])),
             None => isolation::next(cx, &stages, now.time),
         }
     }
 
-    /// Returns the stages of `subject` that have reads, each assessed when it is reached.
+    /// Returns the stages of `checked` that have reads, each assessed when it is reached.
     fn stages<'a>(
         &'a self,
-        cx: &'a Context<'a>,
-        subject: &'a CheckedWorkload,
+        cx: &'a RuleContext<'a>,
+        checked: &'a CheckedWorkload,
         kinds: impl IntoIterator<Item = &'a RoundKind>,
     ) -> impl Iterator<Item = ReadStage<'a>> {
         let kinds = kinds.into_iter().filter(|it| self.drains || **it != RoundKind::Drain);
-        kinds.filter_map(|kind| ReadStage::assess(cx, subject, *kind))
+        kinds.filter_map(|kind| ReadStage::assess(cx, checked, *kind))
     }
 
-    fn all_stages<'a>(&'a self, cx: &'a Context<'a>, kinds: &'a [RoundKind]) -> Vec<ReadStage<'a>> {
-        self.subjects.iter().flat_map(|subject| self.stages(cx, subject, kinds)).collect()
+    fn all_stages<'a>(
+        &'a self,
+        cx: &'a RuleContext<'a>,
+        kinds: &'a [RoundKind],
+    ) -> Vec<ReadStage<'a>> {
+        self.workloads.iter().flat_map(|checked| self.stages(cx, checked, kinds)).collect()
     }
 
     /// Returns the notes that say whether the replicas have converged.
-    fn conclude_convergence(&self, cx: &Context<'_>) -> Vec<Event> {
+    fn conclude_convergence(&self, cx: &RuleContext<'_>) -> Vec<Event> {
         let stages = self.all_stages(cx, CONVERGING);
         let differing = stages.iter().find_map(ReadStage::differing_key);
         let is_only_ready = differing.is_none() && !stages.iter().any(ReadStage::has_compared);
@@ -224,17 +230,17 @@ impl<'p> FinalReadRule<'p> {
         notes
     }
 
-    fn finish(&self, cx: &Context<'_>) -> FinalReadAction {
+    fn finish(&self, cx: &RuleContext<'_>) -> FinalReadAction {
         let stages = self.all_stages(cx, STAGES);
         let mut notes = starvation_notes(cx, &stages);
         // Checkers report missing copies themselves, and a server need not offer local reads.
         let is_needed = |stage: &ReadStage<'_>| {
             stage.kind != RoundKind::Local
                 || cx.isolated_reads.is_some()
-                || cx.is_crash_state() && !stage.subject.has_ordinary_reads
+                || cx.is_crash_state() && !stage.checked.has_ordinary_reads
         };
         let needed = stages.iter().filter(|it| is_needed(it));
-        let unanswered: Vec<_> = needed.filter_map(ReadStage::gap).cloned().collect();
+        let unanswered: Vec<_> = needed.filter_map(ReadStage::missing_answer).cloned().collect();
         for stage in &stages {
             for why in stage.last().into_iter().flat_map(RoundAnswers::undecided) {
                 let partly_readable =
@@ -247,7 +253,7 @@ impl<'p> FinalReadRule<'p> {
         }
         let mut isolated =
             stages.iter().filter(|it| it.kind == RoundKind::Local && cx.isolated_reads.is_some());
-        if isolated.any(|it| it.has_pending_keys() && it.gap().is_none()) {
+        if isolated.any(|it| it.has_pending_keys() && it.missing_answer().is_none()) {
             let reason = "the isolated reads ended before a difference between copies was due";
             notes.push(
                 Limits::from(checker::Gap::from(Reason::FinalReadsCutShort.because(reason)))
@@ -255,27 +261,29 @@ impl<'p> FinalReadRule<'p> {
             );
         }
         let drains = || stages.iter().filter(|it| it.kind == RoundKind::Drain);
-        for ReadStage { subject, .. } in
+        for ReadStage { checked, .. } in
             drains().filter(|it| it.lacks_data() && cx.expects_recovery())
         {
-            let followers = subject.followers(&cx.facts, cx.history);
+            let followers = checked.followers(&cx.facts, cx.history);
             notes.push(
-                Followers { keyspace: subject.keyspace().to_owned(), nodes: followers }.to_event(0),
+                Followers { keyspace: checked.keyspace().to_owned(), nodes: followers }.to_event(0),
             );
         }
         // An indeterminate update may take effect after the comparison, and never reach every replica.
         let had_converged = cx.is_quiescent == Some(true);
-        let later = stages.iter().filter(|it| had_converged && it.kind == RoundKind::Transactions);
-        let differing =
-            later.filter(|it| !it.has_pending_keys()).find_map(ReadStage::differing_key);
+        let transaction_stages =
+            stages.iter().filter(|it| had_converged && it.kind == RoundKind::Transactions);
+        let differing = transaction_stages
+            .filter(|it| !it.has_pending_keys())
+            .find_map(ReadStage::differing_key);
         notes.extend(differing.map(|key| quiesce_note(Some(key)).to_event(0)));
         notes.push(FinalReadsEnd::default().to_event(0));
-        let ending = FinalReadSummary {
+        let summary = FinalReadSummary {
             is_quiescent: had_converged && differing.is_none(),
             unanswered,
             has_undelivered: drains().any(ReadStage::lacks_data),
         };
-        FinalReadAction::Finish(notes, ending)
+        FinalReadAction::Finish(notes, summary)
     }
 }
 
@@ -291,8 +299,8 @@ impl RoundRequest {
     }
 }
 
-impl<'a> Context<'a> {
-    fn new(rule: &FinalReadRule<'a>, history: &'a History, now: CurrentTime) -> Context<'a> {
+impl<'a> RuleContext<'a> {
+    fn new(rule: &FinalReadRule<'a>, history: &'a History, now: CurrentTime) -> RuleContext<'a> {
         let plan = rule.plan;
         let notes = history.nemesis();
         let begin = notes.iter().rposition(|it| it.f.name() == FinalReadsBegin::NAME);
@@ -314,7 +322,7 @@ impl<'a> Context<'a> {
         let has_peers = facts.members.len() > 1;
         let repeated = notes.iter().rfind(|it| it.f.name() == Repaired::NAME);
         let repaired = (rule.has_repair && has_peers).then(|| repeated.unwrap_or(&notes[0]).time);
-        Context {
+        RuleContext {
             plan,
             history,
             rounds: Rounds::of(history),
@@ -329,10 +337,10 @@ impl<'a> Context<'a> {
 
     fn rounds_of(
         &self,
-        subject: &CheckedWorkload,
+        checked: &CheckedWorkload,
     ) -> impl Iterator<Item = &checker::RecordedRound> {
         let rounds = self.rounds.all().iter().filter(|it| !it.is_superseded);
-        rounds.filter(|it| it.note.keyspace == subject.keyspace())
+        rounds.filter(|it| it.note.keyspace == checked.keyspace())
     }
 
     /// Whether only reads can show that the replicas agree.
@@ -357,7 +365,7 @@ fn quiesce_note(differing: Option<&str>) -> Quiesce {
 }
 
 /// Returns the notes that keep a run from a verdict, if the machine left a stage too little time.
-fn starvation_notes(cx: &Context<'_>, stages: &[ReadStage<'_>]) -> Vec<Event> {
+fn starvation_notes(cx: &RuleContext<'_>, stages: &[ReadStage<'_>]) -> Vec<Event> {
     let Some(end) = stages.iter().find_map(ReadStage::starved_at) else { return Vec::new() };
     let reason =
         "the machine left the nodes too little time to converge before the final reads ended";

@@ -19,7 +19,7 @@ use workloads::Invocation;
 use super::answers::{MissingAnswer, RoundAnswers};
 use super::deadlines::{NodeRecovery, StageDeadlines, nanos};
 use super::misses::MissedObligations;
-use super::{CheckedWorkload, Context, CurrentTime, RoundRequest, WaitReason};
+use super::{CheckedWorkload, CurrentTime, RoundRequest, RuleContext, WaitReason};
 use crate::clients::local_reads;
 
 /// One round may hold by chance: a balanced read may avoid the replica that lacks a write.
@@ -35,8 +35,8 @@ const PAUSE_AFTER_GOING_BACK_MAX: u64 = nanos(Duration::from_secs(1));
 const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
 pub(super) struct ReadStage<'a> {
-    cx: &'a Context<'a>,
-    pub(super) subject: &'a CheckedWorkload,
+    cx: &'a RuleContext<'a>,
+    pub(super) checked: &'a CheckedWorkload,
     pub(super) kind: RoundKind,
     invocations: Vec<Invocation>,
     /// The workload's rounds up to those of this stage.
@@ -49,30 +49,30 @@ pub(super) struct ReadStage<'a> {
 impl<'a> ReadStage<'a> {
     /// Returns `None` if the workload has no reads of this `kind`.
     pub(super) fn assess(
-        cx: &'a Context<'a>,
-        subject: &'a CheckedWorkload,
+        cx: &'a RuleContext<'a>,
+        checked: &'a CheckedWorkload,
         kind: RoundKind,
     ) -> Option<Self> {
-        let invocations = Some(subject.invocations(cx, kind)).filter(|it| !it.is_empty())?;
+        let invocations = Some(checked.invocations(cx, kind)).filter(|it| !it.is_empty())?;
         let mut rounds = Vec::new();
-        for round in cx.rounds_of(subject).filter(|it| it.note.reads <= kind) {
-            let answers = RoundAnswers::of(cx, subject, round, rounds.last());
+        for round in cx.rounds_of(checked).filter(|it| it.note.reads <= kind) {
+            let answers = RoundAnswers::of(cx, checked, round, rounds.last());
             rounds.push(answers);
         }
         let compares = cx.facts.target == TargetState::Ready && kind <= RoundKind::Comparison;
         let mut stage = ReadStage {
             cx,
-            subject,
+            checked,
             kind,
             invocations,
             rounds,
             has_obligations: compares
                 || kind == RoundKind::Transactions
-                || subject.has_obligations(kind)
-                || subject.awaiting(kind).next().is_some(),
+                || checked.has_obligations(kind)
+                || checked.awaiting(kind).next().is_some(),
             misses: MissedObligations::default(),
         };
-        stage.misses = MissedObligations::of(cx, subject, stage.own_rounds());
+        stage.misses = MissedObligations::of(cx, checked, stage.own_rounds());
         Some(stage)
     }
 
@@ -105,14 +105,15 @@ impl<'a> ReadStage<'a> {
     }
 
     /// Returns a read of the latest round that lacks an answer.
-    pub(super) fn gap(&self) -> Option<&MissingAnswer> {
-        self.last()?.gaps.first()
+    pub(super) fn missing_answer(&self) -> Option<&MissingAnswer> {
+        self.last()?.missing_answers.first()
     }
 
     /// Returns until when the latest round's missing answers are awaited, unless that time is over.
     fn answers_awaited_until(&self) -> Option<u64> {
-        let last = self.last().filter(|it| !it.gaps.is_empty())?;
-        let since = self.rounds.iter().rev().take_while(|it| !it.gaps.is_empty()).last()?;
+        let last = self.last().filter(|it| !it.missing_answers.is_empty())?;
+        let since =
+            self.rounds.iter().rev().take_while(|it| !it.missing_answers.is_empty()).last()?;
         let deadlines = &self.cx.deadlines;
         let until = deadlines.end_of_recovery().max(since.round.began + deadlines.silence);
         (last.ended < until || !last.round.is_due()).then(|| until.max(self.due().time))
@@ -146,7 +147,7 @@ impl<'a> ReadStage<'a> {
             // Each of many states is read twice anyway.
             _ if self.cx.is_crash_state() || !self.has_obligations => 1,
             // A queue's drain consumes what it has seen.
-            RoundKind::Drain if self.subject.awaits(AwaitedData::Messages) => 1,
+            RoundKind::Drain if self.checked.awaits(AwaitedData::Messages) => 1,
             _ if self.misses.went_back => ROUNDS_AFTER_GOING_BACK,
             _ => ROUNDS,
         };
@@ -168,19 +169,19 @@ impl<'a> ReadStage<'a> {
     /// Returns when the next round begins.
     pub(super) fn wait(&self) -> WaitReason {
         let Some(last) = self.last() else { return WaitReason { until: 0, cause: None } };
-        let keyspace = self.subject.keyspace();
+        let keyspace = self.checked.keyspace();
         let due = self.due();
         let quiesce = nanos(self.cx.plan.suite.phases.quiesce);
         if !self.holds() {
             let latest = self.misses.keys.iter().map(|(_, due)| *due).fold(due.time, u64::max);
-            let cause = match self.answers_awaited_until().zip(self.gap()) {
+            let cause = match self.answers_awaited_until().zip(self.missing_answer()) {
                 Some((until, MissingAnswer { node, .. })) => {
                     (format!("{node} to answer the final reads of {keyspace}"), until)
                 }
                 None => (format!("{keyspace} to converge (`phases.quiesce`)"), latest),
             };
             let waited = last.ended - self.own_rounds()[0].round.began;
-            let pause = self.irregular((waited / 2).min(quiesce / 8).max(PAUSE));
+            let pause = self.jitter((waited / 2).min(quiesce / 8).max(PAUSE));
             let deadlines = [due.time.min(due.limit), latest].into_iter();
             let until =
                 deadlines.filter(|it| *it > last.round.began).fold(last.ended + pause, u64::min);
@@ -204,11 +205,11 @@ impl<'a> ReadStage<'a> {
         } else {
             PAUSE
         };
-        WaitReason { until: last.ended + self.irregular(pause), cause: None }
+        WaitReason { until: last.ended + self.jitter(pause), cause: None }
     }
 
     /// Returns a pause of this `mean`, so that rounds do not keep step with a periodic defect.
-    fn irregular(&self, mean: u64) -> u64 {
+    fn jitter(&self, mean: u64) -> u64 {
         let mut random =
             Seed(self.cx.plan.seed).stream(&format!("final-reads/{}", self.rounds.len()));
         random.random_range(mean / 4..=mean * 7 / 4)
@@ -221,17 +222,17 @@ impl<'a> ReadStage<'a> {
 
     /// Returns the next round on isolated nodes: the reads that lack answers, or else all.
     pub(super) fn isolated_request(&self, load: usize, due: u64) -> RoundRequest {
-        let gaps = self.last().map_or(&[][..], |it| &it.gaps);
-        let sample =
-            (!gaps.is_empty()).then(|| self.reads_of(&gaps.iter().map(|it| &it.key).collect()));
+        let missing_answers = self.last().map_or(&[][..], |it| &it.missing_answers);
+        let sample = (!missing_answers.is_empty())
+            .then(|| self.reads_of(&missing_answers.iter().map(|it| &it.key).collect()));
         RoundRequest { abandoned: BTreeMap::new(), ..self.request_of(load, sample, due) }
     }
 
     fn request_of(&self, load: usize, sample: Option<Vec<Invocation>>, due: u64) -> RoundRequest {
-        let ReadStage { cx, subject, kind, .. } = *self;
+        let ReadStage { cx, checked, kind, .. } = *self;
         let invocations = sample.unwrap_or_else(|| self.invocations.clone());
         let mut round = Round::default();
-        subject.keyspace().clone_into(&mut round.keyspace);
+        checked.keyspace().clone_into(&mut round.keyspace);
         round.reads = kind;
         round.due = due;
         round.quiesce_ms = cx.deadlines.quiesce_ms();
@@ -239,23 +240,23 @@ impl<'a> ReadStage<'a> {
         round.held = self.held();
         round.went_back = self.misses.went_back;
         if kind == RoundKind::Ordinary {
-            round.client_nodes = subject.placed(&cx.facts);
+            round.client_nodes = checked.placed(&cx.facts);
         }
         // Clients' nodes are drained first, and the others only if messages are missing.
         let is_first_of_queue = kind == RoundKind::Drain
             && self.last().is_none()
-            && subject.awaits(AwaitedData::Messages);
+            && checked.awaits(AwaitedData::Messages);
         RoundRequest {
             load,
             round,
             invocations,
             nodes: if is_first_of_queue {
-                subject.placed(&cx.facts)
+                checked.placed(&cx.facts)
             } else {
                 cx.facts.members.clone()
             },
             abandoned: self.abandoned(),
-            as_replica_reads: subject.hidden_reads(cx, kind),
+            as_replica_reads: checked.reads_recorded_as_local(cx, kind),
         }
     }
 
@@ -275,7 +276,7 @@ impl<'a> ReadStage<'a> {
             return None;
         }
         let pending = self.misses.keys.iter().map(|(key, _)| key);
-        Some(self.reads_of(&pending.chain(last.gaps.iter().map(|it| &it.key)).collect()))
+        Some(self.reads_of(&pending.chain(last.missing_answers.iter().map(|it| &it.key)).collect()))
     }
 
     /// Returns the reads of the first few of `keys`.
@@ -303,29 +304,29 @@ impl<'a> ReadStage<'a> {
 
     /// Returns the note that withdraws its local reads, so that ordinary ones take their place: the client
     /// has none, or nodes answer for keys that they do not own.
-    pub(super) fn withdrawal(&self) -> Option<Limits> {
+    pub(super) fn local_read_fallback(&self) -> Option<Limits> {
         if self.kind != RoundKind::Local {
             return None;
         }
-        let keyspace = self.subject.keyspace();
+        let keyspace = self.checked.keyspace();
         let copies = self.rounds.iter().map(|it| it.copies).max()?;
         if copies == 0 {
             let has_declined = self.rounds.iter().any(|it| it.has_declined);
-            let has_substitute = has_declined && self.subject.has_ordinary_reads;
-            let is_demanded = self.subject.demands_local_reads;
+            let has_substitute = has_declined && self.checked.has_ordinary_reads;
+            let is_demanded = self.checked.demands_local_reads;
             return has_substitute.then(|| local_reads::unsupported(keyspace, is_demanded));
         }
         // A fallback replica may answer while it holds a copy, if nodes refuse otherwise.
         let knows_owners =
-            self.cx.isolated_reads.is_none() && self.rounds.iter().any(|it| it.has_disowned);
-        let replicas = self.subject.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
+            self.cx.isolated_reads.is_none() && self.rounds.iter().any(|it| it.has_non_replica);
+        let replicas = self.checked.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
         Some(local_reads::unowned_answers(keyspace, copies, replicas))
     }
 
     /// Returns the note that makes the latest round not due, if its ordinary reads have missed what the copies
     /// show, and the machine starved the nodes meanwhile. They may then have marked each other down.
-    pub(super) fn postponement(&self, now: CurrentTime) -> Option<Limits> {
-        let keyspace = self.subject.keyspace();
+    pub(super) fn starved_round_note(&self, now: CurrentTime) -> Option<Limits> {
+        let keyspace = self.checked.keyspace();
         let round = self.last()?.round;
         let lost = nanos(now.lost).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));
         let is_excused = self.kind == RoundKind::Ordinary

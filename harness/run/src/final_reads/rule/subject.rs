@@ -9,7 +9,7 @@ use plan::suite::{Load, Suite};
 use plan::targets::IsolatedRead;
 use workloads::{Invocation, Workload};
 
-use super::Context;
+use super::RuleContext;
 use crate::clients::local_reads::{INFERRED, ISOLATED};
 use crate::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::evidence::workload_history::WorkloadHistory;
@@ -17,7 +17,7 @@ use crate::evidence::workload_history::WorkloadHistory;
 pub(crate) struct CheckedWorkload {
     pub(crate) workload: Arc<dyn Workload>,
     checkers: Vec<Box<dyn Checker>>,
-    /// Those of each checker.
+    /// What each checker needs from the final reads.
     needs: Vec<Needs>,
     /// Whether the suite asks for a comparison of its replicas, so that a lack of local reads is a gap.
     pub(super) demands_local_reads: bool,
@@ -58,7 +58,7 @@ impl CheckedWorkload {
     }
 
     /// Returns what a round of this `kind` sends to each node: nothing if the workload has no such stage.
-    pub(super) fn invocations(&self, cx: &Context<'_>, kind: RoundKind) -> Vec<Invocation> {
+    pub(super) fn invocations(&self, cx: &RuleContext<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
         let local = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
         let transactions = || final_transactions(&*self.workload, history);
@@ -78,7 +78,7 @@ impl CheckedWorkload {
     }
 
     /// Whether its last comparison, if it had any, found equal replies or was due.
-    fn was_compared_in_time(&self, cx: &Context<'_>) -> bool {
+    fn was_compared_in_time(&self, cx: &RuleContext<'_>) -> bool {
         let comparisons =
             cx.rounds_of(self).filter_map(|it| Some((it, &it.comparison.as_ref()?.1)));
         comparisons
@@ -86,7 +86,7 @@ impl CheckedWorkload {
             .is_none_or(|(round, result)| result.differing.is_none() || round.is_due())
     }
 
-    fn needs_ordinary_reads(&self, cx: &Context<'_>) -> bool {
+    fn needs_ordinary_reads(&self, cx: &RuleContext<'_>) -> bool {
         self.has_ordinary_reads
             && (cx.is_crash_state()
                 || cx.rounds.lacks_local_reads(self.keyspace())
@@ -95,9 +95,9 @@ impl CheckedWorkload {
 
     /// Returns the nodes whose reads in a round of this `kind` must not count as those of clients, each with
     /// the version that marks them.
-    pub(super) fn hidden_reads(
+    pub(super) fn reads_recorded_as_local(
         &self,
-        cx: &Context<'_>,
+        cx: &RuleContext<'_>,
         kind: RoundKind,
     ) -> BTreeMap<String, &'static str> {
         if kind == RoundKind::Local && cx.isolated_reads == Some(IsolatedRead::Read) {
@@ -153,8 +153,8 @@ impl CheckedWorkload {
     /// Returns the members that seem to refuse it because they do not lead: another node serves it now,
     /// and they have not served side by side before the faults.
     pub(crate) fn followers(&self, facts: &FinalReadsBegin, history: &History) -> Vec<String> {
-        let past = WorkloadHistory::new(&*self.workload, history);
-        let serving = past.serving_nodes();
+        let workload_history = WorkloadHistory::new(&*self.workload, history);
+        let serving = workload_history.serving_nodes();
         if !self.placed(facts).iter().any(|it| serving.contains(&**it)) {
             return Vec::new();
         }

@@ -13,7 +13,7 @@ use super::requests::first_read;
 use super::run::{MS, Outcome, RECOVERY, SILENCE, Scenario, Simulation};
 use super::server::{Node, QUIESCE, Routing};
 use super::{expect, for_each_seed};
-use crate::evidence::silence::{RequestFailure, Responses};
+use crate::evidence::silence::{RequestFailure, ResponseBaseline};
 use crate::final_reads::shell::FinalReader as _;
 
 impl Simulation<'_> {
@@ -50,7 +50,8 @@ impl Simulation<'_> {
             }
             if !node.answers(self.server_time()) {
                 let history = self.history().unwrap();
-                let responses = Responses::of(&history, "k0", Duration::from_millis(SILENCE));
+                let responses =
+                    ResponseBaseline::of(&history, "k0", Duration::from_millis(SILENCE));
                 let request = Unserved { node: format!("n{}", index + 1), ..Unserved::default() };
                 let silence = responses.silence(request, RequestFailure::TimedOut).unwrap();
                 let note = silence.note(self.plan.suite.must_recover);

@@ -48,9 +48,9 @@ impl Evidence {
 
     /// Records a measurement of each node. For a single node, the value is recorded without its
     /// name.
-    pub fn note_each<T: Serialize>(&mut self, name: &str, of: &BTreeMap<String, T>) {
-        let alone = if of.len() == 1 { of.values().next() } else { None };
-        self.notes.insert(name.to_owned(), alone.map_or_else(|| json!(of), |it| json!(it)));
+    pub fn note_each<T: Serialize>(&mut self, name: &str, by_node: &BTreeMap<String, T>) {
+        let single = if by_node.len() == 1 { by_node.values().next() } else { None };
+        self.notes.insert(name.to_owned(), single.map_or_else(|| json!(by_node), |it| json!(it)));
     }
 
     /// Adds a sentence to the report's list of what was not checked.
@@ -90,9 +90,9 @@ mod tests {
     #[test]
     fn a_node_alone_is_not_named_twice() {
         let mut evidence = Evidence::default();
-        let of = |nodes: &[&str]| nodes.iter().map(|node| ((*node).to_owned(), "T")).collect();
-        evidence.note_each("one", &of(&["n1"]));
-        evidence.note_each("two", &of(&["n1", "n2"]));
+        let by_node = |nodes: &[&str]| nodes.iter().map(|node| ((*node).to_owned(), "T")).collect();
+        evidence.note_each("one", &by_node(&["n1"]));
+        evidence.note_each("two", &by_node(&["n1", "n2"]));
         assert_eq!(json!(evidence.notes()), json!({ "one": "T", "two": { "n1": "T", "n2": "T" } }));
     }
 }

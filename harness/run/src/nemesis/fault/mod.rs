@@ -1,4 +1,4 @@
-//! The interface between the nemesis and an active fault.
+//! The interface between the scheduler and an active fault.
 //!
 //! Each act of a plan has a [`Nemesis`]. Its evidence is measured from outside the node, except
 //! for disk operations, which only the node's file layer can count.
@@ -25,7 +25,7 @@ use plan::scenario::Scenario;
 pub trait Nemesis: Send + 'static {
     /// Injects the fault.
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()>;
-    /// Continues the fault. Called every few dozen milliseconds while it is in force.
+    /// Continues the fault. Called every few dozen milliseconds while it is active.
     async fn poll(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
     }
@@ -75,19 +75,19 @@ pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
 /// The entry of scenarios, whose steps the scheduler runs itself.
 pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
-/// Returns the state that carries out `act`. *Requires* that it is no scenario.
+/// Returns the nemesis that carries out `act`. *Requires* that it is no scenario.
 pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
     let kind = registry::fault(act.kind()).expect("every act is of a registered kind");
-    let action = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
+    let nemesis = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
     if act.has(FaultTag::InterceptsDisk) || act.has(FaultTag::LosesDisk) {
-        return Box::new(OnDisk { action, nodes: act.holds().to_vec() });
+        return Box::new(OnDisk { nemesis, nodes: act.holds().to_vec() });
     }
-    action
+    nemesis
 }
 
 /// What a fault works on.
 pub struct FaultContext<'a> {
-    /// Number of the fault, by which the network distinguishes the cuts of different faults.
+    /// Number of the fault, by which the network distinguishes the partitions of different faults.
     pub fault: u64,
     pub cluster: &'a mut Cluster,
     /// Where the fault records its measurements.

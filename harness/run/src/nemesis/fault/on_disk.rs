@@ -11,7 +11,7 @@ use super::{Evidence, FaultContext, FaultProgress, Healed, Nemesis};
 
 /// A fault of the disks of `nodes`.
 pub(super) struct OnDisk {
-    pub(super) action: Box<dyn Nemesis>,
+    pub(super) nemesis: Box<dyn Nemesis>,
     pub(super) nodes: Vec<String>,
 }
 
@@ -76,16 +76,16 @@ impl Nemesis for OnDisk {
             self.nodes.clear();
         }
         self.nodes.iter().try_for_each(|node| cx.cluster.disk(node)?.survey_files())?;
-        self.action.inject(cx).await
+        self.nemesis.inject(cx).await
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.action.poll(cx).await
+        self.nemesis.poll(cx).await
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let FaultContext { fault, cluster, evidence } = cx;
-        let healed = self.action.heal(FaultContext { fault, cluster, evidence }).await?;
+        let healed = self.nemesis.heal(FaultContext { fault, cluster, evidence }).await?;
         if matches!(healed, Healed::Over) {
             self.verify(cluster, evidence)?;
         }
@@ -93,11 +93,11 @@ impl Nemesis for OnDisk {
     }
 
     fn progress(&self) -> FaultProgress {
-        self.action.progress()
+        self.nemesis.progress()
     }
 
     fn is_over(&self) -> bool {
-        self.action.is_over()
+        self.nemesis.is_over()
     }
 
     fn give_up(&mut self, cx: FaultContext<'_>) -> Result<()> {
@@ -106,7 +106,7 @@ impl Nemesis for OnDisk {
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let FaultContext { fault, cluster, evidence } = cx;
-        self.action.measure(FaultContext { fault, cluster, evidence }).await?;
+        self.nemesis.measure(FaultContext { fault, cluster, evidence }).await?;
         self.verify(cluster, evidence)?;
         self.nodes.iter().try_for_each(|node| cluster.disk(node)?.mark_ready())
     }

@@ -10,7 +10,7 @@ use plan::targets::Capability;
 use workloads::Protocol;
 
 use super::RoundContext;
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -18,15 +18,15 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct ConvergenceQuery {
     task: JoinSet<Result<(), String>>,
     /// Why the last check failed.
-    pub(super) obstacle: Option<String>,
+    pub(super) last_error: Option<String>,
 }
 
 impl ConvergenceQuery {
     /// Returns whether a check has just succeeded, and otherwise keeps checking.
     pub(super) fn poll(&mut self, cx: &RoundContext<'_>) -> bool {
         if let Some(Ok(result)) = self.task.try_join_next() {
-            self.obstacle = result.err();
-            if self.obstacle.is_none() && !cx.nemesis.is_failing_over {
+            self.last_error = result.err();
+            if self.last_error.is_none() && !cx.scheduler.is_failing_over {
                 return true;
             }
         }
@@ -40,7 +40,7 @@ impl ConvergenceQuery {
 }
 
 async fn check(nodes: BTreeMap<String, Probe>, compares: bool) -> Result<(), String> {
-    tokio::time::sleep(GLANCE).await;
+    tokio::time::sleep(POLL_INTERVAL).await;
     for (name, node) in &nodes {
         let health = node.check_health(nodes.len() - 1, NODE_TIMEOUT).await;
         health.map_err(|error| format!("{name}: {error:#}"))?;
@@ -49,7 +49,7 @@ async fn check(nodes: BTreeMap<String, Probe>, compares: bool) -> Result<(), Str
     if !compares {
         return Ok(());
     }
-    quiesce(&nodes, Duration::ZERO, GLANCE).await?;
+    quiesce(&nodes, Duration::ZERO, POLL_INTERVAL).await?;
     compare_dependencies(&nodes).await
 }
 

@@ -1,4 +1,4 @@
-//! Runs scenarios. The nemesis treats each fault that a step starts like a planned one.
+//! Runs scenarios. The scheduler treats each fault that a step starts like a planned one.
 
 mod convergence;
 pub(super) mod live;
@@ -36,7 +36,7 @@ pub(super) struct Scenarios {
 /// What a round works on.
 struct RoundContext<'a> {
     cluster: &'a mut Cluster,
-    nemesis: &'a mut FaultScheduler,
+    scheduler: &'a mut FaultScheduler,
 }
 
 pub(super) struct ActiveScenario {
@@ -87,7 +87,7 @@ impl FaultScheduler {
     /// Takes all steps that are due. Scenarios overlap only in edited plans, and then take turns.
     pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
         let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
-        if scenario.advance(&mut RoundContext { cluster, nemesis: self }).await? {
+        if scenario.advance(&mut RoundContext { cluster, scheduler: self }).await? {
             return scenario.record_end(self);
         }
         self.scenarios.active.insert(number, scenario);
@@ -102,7 +102,7 @@ impl FaultScheduler {
         if scenario.completed == 0 || scenario.round.time_in_step() > scenario.fault.lasting / 3 {
             scenario.abandoned.push(format!("`lasting` ran out {}", scenario.round.position(self)));
         }
-        scenario.round.heal(&mut RoundContext { cluster, nemesis: self }).await?;
+        scenario.round.heal(&mut RoundContext { cluster, scheduler: self }).await?;
         scenario.record_end(self)
     }
 
@@ -125,7 +125,7 @@ impl FaultScheduler {
     }
 
     /// Returns the reason if `fault` was requested, but is not safe to inject yet.
-    fn delay(&self, fault: u64) -> Option<&str> {
+    fn wait_reason(&self, fault: u64) -> Option<&str> {
         self.waiting.get(&fault).map(|(_, why)| why.as_str())
     }
 }
@@ -147,7 +147,7 @@ impl ActiveScenario {
         Ok(!self.act.repeat)
     }
 
-    fn record_end(&self, nemesis: &FaultScheduler) -> Result<()> {
+    fn record_end(&self, scheduler: &FaultScheduler) -> Result<()> {
         let mut evidence = Evidence::default().with(ROUNDS_COMPLETED, self.completed);
         evidence.set_effective(self.completed > 0);
         if let Some(why) = self.abandoned.first() {
@@ -155,7 +155,7 @@ impl ActiveScenario {
             evidence.note(FaultWindow::REASON, why);
             evidence.note_unchecked(&format!("a round of the scenario {}: {why}", self.fault.act));
         }
-        nemesis.record_end_request(&self.fault)?;
-        nemesis.record_end(&self.fault, &evidence)
+        scheduler.record_end_request(&self.fault)?;
+        scheduler.record_end(&self.fault, &evidence)
     }
 }

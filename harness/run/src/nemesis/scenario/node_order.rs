@@ -6,7 +6,7 @@ use plan::fault::selector::Bindings;
 
 use super::RoundContext;
 
-/// Returns all nodes that lead. That of another shard may have been too slow for `query`, and must not count as a
+/// Returns all nodes that lead. The leader of another shard may have been too slow for `query`, and must not count as a
 /// new leader later.
 pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<String> {
     query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect()
@@ -19,7 +19,7 @@ pub(super) fn put_leader_first(
     cx: &RoundContext<'_>,
 ) -> Result<(), &'static str> {
     let leader = query.poll(cx.cluster, &bindings.order)?;
-    let held = cx.nemesis.held();
+    let held = cx.scheduler.held_nodes();
     let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
     let is_led_by_other = |node: &String| {
         !role(node).contains(&leader) && query.leaders.iter().any(|it| role(node).contains(it))

@@ -35,8 +35,8 @@ pub(super) enum RoundState {
 pub(super) struct ImpossibleStep(pub(super) String);
 
 impl From<ValidationError> for ImpossibleStep {
-    fn from(mistake: ValidationError) -> ImpossibleStep {
-        ImpossibleStep(mistake.message)
+    fn from(error: ValidationError) -> ImpossibleStep {
+        ImpossibleStep(error.message)
     }
 }
 
@@ -100,14 +100,14 @@ impl ScenarioRound {
         self.apply_due_faults(cx).await?;
         let act = self.act.clone();
         while let Some(step) = act.steps.get(self.step) {
-            match self.take(step, cx).await {
+            match self.take_step(step, cx).await {
                 Ok(true) => self.next_step(),
                 Ok(false) => return Ok(RoundState::Waiting),
                 Err(error) => {
                     let why: ImpossibleStep = error.downcast()?;
                     return Ok(RoundState::Abandoned(format!(
                         "{why} {}",
-                        self.position(cx.nemesis)
+                        self.position(cx.scheduler)
                     )));
                 }
             }
@@ -131,11 +131,11 @@ impl ScenarioRound {
         let is_cut_short = self.step < self.act.steps.len();
         while let Some(fault) = self.faults.pop() {
             if is_cut_short || fault.source.has_duration {
-                cx.nemesis.allow_no_effect(fault.planned.fault);
+                cx.scheduler.allow_no_effect(fault.planned.fault);
             }
-            cx.nemesis.end_action(cx.cluster, fault.planned.fault).await?;
+            cx.scheduler.end_fault(cx.cluster, fault.planned.fault).await?;
         }
-        cx.nemesis.scenarios.paused.send_modify(BTreeSet::clear);
+        cx.scheduler.scenarios.paused.send_modify(BTreeSet::clear);
         Ok(())
     }
 
@@ -144,8 +144,8 @@ impl ScenarioRound {
     }
 
     /// Describes how far the round has come.
-    pub(super) fn position(&self, nemesis: &FaultScheduler) -> String {
-        let delay = self.faults.iter().find_map(|it| nemesis.delay(it.planned.fault));
+    pub(super) fn position(&self, scheduler: &FaultScheduler) -> String {
+        let delay = self.faults.iter().find_map(|it| scheduler.wait_reason(it.planned.fault));
         let delay = delay.map_or_default(|why| format!(": {why}"));
         match self.act.steps.get(self.step) {
             _ if self.bindings.order.is_empty() => {
@@ -162,7 +162,7 @@ impl ScenarioRound {
 
     /// Chooses the nodes, once earlier faults have released them. Returns whether it has.
     fn bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
-        if !cx.nemesis.recovering.is_empty() || !cx.nemesis.claimed().is_empty() {
+        if !cx.scheduler.recovering.is_empty() || !cx.scheduler.claimed_nodes().is_empty() {
             return false;
         }
         let mut bindings = self.members(&self.act.steps, cx.cluster);
@@ -186,7 +186,7 @@ impl ScenarioRound {
     }
 
     /// Returns the bindings of `steps` around the current leader, or why `query` has found none yet.
-    pub(super) fn rebound(
+    pub(super) fn bindings_around_leader(
         &self,
         steps: &[ScenarioStep],
         query: &mut LeaderQuery,
@@ -206,7 +206,7 @@ impl ScenarioRound {
     }
 
     /// Works on `step`, and returns whether it is done.
-    pub(super) async fn take(
+    pub(super) async fn take_step(
         &mut self,
         step: &ScenarioStep,
         cx: &mut RoundContext<'_>,
@@ -231,11 +231,11 @@ impl ScenarioRound {
             }
             ScenarioStep::PauseClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
-                cx.nemesis.scenarios.paused.send_modify(|paused| paused.extend(nodes));
+                cx.scheduler.scenarios.paused.send_modify(|paused| paused.extend(nodes));
             }
             ScenarioStep::ResumeClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
-                cx.nemesis
+                cx.scheduler
                     .scenarios
                     .paused
                     .send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
@@ -243,9 +243,10 @@ impl ScenarioRound {
             ScenarioStep::Await(trigger) if self.has_happened(trigger, cx)? => self.listener = None,
             ScenarioStep::Await(_) => return self.keep_waiting(),
         }
-        // The nemesis delays a disk loss or membership change until it is safe. Later steps must not overtake it.
-        let is_delayed =
-            |it: &StepFault| it.step == self.step && cx.nemesis.delay(it.planned.fault).is_some();
+        // The scheduler delays a disk loss or membership change until it is safe. Later steps must not overtake it.
+        let is_delayed = |it: &StepFault| {
+            it.step == self.step && cx.scheduler.wait_reason(it.planned.fault).is_some()
+        };
         if self.faults.iter().any(is_delayed) { self.keep_waiting() } else { Ok(true) }
     }
 
@@ -274,7 +275,8 @@ impl ScenarioRound {
         }
         if *trigger == Trigger::Leader {
             let mut query = std::mem::take(&mut self.leader);
-            let bindings = self.rebound(&self.act.steps[self.step + 1..], &mut query, cx);
+            let bindings =
+                self.bindings_around_leader(&self.act.steps[self.step + 1..], &mut query, cx);
             self.leader = query;
             return Ok(bindings.map(|it| self.bindings = it).is_ok());
         }
@@ -286,7 +288,7 @@ impl ScenarioRound {
             }
             return Ok(true);
         }
-        Ok(!self.stopped.iter().any(|fault| cx.nemesis.recovering.contains_key(fault)))
+        Ok(!self.stopped.iter().any(|fault| cx.scheduler.recovering.contains_key(fault)))
     }
 
     /// Returns the acts that `source` will draw after so many other steps, without consuming random numbers.
@@ -316,13 +318,13 @@ impl ScenarioRound {
         if acts.is_empty()
             || acts
                 .iter()
-                .any(|new| self.faults.iter().any(|it| conflict(&it.planned.act, &new.act)))
+                .any(|new| self.faults.iter().any(|it| are_conflicting(&it.planned.act, &new.act)))
         {
             return Err(ImpossibleStep("no node was free".to_owned()));
         }
         for TimedAct { after, lasting, act } in acts {
             let (fault, spec) =
-                (cx.nemesis.number_step_fault(cx.cluster, self.number, self.step), self.entry);
+                (cx.scheduler.number_step_fault(cx.cluster, self.number, self.step), self.entry);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             let planned = PlannedFault {
                 fault,
@@ -335,10 +337,10 @@ impl ScenarioRound {
                 act,
             };
             if self.act.live_tags.is_some() {
-                cx.nemesis.set_label(fault, &source.label);
+                cx.scheduler.set_label(fault, &source.label);
             }
             if source.is_optional {
-                cx.nemesis.allow_no_effect(fault);
+                cx.scheduler.allow_no_effect(fault);
             }
             self.faults.push(StepFault {
                 step: self.step,
@@ -354,7 +356,7 @@ impl ScenarioRound {
     pub(super) async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
         for fault in
-            self.faults.iter_mut().filter(|it| cx.nemesis.delay(it.planned.fault).is_some())
+            self.faults.iter_mut().filter(|it| cx.scheduler.wait_reason(it.planned.fault).is_some())
         {
             fault.drawn_at = Instant::now();
         }
@@ -367,7 +369,7 @@ impl ScenarioRound {
         for fault in &mut self.faults {
             if !fault.has_begun && fault.drawn_at.elapsed() >= fault.planned.at {
                 fault.has_begun = true;
-                cx.nemesis.begin(cx.cluster, &fault.planned).await?;
+                cx.scheduler.begin(cx.cluster, &fault.planned).await?;
             }
         }
         Ok(())
@@ -380,7 +382,7 @@ impl ScenarioRound {
     ) -> Result<()> {
         while let Some(index) = self.faults.iter().position(&is_due) {
             let fault = self.faults.remove(index).planned.fault;
-            cx.nemesis.end_action(cx.cluster, fault).await?;
+            cx.scheduler.end_fault(cx.cluster, fault).await?;
             self.stopped.push(fault);
         }
         Ok(())
@@ -388,7 +390,7 @@ impl ScenarioRound {
 }
 
 /// Whether both faults need control of the same process.
-pub(super) fn conflict(one: &Act, other: &Act) -> bool {
+pub(super) fn are_conflicting(one: &Act, other: &Act) -> bool {
     let can_share = one.has(FaultTag::SharesNodes) && other.has(FaultTag::SharesNodes);
     !can_share && one.holds().iter().any(|node| other.holds().contains(node))
 }

@@ -64,7 +64,7 @@ impl Listener {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
                 let countdown =
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
-                cx.nemesis.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
+                cx.scheduler.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
                 let deadline = at_most.and_then(|it| Instant::now().checked_add(it));
                 Listener::Operations { countdown, count: *count, deadline }
             }
@@ -95,7 +95,7 @@ impl Listener {
                 if is_late && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let gap = format!("a scenario's full wait for {count} operations: {cause}");
-                    cx.nemesis.recorder.gap(checker::Gap::scope(&gap))?;
+                    cx.scheduler.recorder.gap(checker::Gap::scope(&gap))?;
                 }
                 is_late || remaining == 0
             }

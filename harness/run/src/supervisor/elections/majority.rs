@@ -14,23 +14,23 @@ use crate::nemesis::FaultScheduler;
 pub(super) fn connected_majority(
     group: &NodeGroup,
     cluster: &mut Cluster,
-    nemesis: &FaultScheduler,
+    scheduler: &FaultScheduler,
 ) -> Option<Vec<String>> {
-    if !nemesis.acts().all(is_clean_outage) {
+    if !scheduler.acts().all(is_clean_outage) {
         return None;
     }
     let members: Vec<_> = cluster.probes().into_keys().collect();
-    let held = nemesis.held();
+    let held = scheduler.held_nodes();
     let mut running = members.clone();
     running.retain(|it| cluster.is_running(it) && !held.contains(it));
     let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
     let links = &*cluster.links();
     let mut side = majority_side(&voters, &running, |one, other| links.connects(one, other))?;
     // An election may need another role, such as a lock service.
-    let is_able = others.iter().all(|it| side.contains(it))
-        && nemesis.restarting().all(|it| !side.contains(&it));
+    let can_elect = others.iter().all(|it| side.contains(it))
+        && scheduler.restarting_nodes().all(|it| !side.contains(&it));
     side.retain(|it| group.contains(it));
-    is_able.then_some(side)
+    can_elect.then_some(side)
 }
 
 /// Whether `act` only stops processes, or blocks links in both directions and on all ports.

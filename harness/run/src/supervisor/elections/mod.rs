@@ -29,10 +29,10 @@ pub(crate) struct ElectionWatch {
     recorder: Recorder,
     deadline: Option<Duration>,
     /// For how long several leaders are tolerated without a deadline.
-    rivalry_max: Duration,
+    multiple_leaders_max: Duration,
     /// The groups that have had a leader. Others may need none, or have a broken check.
     led_groups: BTreeSet<String>,
-    /// By the name of the group.
+    /// The open suspicions, by the name of the group.
     suspicions: BTreeMap<String, Suspicion>,
     has_missed_deadline: bool,
 }
@@ -42,7 +42,7 @@ impl ElectionWatch {
         ElectionWatch {
             recorder,
             deadline: suite.election_deadline(),
-            rivalry_max: suite.recovery_timeout(),
+            multiple_leaders_max: suite.recovery_timeout(),
             led_groups: BTreeSet::new(),
             suspicions: BTreeMap::new(),
             has_missed_deadline: false,
@@ -50,13 +50,13 @@ impl ElectionWatch {
     }
 
     /// Does the periodic work, without waiting for any node.
-    pub(crate) fn poll(&mut self, cluster: &mut Cluster, nemesis: &FaultScheduler) -> Result<()> {
+    pub(crate) fn poll(&mut self, cluster: &mut Cluster, scheduler: &FaultScheduler) -> Result<()> {
         if !cluster.watches_leaders() {
             return Ok(());
         }
         let groups = cluster.groups.clone();
         for group in &*groups {
-            let majority = connected_majority(group, cluster, nemesis).unwrap_or_default();
+            let majority = connected_majority(group, cluster, scheduler).unwrap_or_default();
             let mut leaders: Vec<_> = cluster.last_known_leaders().cloned().collect();
             if leaders.iter().any(|it| group.contains(it)) {
                 self.led_groups.insert(group.name.clone());
@@ -91,8 +91,9 @@ impl ElectionWatch {
     /// Whether the end of a run, which has been due for `waited`, must wait for a majority to settle on one leader.
     pub(crate) fn is_settling(&self, waited: Duration) -> bool {
         // Time that the machine has lost does not count against rivals.
-        let awaits_demotion =
-            self.deadline.is_none() && !self.has_missed_deadline && waited < self.rivalry_max * 2;
+        let awaits_demotion = self.deadline.is_none()
+            && !self.has_missed_deadline
+            && waited < self.multiple_leaders_max * 2;
         self.is_pending() && (awaits_demotion || self.may_wait(waited))
     }
 
@@ -132,7 +133,7 @@ impl ElectionWatch {
     }
 
     fn is_overdue(&self, suspicion: &Suspicion) -> bool {
-        suspicion.longest > self.deadline.unwrap_or(self.rivalry_max)
+        suspicion.longest > self.deadline.unwrap_or(self.multiple_leaders_max)
     }
 
     fn record(&self, suspicion: &Suspicion) -> Result<()> {

@@ -94,9 +94,9 @@ impl Suspicion {
     pub(super) fn poll(&mut self, cluster: &Cluster, leaders: &[String]) {
         self.advance_to(Instant::now());
         let lost = self.lost.get_or_insert_with(|| LostTime::start(cluster));
-        if let Some(Ok(standings)) = self.query.try_join_next() {
+        if let Some(Ok(roles)) = self.query.try_join_next() {
             let lost = lost.total(cluster);
-            self.observe(&standings, Instant::now(), lost);
+            self.observe(&roles, Instant::now(), lost);
         } else {
             self.follow_journal(leaders);
         }
@@ -148,19 +148,19 @@ impl Suspicion {
         }
     }
 
-    fn observe(&mut self, standings: &ReportedRoles, now: Instant, lost: Duration) {
+    fn observe(&mut self, roles: &ReportedRoles, now: Instant, lost: Duration) {
         if self.state == State::Verifying {
             self.state = State::Verified;
         }
-        if standings.len() < self.majority.len() {
+        if roles.len() < self.majority.len() {
             self.lost_before = None;
             return;
         }
-        let leaders = standings.keys().filter(|it| standings[*it].leads).cloned().collect_vec();
+        let leaders = roles.keys().filter(|it| roles[*it].leads).cloned().collect_vec();
         if self.is_acceptable(&leaders) {
             return;
         }
-        if leaders.len() > 1 && leaders.iter().map(|it| &standings[it].group).all_unique() {
+        if leaders.len() > 1 && leaders.iter().map(|it| &roles[it].group).all_unique() {
             self.state = State::SeparateShards(leaders);
         } else {
             self.confirm(leaders, now, lost);
@@ -221,9 +221,9 @@ mod tests {
             (60_500, 2, 240, 3260),
             (61_000, 2, 540, 0),
         ] {
-            let standings = nodes().into_iter().take(answers).map(|it| (it, Leadership::default()));
+            let roles = nodes().into_iter().take(answers).map(|it| (it, Leadership::default()));
             let lost = Duration::from_millis(lost_ms);
-            suspicion.observe(&standings.collect(), start + Duration::from_millis(now_ms), lost);
+            suspicion.observe(&roles.collect(), start + Duration::from_millis(now_ms), lost);
             assert_eq!(suspicion.confirmed_for.as_millis(), confirmed_ms, "at {now_ms} ms");
         }
     }
@@ -237,8 +237,8 @@ mod tests {
         for (index, answer) in (0..).zip(answers) {
             let leaders = answer.chars().map(String::from).collect_vec();
             let standing = |it| Leadership { leads: leaders.contains(it), ..Leadership::default() };
-            let standings = majority.iter().map(|it| (it.clone(), standing(it))).collect();
-            suspicion.observe(&standings, start + QUERY_PAUSE * index, Duration::ZERO);
+            let roles = majority.iter().map(|it| (it.clone(), standing(it))).collect();
+            suspicion.observe(&roles, start + QUERY_PAUSE * index, Duration::ZERO);
             if !suspicion.continues_with(&majority, &leaders) {
                 return (suspicion, false);
             }
@@ -289,9 +289,9 @@ mod tests {
                 group: it.into(),
                 ..Leadership::default()
             });
-            let standings = nodes().into_iter().zip(leaders).collect();
+            let roles = nodes().into_iter().zip(leaders).collect();
             let mut suspicion = Suspicion::new(nodes(), true);
-            suspicion.observe(&standings, Instant::now(), Duration::ZERO);
+            suspicion.observe(&roles, Instant::now(), Duration::ZERO);
             assert_eq!(suspicion.has_separate_shards(), are_separate);
         }
     }

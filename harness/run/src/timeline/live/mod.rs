@@ -1,8 +1,8 @@
 //! A cluster that stays up: the run's faults phase lasts until a client on its control socket ends it.
 //!
 //! ```text
-//! schism ctl -Request-> server -Call-> LiveScenario -> the round of a scenario -> nemesis
-//!                                   -> queries, which change nothing
+//! schism ctl -ControlRequest-> server -ControlCall-> LiveScenario -> ScenarioRound -> FaultScheduler
+//!                                                 -> queries, which change nothing
 //! ```
 
 mod queries;
@@ -44,7 +44,7 @@ impl<'s> Controller<'s> {
         supervisor: &mut Supervisor<'_>,
         interval: Duration,
     ) -> Result<bool> {
-        self.scenario.advance(&mut supervisor.cluster, &mut supervisor.nemesis).await?;
+        self.scenario.advance(&mut supervisor.cluster, &mut supervisor.scheduler).await?;
         while self.tasks.try_join_next().is_some() {}
         let interval = self.scenario.poll_interval(interval);
         let Ok(Some(ControlCall { request, responder })) =
@@ -56,7 +56,8 @@ impl<'s> Controller<'s> {
             ControlRequest::Attach => responder.send(queries::attachment(self.session, supervisor)),
             ControlRequest::Status => {
                 supervisor.record_crashes()?;
-                let status = queries::status(supervisor, self.scenario.faults(&supervisor.nemesis));
+                let status =
+                    queries::status(supervisor, self.scenario.faults(&supervisor.scheduler));
                 self.tasks.spawn(async move { responder.send(Ok(status.await)) });
             }
             ControlRequest::Show { key } => {
@@ -73,7 +74,7 @@ impl<'s> Controller<'s> {
                     supervisor.run.recorder.gap(Reason::CommandFailed.because(&reason))?;
                 }
                 supervisor.run.progress.set_hidden(false);
-                self.scenario.finish(&mut supervisor.cluster, &mut supervisor.nemesis).await?;
+                self.scenario.finish(&mut supervisor.cluster, &mut supervisor.scheduler).await?;
                 return Ok(false);
             }
         }

@@ -88,8 +88,8 @@ fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static
         Some("restarting")
     } else if supervisor.cluster.is_spare(node) {
         Some("spare")
-    } else if supervisor.nemesis.crashed_nodes.contains(node)
-        && !supervisor.nemesis.held().contains(node)
+    } else if supervisor.scheduler.crashed_nodes.contains(node)
+        && !supervisor.scheduler.held_nodes().contains(node)
     {
         Some("crashed")
     } else {

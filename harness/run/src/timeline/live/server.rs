@@ -7,7 +7,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::nemesis::control::{
     CallError, ControlCall, ControlRequest, PROTOCOL_VERSION, Responder,
 };
@@ -28,7 +28,7 @@ pub(super) fn listen(
             match listener.accept().await {
                 Ok((stream, _)) => connections.spawn(serve(stream, sender.clone())),
                 // File descriptors may be available again later.
-                Err(_) => tokio::time::sleep(GLANCE).await,
+                Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
             }
             while connections.try_join_next().is_some() {}
         }

@@ -43,7 +43,7 @@ impl LiveScenario {
             Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) => {
                 self.await_leader(trigger, call, cx)?
             }
-            Trigger::Recovery => super::faults::recovery(&self.round.stopped, cx)?,
+            Trigger::Recovery => super::faults::poll_recovery(&self.round.stopped, cx)?,
             _ => {
                 if call.listener.is_none() {
                     call.listener = self.start_listener(trigger, &call.step, cx)?;
@@ -135,9 +135,9 @@ fn poll(listener: &mut Listener, cx: &mut RoundContext<'_>) -> Result<CallState>
     if listener.has_fired(cx)? {
         return Ok(CallState::Done);
     }
-    let obstacle =
-        if let Listener::Convergence(it) = listener { it.obstacle.clone() } else { None };
-    Ok(CallState::Waiting(obstacle.unwrap_or_else(|| "the event has not occurred".to_owned())))
+    let last_error =
+        if let Listener::Convergence(it) = listener { it.last_error.clone() } else { None };
+    Ok(CallState::Waiting(last_error.unwrap_or_else(|| "the event has not occurred".to_owned())))
 }
 
 fn log_file(cluster: &Cluster, node: &str) -> PathBuf {

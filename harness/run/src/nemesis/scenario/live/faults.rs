@@ -15,15 +15,15 @@ use crate::nemesis::control::CallError::{Failed, Refused};
 use crate::nemesis::control::{ALL_FAULTS, ControlAnswer};
 use crate::nemesis::fault::FaultProgress;
 use crate::nemesis::scenario::RoundContext;
-use crate::nemesis::scenario::round::{StepFault, conflict};
+use crate::nemesis::scenario::round::{StepFault, are_conflicting};
 use crate::nemesis::{ActiveFault, FaultScheduler};
 
 type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
 impl LiveScenario {
     /// Describes the active faults.
-    pub(crate) fn faults(&self, nemesis: &FaultScheduler) -> ControlAnswer {
-        self.describe("", &|_| true, nemesis)
+    pub(crate) fn faults(&self, scheduler: &FaultScheduler) -> ControlAnswer {
+        self.describe("", &|_| true, scheduler)
     }
 
     pub(super) async fn start(
@@ -33,7 +33,7 @@ impl LiveScenario {
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
-        let mut fault = self.labelled(fault)?;
+        let mut fault = self.with_unique_label(fault)?;
         let bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
         fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
         let steps = [&self.round.act.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
@@ -41,18 +41,18 @@ impl LiveScenario {
         // A `sleep` and perhaps an `await: leader` will precede the step.
         let steps_before = 1 + usize::from(fresh.is_some());
         for act in self.round.preview(&fault, &bindings, steps_before, &cx.cluster.plan.suite)? {
-            self.admit(&act, cx)?;
+            self.check_allowed(&act, cx)?;
             let planned = PlannedFault { act, ..cx.cluster.plan.faults[0].clone() };
-            if let Some(reason) = cx.nemesis.reason_to_wait(cx.cluster, &planned).await {
+            if let Some(reason) = cx.scheduler.reason_to_wait(cx.cluster, &planned).await {
                 return Ok(CallState::Waiting(reason));
             }
-            let bound = cx.nemesis.bind(cx.cluster, &planned).await;
+            let bound = cx.scheduler.bind(cx.cluster, &planned).await;
             bound.map_err(|error| Refused(format!("{error:#}")))?;
         }
         self.record_pause();
         self.rebind(fresh);
         let earlier = self.numbers(&|_| true);
-        self.take(ScenarioStep::Start(fault), cx).await?;
+        self.take_step(ScenarioStep::Start(fault), cx).await?;
         call.faults = Some(self.numbers(&|it| !earlier.contains(&it.planned.fault)));
         self.await_effect(call, cx)
     }
@@ -64,22 +64,22 @@ impl LiveScenario {
         cx: &RoundContext<'_>,
     ) -> Result<CallState> {
         let faults = call.faults.as_deref().unwrap_or_default();
-        if let Some(reason) = faults.iter().find_map(|it| cx.nemesis.delay(*it)) {
+        if let Some(reason) = faults.iter().find_map(|it| cx.scheduler.wait_reason(*it)) {
             return Ok(CallState::Waiting(reason.to_owned()));
         }
         if call.answer.text.is_empty() {
-            call.answer = self.describe("", &|it| faults.contains(&it.planned.fault), cx.nemesis);
+            call.answer = self.describe("", &|it| faults.contains(&it.planned.fault), cx.scheduler);
         }
         for fault in faults.iter().filter(|_| call.waits) {
             let is_unfinished =
-                progress(*fault, cx.nemesis).is_some_and(|it| it != FaultProgress::Active);
-            if is_unfinished || cx.nemesis.recovering.contains_key(fault) {
+                progress(*fault, cx.scheduler).is_some_and(|it| it != FaultProgress::Active);
+            if is_unfinished || cx.scheduler.recovering.contains_key(fault) {
                 return Ok(CallState::Waiting(format!(
                     "{} is still in progress",
                     call.answer.text
                 )));
             }
-            if let Some(evidence) = cx.nemesis.ineffective.get(fault) {
+            if let Some(evidence) = cx.scheduler.ineffective.get(fault) {
                 bail!(Failed(format!("{} had no effect: {}", call.answer.text, json!(evidence))));
             }
         }
@@ -94,9 +94,9 @@ impl LiveScenario {
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
         if call.faults.is_none() {
-            let labels = self.select(pattern, cx.nemesis)?;
+            let labels = self.select(pattern, cx.scheduler)?;
             let is_selected = |it: &StepFault| labels.contains(&it.source.label);
-            call.answer = self.describe("healed ", &is_selected, cx.nemesis);
+            call.answer = self.describe("healed ", &is_selected, cx.scheduler);
             call.faults = Some(self.numbers(&is_selected));
             if !labels.is_empty() {
                 self.record_pause();
@@ -107,22 +107,23 @@ impl LiveScenario {
             return Ok(CallState::Done);
         }
         let own = call.faults.as_deref().unwrap_or_default();
-        let state = recovery(if pattern == ALL_FAULTS { &self.round.stopped } else { own }, cx)?;
+        let state =
+            poll_recovery(if pattern == ALL_FAULTS { &self.round.stopped } else { own }, cx)?;
         if let CallState::Done = state {
             for (index, fault) in own.iter().enumerate() {
                 call.answer.json["faults"][index]["took_effect"] =
-                    json!(!cx.nemesis.ineffective.contains_key(fault));
+                    json!(!cx.scheduler.ineffective.contains_key(fault));
             }
-            if !own.is_empty() && cx.nemesis.recovering.is_empty() {
+            if !own.is_empty() && cx.scheduler.recovering.is_empty() {
                 self.record_wait(Trigger::Recovery, call.arrived);
             }
         }
         Ok(state)
     }
 
-    fn select(&self, pattern: &str, nemesis: &FaultScheduler) -> Result<Vec<String>> {
+    fn select(&self, pattern: &str, scheduler: &FaultScheduler) -> Result<Vec<String>> {
         let labels = self.labels(&|fault| {
-            let act = injected(fault, nemesis);
+            let act = injected(fault, scheduler);
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
                 || act.kind() == pattern
                 // Every node is on some side of a partition.
@@ -146,7 +147,7 @@ impl LiveScenario {
         cx: &mut RoundContext<'_>,
     ) -> Result<()> {
         for label in labels.iter().rev() {
-            self.take(ScenarioStep::Stop(label.clone()), cx).await?;
+            self.take_step(ScenarioStep::Stop(label.clone()), cx).await?;
         }
         Ok(())
     }
@@ -156,8 +157,8 @@ impl LiveScenario {
         let open = self.labels(&|it| {
             let fault = it.planned.fault;
             !it.has_begun
-                || cx.nemesis.delay(fault).is_some()
-                || progress(fault, cx.nemesis).is_some_and(|it| it != FaultProgress::Complete)
+                || cx.scheduler.wait_reason(fault).is_some()
+                || progress(fault, cx.scheduler).is_some_and(|it| it != FaultProgress::Complete)
         });
         let completed = self.labels(&|it| !open.contains(&it.source.label));
         if !completed.is_empty() {
@@ -166,7 +167,7 @@ impl LiveScenario {
         self.stop(&completed, cx).await
     }
 
-    /// Cancels the faults of an abandoned call that the nemesis has not injected yet.
+    /// Cancels the faults of an abandoned call that the scheduler has not injected yet.
     pub(super) async fn withdraw(
         &mut self,
         call: &OpenCall,
@@ -174,13 +175,14 @@ impl LiveScenario {
     ) -> Result<()> {
         let faults = call.faults.as_deref().unwrap_or_default();
         let delayed = self.labels(&|it| {
-            faults.contains(&it.planned.fault) && cx.nemesis.delay(it.planned.fault).is_some()
+            faults.contains(&it.planned.fault)
+                && cx.scheduler.wait_reason(it.planned.fault).is_some()
         });
         self.stop(&delayed, cx).await
     }
 
     /// Returns `fault` with a label that no active fault has.
-    fn labelled(&self, fault: &FaultStep) -> Result<FaultStep> {
+    fn with_unique_label(&self, fault: &FaultStep) -> Result<FaultStep> {
         let mut fault = fault.clone();
         if fault.label == fault.spec.kind() {
             fault.set_label(format!("{}-{}", fault.label, self.started().count() + 1));
@@ -192,7 +194,7 @@ impl LiveScenario {
     }
 
     /// Refuses what the validation of a plan would, and a fault whose nodes are not available.
-    fn admit(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
+    fn check_allowed(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
         act.validate(&cx.cluster.plan.suite, &[])?;
         cx.cluster.links().check_support(act).map_err(|error| Refused(format!("{error:#}")))?;
         for tag in
@@ -200,7 +202,7 @@ impl LiveScenario {
         {
             self.require_prepared(tag)?;
         }
-        let skews = cx.nemesis.acts().filter(|it| it.has(FaultTag::SkewsClock));
+        let skews = cx.scheduler.acts().filter(|it| it.has(FaultTag::SkewsClock));
         if act.has(FaultTag::SkewsClock)
             && skews.filter(|it| it.nodes == act.nodes).count() >= SKEWS_MAX
         {
@@ -218,7 +220,7 @@ impl LiveScenario {
             let mut holders =
                 self.round.faults.iter().filter(|it| it.planned.act.holds().contains(node));
             let is_in_the_way = |it: &&StepFault| {
-                conflict(&it.planned.act, act) || it.planned.act.kind() == act.kind()
+                are_conflicting(&it.planned.act, act) || it.planned.act.kind() == act.kind()
             };
             if let Some(StepFault { source, .. }) = holders.find(is_in_the_way) {
                 bail!(Refused(format!("{} already affects {node}; heal that first", source.label)));
@@ -264,12 +266,12 @@ impl LiveScenario {
         &self,
         prefix: &str,
         filter: Filter<'_>,
-        nemesis: &FaultScheduler,
+        scheduler: &FaultScheduler,
     ) -> ControlAnswer {
         let mut lines = Vec::new();
         let mut faults = Vec::new();
         for fault in self.round.faults.iter().filter(|it| filter(it)) {
-            let act = injected(fault, nemesis);
+            let act = injected(fault, scheduler);
             let label = &fault.source.label;
             lines.push(format!("{prefix}{label}: {act}"));
             faults.push(json!({
@@ -283,19 +285,19 @@ impl LiveScenario {
     }
 }
 
-fn progress(fault: u64, nemesis: &FaultScheduler) -> Option<FaultProgress> {
-    nemesis.active.get(&fault).map(|it| it.action.progress())
+fn progress(fault: u64, scheduler: &FaultScheduler) -> Option<FaultProgress> {
+    scheduler.active.get(&fault).map(|it| it.nemesis.progress())
 }
 
-/// Returns the act with the nodes that the nemesis has chosen among its candidates.
-fn injected<'a>(fault: &'a StepFault, nemesis: &'a FaultScheduler) -> &'a Act {
-    nemesis.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.fault.act)
+/// Returns the act with the nodes that the scheduler has chosen among its candidates.
+fn injected<'a>(fault: &'a StepFault, scheduler: &'a FaultScheduler) -> &'a Act {
+    scheduler.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.fault.act)
 }
 
 /// Waits for the nodes of the stopped `faults`. A cluster with a crashed node has not recovered.
-pub(super) fn recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<CallState> {
+pub(super) fn poll_recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<CallState> {
     if let Some(ActiveFault { fault, .. }) =
-        faults.iter().find_map(|it| cx.nemesis.recovering.get(it))
+        faults.iter().find_map(|it| cx.scheduler.recovering.get(it))
     {
         let kind = fault.act.kind();
         return Ok(CallState::Waiting(format!(
@@ -303,7 +305,7 @@ pub(super) fn recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<Call
             fault.act
         )));
     }
-    if let Some(node) = cx.nemesis.crashed_nodes.iter().find(|it| !cx.cluster.is_running(it)) {
+    if let Some(node) = cx.scheduler.crashed_nodes.iter().find(|it| !cx.cluster.is_running(it)) {
         if cx.cluster.is_running_or_restarting(node) {
             return Ok(CallState::Waiting(format!("{node} has yet to restart")));
         }

@@ -117,9 +117,9 @@ impl LiveScenario {
     pub(crate) async fn advance(
         &mut self,
         cluster: &mut Cluster,
-        nemesis: &mut FaultScheduler,
+        scheduler: &mut FaultScheduler,
     ) -> Result<()> {
-        let cx = &mut RoundContext { cluster, nemesis };
+        let cx = &mut RoundContext { cluster, scheduler };
         if !self.round.faults.is_empty() {
             self.last_active = Instant::now();
         }
@@ -130,7 +130,7 @@ impl LiveScenario {
                 self.withdraw(&call, cx).await?;
                 continue;
             }
-            match self.work_on(&mut call, cx).await {
+            match self.advance_call(&mut call, cx).await {
                 Ok(CallState::Done) => call.responder.send(Ok(call.answer)),
                 Ok(CallState::Waiting(reason)) if call.arrived.elapsed() > call.timeout => {
                     self.withdraw(&call, cx).await?;
@@ -148,11 +148,11 @@ impl LiveScenario {
     pub(crate) async fn finish(
         &mut self,
         cluster: &mut Cluster,
-        nemesis: &mut FaultScheduler,
+        scheduler: &mut FaultScheduler,
     ) -> Result<()> {
         self.record_pause();
         // A fault with a duration would otherwise run its course in a repetition.
-        let cx = &mut RoundContext { cluster, nemesis };
+        let cx = &mut RoundContext { cluster, scheduler };
         self.stop(&self.labels(&|_| true), cx).await?;
         self.round.heal(cx).await
     }
@@ -164,7 +164,7 @@ impl LiveScenario {
         LiveRecording { steps: std::mem::take(self.round.steps_mut()), awaited: self.awaited }
     }
 
-    async fn work_on(
+    async fn advance_call(
         &mut self,
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
@@ -194,7 +194,7 @@ impl LiveScenario {
         }
         self.record_pause();
         self.rebind(fresh);
-        self.take(step, cx).await.map(|()| CallState::Done)
+        self.take_step(step, cx).await.map(|()| CallState::Done)
     }
 
     /// Looks for the leader if the step names it, or if a later `await new-leader` must know who led before it.
@@ -208,7 +208,11 @@ impl LiveScenario {
         }
         let may_find_leader =
             !call.leader.has_been_answered || call.arrived.elapsed() < BASELINE_TIMEOUT;
-        match self.round.rebound(std::slice::from_ref(&call.step), &mut call.leader, cx) {
+        match self.round.bindings_around_leader(
+            std::slice::from_ref(&call.step),
+            &mut call.leader,
+            cx,
+        ) {
             Ok(bindings) => Binding::Fresh(bindings),
             Err(reason) if is_needed || may_find_leader => Binding::Waiting(reason),
             Err(_) => Binding::Unchanged,
@@ -224,10 +228,10 @@ impl LiveScenario {
     }
 
     /// Appends a step that does not wait, and lets the round take it.
-    async fn take(&mut self, step: ScenarioStep, cx: &mut RoundContext<'_>) -> Result<()> {
+    async fn take_step(&mut self, step: ScenarioStep, cx: &mut RoundContext<'_>) -> Result<()> {
         self.note_log_offsets(cx.cluster);
         self.round.steps_mut().push(step.clone());
-        self.round.take(&step, cx).await?;
+        self.round.take_step(&step, cx).await?;
         self.round.next_step();
         Ok(())
     }
