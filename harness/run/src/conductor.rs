@@ -15,12 +15,10 @@ use crate::history::log_patterns::search_logs;
 use crate::probes::probe_service;
 use crate::quiesce::await_quiescence;
 use crate::quiesce::slow_start::await_answers;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::crash_loops::await_stable_nodes;
-use crate::supervisor::leader_changes::LeaderChanges;
-use crate::supervisor::machine_load::MachineLoad;
-use crate::supervisor::ready_nodes::await_ready_nodes;
-use crate::supervisor::{Supervisor, assertions, idle_replicas};
+use crate::supervisor::{
+    LeaderChanges, MachineLoad, RunContext, Supervisor, assertions, await_ready_nodes,
+    await_stable_nodes, idle_replicas,
+};
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
 
@@ -34,6 +32,7 @@ pub struct Conductor<'r> {
 }
 
 impl<'r> Conductor<'r> {
+    /// Takes over a `cluster` that serves clients.
     pub fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
         Conductor {
             supervisor: Supervisor::new(run, cluster),
@@ -43,20 +42,16 @@ impl<'r> Conductor<'r> {
         }
     }
 
+    /// Runs all phases, from the setup of the workloads to the final probes.
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
         let Conductor { supervisor, machine, leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
         if plan.suite.cluster.settles() {
             supervisor.cluster.settle_disks().await?;
         }
-        containers.not_checked.iter().try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
-        supervisor
-            .cluster
-            .target
-            .info
-            .not_checked
-            .iter()
-            .try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
+        containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
+        let target = &supervisor.cluster.target;
+        target.info.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process();
         supervisor.cluster.supervising(clients.await_connectable()).await??;
@@ -78,10 +73,8 @@ impl<'r> Conductor<'r> {
         let mut target = await_quiescence(supervisor, &mut timer).await?;
 
         containers.await_self_driven(supervisor).await?;
-        invoke_serially(supervisor, "checks", |it| {
-            it.hooks().map_or_default(RunHooks::final_checks)
-        })
-        .await?;
+        let final_checks = |it: &dyn Workload| it.hooks().map_or_default(RunHooks::final_checks);
+        invoke_serially(supervisor, "checks", final_checks).await?;
         containers.record_gaps(supervisor)?;
         let is_quiescent = loop {
             let Some(state) = target else { break false };
@@ -92,9 +85,7 @@ impl<'r> Conductor<'r> {
         };
 
         if !plan.suite.expects_recovery() {
-            recorder.gap(checker::Gap::scope(
-                "whether the cluster recovers (`expect-recovery: false`)",
-            ))?;
+            recorder.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
         } else if is_quiescent && !containers.has_load_ended(supervisor) {
             probe_service(supervisor, &timer, &generators).await?;
         }
@@ -140,9 +131,8 @@ impl<'r> Conductor<'r> {
 
     fn record_log_matches(&self) -> Result<()> {
         let Supervisor { run, cluster, .. } = &self.supervisor;
-        search_logs(cluster, run.directory, &mut |mut event| {
-            Ok(run.recorder.record(&mut event)?)
-        })?;
+        let mut record = |mut event| Ok(run.recorder.record(&mut event)?);
+        search_logs(cluster, run.directory, &mut record)?;
         Ok(())
     }
 }

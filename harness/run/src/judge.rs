@@ -5,13 +5,15 @@ use std::path::Path;
 use checker::notes::{
     Assertions, CommandExit, CrashState, FinalReadsBegin, FinalReadsEnd, RunNote as _,
 };
-use checker::{Budget, Checker, Finding, History, Reason};
+use checker::{Budget, Checker, Finding, History, Reason, Verdict};
 use plan::{Plan, checkable_promises, configuration};
+use results::known::find_hidden_anomalies;
 use workloads::CheckerCommand;
 
 use crate::clients::local_reads;
 use crate::evidence;
 use crate::final_reads::unconfirmed::withdraw_unconfirmed_losses;
+use crate::full_disk::withdraw_failed_commands;
 pub use crate::history::notes::read_history;
 
 /// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
@@ -31,20 +33,14 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
     let checkers = checkable_promises(&suite, budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &checkers, &mut findings);
-    super::full_disk::withdraw_failed_commands(history, &mut findings);
+    withdraw_failed_commands(history, &mut findings);
     // Assertions are reported exactly if a node recorded some, which the plan cannot tell.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
     findings.extend(history.has_note::<Assertions>().then_some(assertions));
     findings.extend(checker::CorruptValues::violation(history));
     findings.extend(checker::MalformedNotes::find(history));
-    results::known::find_hidden_anomalies(
-        &plan.suite.known_failures,
-        &checkers,
-        history,
-        budget,
-        &mut findings,
-    );
+    find_hidden_anomalies(&plan.suite.known_failures, &checkers, history, budget, &mut findings);
     if history.has_note::<CrashState>() {
         // An exit on a crash state is a failed recovery, which "no node exited" would contradict.
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
@@ -54,7 +50,7 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         let has_command = history.has_note::<CommandExit>();
         let names = [checker::Crashes.name(), checker::Assertions::default().name()];
         findings.retain(|it| {
-            it.verdict() != checker::Verdict::Valid || has_command && names.contains(&&*it.checker)
+            it.verdict() != Verdict::Valid || has_command && names.contains(&&*it.checker)
         });
     }
     findings.extend(unfinished_reads(history));

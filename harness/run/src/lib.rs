@@ -39,11 +39,12 @@ pub mod quiesce;
 pub mod supervisor;
 pub mod timeline;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use cluster::quiescence::quiesce;
-use cluster::space::DiskFull;
+
 use cluster::{Cluster, marks};
 use plan::Plan;
 use plan::targets::Capability;
@@ -58,7 +59,7 @@ use crate::history::clock::RunClock;
 use crate::history::recorder::Recorder;
 use crate::nemesis::control::LiveSession;
 use crate::progress::ProgressDisplay;
-use crate::supervisor::context::RunContext;
+use crate::supervisor::{Captures, RunContext};
 use crate::timeline::container_workloads::ContainerWorkloads;
 
 /// Interval between two polls of the cluster while a phase waits.
@@ -66,23 +67,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The user gets a note if the nodes leave at least this much data on the disk.
 const LARGE_MEGABYTES: u64 = 100;
 
-/// Executes `plan`, and leaves its history and logs in `directory`.
-pub async fn run(plan: &Plan, directory: &RunDirectory, progress: &ProgressDisplay) -> Result<()> {
-    run_with(plan, directory, progress, None).await
-}
-
-/// Executes `plan`. With a `session`, the steps of its scenario arrive on a socket.
-pub(crate) async fn run_with(
-    plan: &Plan,
-    directory: &RunDirectory,
-    progress: &ProgressDisplay,
-    session: Option<&LiveSession>,
-) -> Result<()> {
-    let result = launch_and_run(plan, directory, progress, session).await;
-    result.map_err(|error| DiskFull::behind(&error, directory.path()).map_or(error, Into::into))
-}
-
-async fn launch_and_run(
+/// Executes `plan`, and leaves its history and logs in `directory`. With a `session`, the steps of its
+/// scenario arrive on a socket.
+async fn execute(
     plan: &Plan,
     directory: &RunDirectory,
     progress: &ProgressDisplay,
@@ -91,7 +78,7 @@ async fn launch_and_run(
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
     let journal = start_journal(plan, directory, &mut cluster)?;
-    let captures = supervisor::captures::Captures::start(&mut cluster, directory)?;
+    let captures = Captures::start(&mut cluster, directory)?;
     cluster.launch().await?;
     let agents = cluster.agents();
     let result = tokio::select! {
@@ -104,20 +91,20 @@ async fn launch_and_run(
     if result.is_err()
         && let Err(error) = lost_host::end_history(&agents, progress)
     {
-        progress.warn(&format!("{error:#}"));
+        ProgressDisplay::warn(&format!("{error:#}"));
     }
     result
 }
 
+/// Creates the journal of node events in `directory`, and makes `cluster` record to it.
 pub fn start_journal(
     plan: &Plan,
     directory: &RunDirectory,
     cluster: &mut Cluster,
 ) -> Result<Journal> {
-    let journal =
-        Journal::create(directory, &[plan.suite.node_names(), plan.suite.support_names()].concat());
-    let journal =
-        journal.with_context(|| format!("failed to create {}", directory.events().display()))?;
+    let nodes = [plan.suite.node_names(), plan.suite.support_names()].concat();
+    let journal = Journal::create(directory, &nodes)
+        .with_context(|| format!("failed to create {}", directory.events().display()))?;
     cluster.record_to(&journal);
     Ok(journal)
 }
@@ -184,8 +171,14 @@ pub async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients
     Ok(clients)
 }
 
-fn owned(keys: &[&str]) -> Vec<String> {
-    keys.iter().map(|&key| key.to_owned()).collect()
+/// Locks `mutex` even if it is poisoned: the task that panicked ends the run, and the others must finish.
+fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Converts `time` to the milliseconds of a note.
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 // Fills the registry, so that tests can parse suites.

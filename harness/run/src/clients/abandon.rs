@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
+use checker::Reason;
 use plan::seed::Seed;
 use plan::{Plan, PlannedClient};
 use rand::RngExt as _;
@@ -81,10 +82,8 @@ impl Abandonment {
         for (load, state) in plan.suite.workloads.iter().zip(&self.0) {
             if load.abandon.is_some_and(|share| share > 0.0) && !state.has_abandoned.load(Relaxed) {
                 let keyspace = load.workload.keyspace();
-                recorder.gap(
-                    checker::Reason::NotExercised
-                        .because(format!("no update of {keyspace} was abandoned")),
-                )?;
+                let detail = format!("no update of {keyspace} was abandoned");
+                recorder.gap(Reason::NotExercised.because(detail))?;
             }
         }
         Ok(())

@@ -16,8 +16,7 @@
 use std::io;
 use std::time::Duration;
 
-use checker::event::Note;
-use checker::notes::{self, RunNote as _};
+use checker::notes;
 use plan::suite::Rate;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
@@ -108,11 +107,6 @@ impl Arrivals {
         Ok(due)
     }
 
-    /// Ends the schedule `now`. Returns the numbers of operations for the history.
-    pub async fn finish(&self, now: Instant) -> Note {
-        self.close(now).await.to_fields()
-    }
-
     /// Ends the schedule `now`. Returns its note, without the keyspace and the nodes.
     pub(crate) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
@@ -150,6 +144,7 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
+    use checker::notes::RunNote as _;
     use rand::SeedableRng as _;
     use serde_json::json;
 
@@ -189,7 +184,7 @@ mod tests {
         let second = arrivals.next().await.unwrap();
         assert!(second > due);
 
-        let note = arrivals.finish(start + Duration::from_millis(2405)).await;
+        let note = arrivals.close(start + Duration::from_millis(2405)).await.to_fields();
         let shed = note["shed"].as_object().unwrap().values().map(|n| n.as_u64().unwrap());
         assert_eq!((note["due"].clone(), note["late"].clone()), (json!(241), json!(0)));
         assert_eq!(note["waiting"], json!(20));

@@ -71,10 +71,8 @@ pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Findi
             undecided.into_iter().find(|it| it.reason == Reason::NoLocalReads)?.detail
         };
         let why = Reason::NoLocalReads.because(detail);
-        Some(
-            Finding::unknown(Property::Convergence.name(), &why)
-                .in_keyspace(&keyspace.as_str().into()),
-        )
+        let finding = Finding::unknown(Property::Convergence.name(), &why);
+        Some(finding.in_keyspace(&keyspace.as_str().into()))
     };
     history.notes_of::<Limits>().filter_map(finding).collect()
 }

@@ -20,6 +20,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Budget, Function, History, ReplicaReads};
+use itertools::Itertools as _;
 use plan::Plan;
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Connector, Datatype, Driver, Invocation, Unsupported, Workload};
@@ -31,6 +32,7 @@ use crate::clients::bounded_client::BoundedConnector;
 pub struct Clients {
     /// Address of each node that serves clients.
     pub nodes: BTreeMap<String, SocketAddr>,
+    /// The workloads, in the order of the suite.
     pub workloads: Vec<Arc<dyn Workload>>,
     pub(crate) driver: Arc<dyn Driver>,
     /// Whether the target uses a client of this project.
@@ -43,6 +45,7 @@ pub struct Clients {
 }
 
 impl Clients {
+    /// Builds the workloads of `plan`, and keeps those of `nodes` that serve clients.
     pub fn new(
         plan: &Plan,
         mut nodes: BTreeMap<String, SocketAddr>,
@@ -50,34 +53,25 @@ impl Clients {
     ) -> Clients {
         let serving = plan.suite.client_nodes();
         nodes.retain(|name, _| serving.contains(name));
-        let are_built_in = plan.suite.cluster.target().info.protocol.is_some();
-        let workloads: Vec<_> =
-            plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
-        let (timeout, startup_timeout) =
-            (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
         Clients {
             nodes,
-            workloads,
+            workloads: plan.suite.workloads.iter().map(|load| load.workload.build()).collect(),
             driver,
-            are_built_in,
-            timeout,
+            are_built_in: plan.suite.cluster.target().info.protocol.is_some(),
+            timeout: plan.suite.connect_timeout(),
             connect_time: OnceLock::new(),
-            startup_timeout,
+            startup_timeout: plan.suite.timeouts.startup(),
         }
     }
 
     /// Returns the addresses in the order of the node numbers: n10 after n2.
     fn addresses(&self) -> Vec<SocketAddr> {
-        let mut nodes: Vec<_> = self.nodes.iter().collect();
-        nodes.sort_by_key(|(name, _)| name.len());
-        nodes.into_iter().map(|(_, address)| *address).collect()
+        self.nodes.iter().sorted_by_key(|(name, _)| name.len()).map(|(_, it)| *it).collect()
     }
 
     /// Returns the connector for the clients of a workload.
     pub fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        let nodes = self.addresses();
-        let connector = workloads::connector(workload, &*self.driver, &nodes);
-        self.bounded(connector)
+        self.bounded(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
     /// Keeps a multiplexing client's process running until the result is dropped. Clients of other
@@ -90,9 +84,7 @@ impl Clients {
 
     /// Returns the connector for the final reads of a workload.
     pub(crate) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        let nodes = self.addresses();
-        let connector = workloads::final_connector(workload, &*self.driver, &nodes);
-        self.bounded(connector)
+        self.bounded(workloads::final_connector(workload, &*self.driver, &self.addresses()))
     }
 
     fn bounded(&self, connector: Result<Arc<dyn Connector>, Unsupported>) -> Arc<dyn Connector> {

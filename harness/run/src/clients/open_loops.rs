@@ -62,11 +62,8 @@ impl OpenLoops {
         let mut notes = Vec::new();
         for ((workload, nodes), arrivals) in &self.0 {
             let keyspace = plan.suite.workloads[*workload].workload.keyspace().to_owned();
-            notes.push(notes::Arrivals {
-                keyspace,
-                nodes: nodes.clone(),
-                ..arrivals.close(now).await
-            });
+            let counts = arrivals.close(now).await;
+            notes.push(notes::Arrivals { keyspace, nodes: nodes.clone(), ..counts });
         }
         notes
     }

@@ -27,7 +27,12 @@ pub enum Pacing {
     /// At a given rate, or later if the previous one has not ended.
     Paced(RateSchedule),
     /// At the times of a script.
-    Scripted(ScriptSchedule),
+    Scripted {
+        /// For each operation its time, and how many operations must have ended before it.
+        due: VecDeque<(Instant, u64)>,
+        /// Counts the ended operations of all clients.
+        ended: Arc<AtomicU64>,
+    },
 }
 
 /// The begin of each operation of one client at a given rate.
@@ -40,18 +45,11 @@ pub struct RateSchedule {
     next: Instant,
 }
 
-/// The begin of each scripted operation of one client.
-pub struct ScriptSchedule {
-    /// For each operation its time, and how many operations must have ended before it.
-    due: VecDeque<(Instant, u64)>,
-    ended: Arc<AtomicU64>,
-}
-
 impl Pacing {
     /// Returns the pacing of worker `number` of all `workers`, which begins this `part` of the operations of
     /// `rate` in a run that began at `start`. The first operations are spread evenly over the workers. Without
     /// a rate, operations follow each other at once.
-    pub fn paced(
+    pub(crate) fn paced(
         rate: Option<&Rate>,
         part: f64,
         start: Instant,
@@ -65,7 +63,7 @@ impl Pacing {
 
     /// Returns the pacing for the script lines of `client`, in a run that began at `start`. `ended`
     /// counts the ended operations of all clients.
-    pub fn scripted(
+    pub(crate) fn scripted(
         lines: &[ScriptLine],
         client: u32,
         start: Instant,
@@ -73,7 +71,7 @@ impl Pacing {
     ) -> Pacing {
         let client_lines = lines.iter().filter(|line| line.client == client);
         let due = client_lines.map(|line| (start + line.at, line.after)).collect();
-        Pacing::Scripted(ScriptSchedule { due, ended })
+        Pacing::Scripted { due, ended }
     }
 
     /// Waits until the next operation may begin. In an open loop, returns when it was due.
@@ -85,7 +83,7 @@ impl Pacing {
                 sleep_until(schedule.next).await;
                 schedule.begin(Instant::now());
             }
-            Pacing::Scripted(ScriptSchedule { due, ended }) => {
+            Pacing::Scripted { due, ended } => {
                 // After the last line there is nothing to wait for, because the generator has no
                 // more operations either.
                 let Some(&(at, after)) = due.front() else { return Ok(None) };

@@ -67,18 +67,17 @@ impl ClientSlot {
     ) -> ClientSlot {
         assert!(!nodes.is_empty(), "a worker needs at least one node");
         let home = home % nodes.len();
-        let (return_at, pause, client, broken) = (None, Duration::ZERO, None, None);
         ClientSlot {
             nodes,
             home,
             current: home,
-            return_at,
+            return_at: None,
             connect_error: None,
-            pause,
+            pause: Duration::ZERO,
             connector,
             timeout,
-            client,
-            broken,
+            client: None,
+            broken: None,
             paused: None,
             abandoner: None,
             is_for_abandoning: false,

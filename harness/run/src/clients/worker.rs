@@ -14,7 +14,7 @@
 //!
 //! Source: Jepsen's interpreter (process numbers, crashed processes).
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
 use checker::{Event, Kind, Process};
@@ -24,6 +24,7 @@ use workloads::{Completion, Generator, Invocation};
 use crate::clients::pacing::Pacing;
 use crate::clients::slot::{ClientSlot, is_stopped, stopped};
 use crate::history::recorder::{Recorder, RecorderError};
+use crate::lock;
 
 /// A generator shared by the workers of one workload. It must not be locked across an await.
 pub type SharedGenerator = Arc<Mutex<Box<dyn Generator>>>;
@@ -98,12 +99,6 @@ fn record(
     Ok(())
 }
 
-pub(crate) fn lock(generator: &SharedGenerator) -> MutexGuard<'_, Box<dyn Generator>> {
-    // If a generator panicked, its worker failed and ends the run. The other workers may still use
-    // it to finish.
-    generator.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Returns the event of `invocation`. Its time is set when it is recorded.
 pub fn invoked(process: u32, node: &str, invocation: &Invocation) -> Event {
     Event {
@@ -126,18 +121,10 @@ pub fn complete(event: &mut Event, completion: Completion) {
     event.waited = 0;
     match completion {
         Completion::Ok(value, version) => {
-            event.kind = Kind::Ok;
-            event.value = value;
-            event.version = version;
+            (event.kind, event.value, event.version) = (Kind::Ok, value, version);
         }
-        Completion::Fail(error) => {
-            event.kind = Kind::Fail;
-            event.error = Some(error);
-        }
-        Completion::Info(error) => {
-            event.kind = Kind::Info;
-            event.error = Some(error);
-        }
+        Completion::Fail(error) => (event.kind, event.error) = (Kind::Fail, Some(error)),
+        Completion::Info(error) => (event.kind, event.error) = (Kind::Info, Some(error)),
     }
 }
 

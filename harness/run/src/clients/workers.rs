@@ -162,9 +162,8 @@ fn new_generators(plan: &Plan, clients: &Clients, script: Option<Script>) -> Vec
 
 /// Returns a generator for the workload with this index, at its first operation.
 pub fn new_generator(plan: &Plan, index: usize, workload: &dyn Workload) -> Box<dyn Generator> {
-    workload.generator(
-        Seed(plan.seed).stream(&format!("workload/{index}/{}", workload.describe().name)),
-    )
+    let stream = format!("workload/{index}/{}", workload.describe().name);
+    workload.generator(Seed(plan.seed).stream(&stream))
 }
 
 /// Returns the operations that prepare `workload`, before any worker starts.

@@ -11,10 +11,8 @@ use crate::evidence::workload_history::WorkloadHistory;
 /// Returns an unknown finding if the check of a state did not end with reads of its data.
 pub(crate) fn missing_reads(history: &History) -> Option<Finding> {
     let summary = "the data was not checked, because it could not be read back";
-    history
-        .start_of_final_reads()
-        .is_none()
-        .then(|| Finding::unknown("evidence", &Reason::UnansweredFinalReads.because(summary)))
+    let reason = Reason::UnansweredFinalReads.because(summary);
+    history.start_of_final_reads().is_none().then(|| Finding::unknown("evidence", &reason))
 }
 
 /// Returns the index of the event that acknowledges the first update after the `setup` events.
@@ -30,9 +28,7 @@ pub fn first_acknowledgement(
 
 /// Whether the checkers of `workload` notice lost updates. An empty bank is as consistent as a used one.
 pub fn checks_durability(workload: &dyn Workload) -> bool {
+    let checkers = || workload.checkers(1, &Budget::default());
     workload.describe().datatype != Datatype::Transactional
-        || workload
-            .checkers(1, &Budget::default())
-            .iter()
-            .any(|it| it.needs().awaited_data.is_some())
+        || checkers().iter().any(|it| it.needs().awaited_data.is_some())
 }

@@ -8,9 +8,10 @@ use std::sync::{Arc, Mutex};
 use plan::Plan;
 use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
-use crate::clients::worker::{SharedGenerator, complete, invoked, lock};
+use crate::clients::worker::{SharedGenerator, complete, invoked};
 use crate::clients::workers::new_generator;
 use crate::evidence::workload_history::can_substitute;
+use crate::lock;
 
 /// A kind that does not come up in this many operations counts as absent.
 const DRAWS_MAX: usize = 5_000;
@@ -33,13 +34,9 @@ impl OperationSampler {
         let workload = plan.suite.workloads[index].workload.build();
         let generator = generator
             .unwrap_or_else(|| Arc::new(Mutex::new(new_generator(plan, index, &*workload))));
-        let workers = plan.clients.iter().filter(|it| it.workload == index).map(|it| it.client);
-        OperationSampler {
-            workload,
-            generator,
-            workers: workers.collect(),
-            tried_keys: BTreeSet::new(),
-        }
+        let clients = plan.clients.iter().filter(|it| it.workload == index);
+        let workers = clients.map(|it| it.client).collect();
+        OperationSampler { workload, generator, workers, tried_keys: BTreeSet::new() }
     }
 
     /// Returns the kinds that the generator produces, up to the first of kind `last`.

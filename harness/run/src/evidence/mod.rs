@@ -22,7 +22,7 @@ use checker::notes::{CommandExit, CrashState, Limits};
 use checker::{Checker, Finding, History, Reason, Undecided};
 use itertools::Itertools as _;
 use plan::Plan;
-use plan::fault::FaultTag;
+use plan::fault::{Act, FaultTag};
 use sandbox::network::fabric::CLIENTS;
 use workloads::{OperationKind, Protocol, RunHooks, WorkloadSpec};
 
@@ -74,12 +74,8 @@ pub fn fault_checker(plan: &Plan) -> checker::Faults {
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     let mut faults = fault_checker(plan);
     // Such workloads report the faults that affected no request, and are unknown if none did.
-    if plan
-        .suite
-        .workloads
-        .iter()
-        .all(|it| it.workload.build().hooks().and_then(RunHooks::recovery_tracker).is_some())
-    {
+    let mut workloads = plan.suite.workloads.iter().map(|it| it.workload.build());
+    if workloads.all(|it| it.hooks().and_then(RunHooks::recovery_tracker).is_some()) {
         faults = faults.allowing_idle_partitions();
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(faults)];
@@ -221,20 +217,14 @@ fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
         plan.suite.cluster.target().info.protocol,
         None | Some(Protocol::Command(_) | Protocol::RedisCluster)
     );
-    let used: BTreeSet<_> = history
-        .operations()
-        .iter()
-        .filter(|it| it.is_coordinated())
-        .filter_map(|it| it.node.as_ref())
-        .collect();
+    let coordinated = history.operations().iter().filter(|it| it.is_coordinated());
+    let used: BTreeSet<_> = coordinated.filter_map(|it| it.node.as_ref()).collect();
     if may_route || used.is_empty() {
         return None;
     }
     let windows = history.faults();
-    let client_faults = plan
-        .faults
-        .iter()
-        .filter(|it| it.act.has(FaultTag::BlocksClients) && it.act.scenario().is_none());
+    let blocks_clients = |act: &Act| act.has(FaultTag::BlocksClients) && act.scenario().is_none();
+    let client_faults = plan.faults.iter().filter(|it| blocks_clients(&it.act));
     client_faults.map(|it| it.spec as u64).unique().find_map(|entry| {
         let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.took_effect);
         let nodes = || faults().flat_map(|it| &it.nodes).filter(|it| *it != CLIENTS).unique();

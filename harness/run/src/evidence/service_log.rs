@@ -4,7 +4,7 @@
 //! what a run waits for and probes; the verdict depends only on the history.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use checker::notes::{FaultBegin, FaultEnd, RunNote as _};
 use checker::{Event, Function, Kind, Process, Value};
@@ -12,6 +12,7 @@ use workloads::{Datatype, OperationKind, Workload};
 
 use crate::evidence::workload_history::{is_in_keyspace, is_test_command};
 use crate::history::recorder::{Observer, Recorder};
+use crate::lock;
 
 /// A node with fewer successes for each refusal may serve only the keys that it leads.
 const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
@@ -75,10 +76,10 @@ pub(crate) struct OperationsAfterFaults {
 }
 
 impl ServiceLog {
+    /// Creates a log without any operations of `workloads`.
     pub fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
-        ServiceLog(Arc::new(Mutex::new(
-            workloads.iter().cloned().map(WorkloadService::new).collect(),
-        )))
+        let services = workloads.iter().cloned().map(WorkloadService::new).collect();
+        ServiceLog(Arc::new(Mutex::new(services)))
     }
 
     /// Observes all further events.
@@ -88,7 +89,7 @@ impl ServiceLog {
 
     /// Returns a snapshot. *Panics* if `workload` is not one of the run.
     pub(crate) fn of(&self, workload: &dyn Workload) -> WorkloadService {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = lock(&self.0);
         let service = all.iter().find(|it| it.keyspace == workload.describe().keyspace);
         service.expect("every workload is observed").clone()
     }
@@ -134,10 +135,9 @@ impl WorkloadService {
         self.stranded.extend(std::mem::take(&mut self.in_flight).into_keys());
         for series in self.by_kind.values_mut().chain([&mut self.all]) {
             series.cluster = OperationsAfterFaults::default();
-            series
-                .nodes
-                .values_mut()
-                .for_each(|it| it.after_faults = OperationsAfterFaults::default());
+            for node in series.nodes.values_mut() {
+                node.after_faults = OperationsAfterFaults::default();
+            }
         }
     }
 

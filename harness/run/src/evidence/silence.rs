@@ -7,10 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use checker::notes::{Limits, RunNote as _, Unserved};
-use checker::{Event, Gap, History, Operation, Reason};
+use checker::notes::{RunNote as _, Unserved};
+use checker::{Event, History, Operation, Reason};
 
 use super::workload_history::is_in_keyspace;
+use crate::history::notes::gap_note;
 
 /// How a request has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -104,7 +105,7 @@ impl Silence {
         let Unserved { node, operation, error, .. } = &self.request;
         let before = if self.has_answered { "answered earlier in the run, but " } else { "" };
         let detail = format!("{node} {before}answered no {operation} at the end ({error})");
-        Limits::from(Gap::from(Reason::SilentNode.because(detail).on(node))).to_event(0)
+        gap_note(Reason::SilentNode.because(detail).on(node))
     }
 }
 
@@ -115,6 +116,8 @@ fn without_numbers(error: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use checker::notes::Limits;
+
     use super::*;
 
     /// Returns the name of the note on `node`, if n2 ended a read of the warm-up with `error` after `latency_ms`.

@@ -47,10 +47,8 @@ impl<'h> WorkloadHistory<'h> {
         let keyspace = workload.describe().keyspace.to_owned();
         let attempt = |operation: &'h Operation| {
             let key = operation.key.as_deref().filter(|key| is_in_keyspace(&keyspace, key))?;
-            Some(Attempt {
-                operation,
-                kind: workload.classify(&operation.f, key, &operation.argument)?,
-            })
+            let kind = workload.classify(&operation.f, key, &operation.argument)?;
+            Some(Attempt { operation, kind })
         };
         let attempts = history.operations().iter().filter_map(attempt).collect();
         let probes = history.notes_of::<Probe>().filter(|it| it.keyspace == keyspace).collect();
@@ -75,10 +73,8 @@ impl<'h> WorkloadHistory<'h> {
         let start = self.history.phases().first().map_or(0, |&(_, begin, _)| begin);
         let ended =
             self.attempts.iter().filter(|it| it.operation.ended.is_none_or(|at| at >= start));
-        let mut kinds = BTreeSet::new();
-        kinds.extend(ended.map(|it| it.kind.clone()));
-        kinds.extend(self.was_probed(&OperationKind::Update).then_some(OperationKind::Update));
-        kinds
+        let probed = self.was_probed(&OperationKind::Update).then_some(OperationKind::Update);
+        ended.map(|it| it.kind.clone()).chain(probed).collect()
     }
 
     pub(crate) fn successes(&self) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
@@ -227,7 +223,6 @@ pub(crate) fn probed_after_faults(kinds: &BTreeSet<OperationKind>) -> Vec<Operat
 /// Returns the invocation of `operation` if it changes nothing, and so can be sent again.
 pub(crate) fn repeatable(workload: &dyn Workload, operation: &Operation) -> Option<Invocation> {
     let (f, key, value) = (operation.f.clone(), operation.key.clone()?, operation.argument.clone());
-    Some(Invocation { f, key, value })
-        .filter(Invocation::is_read_only)
-        .map(|it| workload.restore(it))
+    let invocation = Invocation { f, key, value };
+    invocation.is_read_only().then(|| workload.restore(invocation))
 }

@@ -127,14 +127,11 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let lanes = self.lanes(request);
         let options = |node: &String| {
             let is_down = !self.supervisor.cluster.is_running_or_restarting(node);
+            let abandoned = request.abandoned.get(node).cloned();
             let options = NodeOptions {
                 is_follower: followers.contains(node),
                 lanes,
-                abandoned: request
-                    .abandoned
-                    .get(node)
-                    .cloned()
-                    .or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
+                abandoned: abandoned.or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
                 ordinary_version: request.as_replica_reads.get(node).copied(),
             };
             (node.clone(), options)
@@ -165,12 +162,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
             reads.timeout = reads.timeout.max(run.clients.timeout);
             let mut replies = comparison::collect_replies(&reads).await?;
             replies.extend(request.abandoned.keys().map(|it| (it.clone(), Vec::new())));
-            run.recorder.note(&comparison::compare(
-                workload,
-                before,
-                &reads.invocations,
-                &replies,
-            ))?;
+            let comparison = comparison::compare(workload, before, &reads.invocations, &replies);
+            run.recorder.note(&comparison)?;
             Ok(Vec::new())
         })
     }

@@ -11,7 +11,7 @@
 //! up to half of that limit.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -24,6 +24,7 @@ use workloads::{Completion, Connector, Invocation};
 use crate::clients::slot::{ClientSlot, Node};
 use crate::clients::worker::{complete, invoked};
 use crate::history::recorder::Recorder;
+use crate::lock;
 
 /// Number of connections to each node: enough to hide the round trip, too few to cause load.
 const LANES: u32 = 4;
@@ -85,12 +86,8 @@ impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `patience`, in ascending order.
     pub async fn run(self) -> Result<Vec<UnansweredRead>> {
-        Ok(self
-            .run_with(&|_, _| None, &BTreeMap::new())
-            .await?
-            .into_iter()
-            .map(|it| it.read)
-            .collect())
+        let unanswered = self.run_with(&|_, _| None, &BTreeMap::new()).await?;
+        Ok(unanswered.into_iter().map(|it| it.read).collect())
     }
 
     /// Sends every read and its follow-ups to every node, under the contract of [`FinalReads::run`].
@@ -129,7 +126,8 @@ impl FinalReads {
         let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.patience };
         let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
         let mut process = None;
-        while let Some(invocation) = take(&queue) {
+        let next_read = || lock(&queue).pop_front();
+        while let Some(invocation) = next_read() {
             let mut client = None;
             if Instant::now() < deadline {
                 let answered =
@@ -167,7 +165,7 @@ impl FinalReads {
                 process = None;
             }
             if event.kind != Kind::Ok && !client.is_usable() {
-                put_back(&queue, invocation);
+                lock(&queue).push_back(invocation);
                 last_error = event.error;
                 if start.elapsed() < timeout && options.is_follower {
                     deadline = deadline.min(Instant::now() + FOLLOWER_TIMEOUT);
@@ -180,7 +178,7 @@ impl FinalReads {
             } else if event.kind == Kind::Ok {
                 deadline = Instant::now() + self.patience;
                 if let Some(next) = follow_up(&invocation, &event.value) {
-                    put_back(&queue, next);
+                    lock(&queue).push_back(next);
                 }
             }
         }
@@ -197,14 +195,6 @@ impl FinalReads {
             ),
         }
     }
-}
-
-fn take(queue: &Queue) -> Option<Invocation> {
-    queue.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
-}
-
-fn put_back(queue: &Queue, invocation: Invocation) {
-    queue.lock().unwrap_or_else(PoisonError::into_inner).push_back(invocation);
 }
 
 #[cfg(test)]

@@ -30,9 +30,7 @@ use self::rule::FinalReadRule;
 use self::shell::FinalReader as _;
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::clients::needs_all_replicas;
-use crate::supervisor::Supervisor;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{RecoveryTimer, RunContext, Supervisor};
 use crate::timeline::warm_up::record_early_faults;
 
 /// Linux's longest retransmission timeout.
@@ -105,9 +103,8 @@ fn tcp_backoff(run: RunContext<'_>) -> Duration {
 fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
     for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
         let Unanswered { read: UnansweredRead { node, key }, cause } = first;
-        run.recorder.gap(checker::Gap::scope(format!(
-            "{count} final reads of {node}, such as {key}: {cause}"
-        )))?;
+        run.recorder
+            .not_checked(format!("{count} final reads of {node}, such as {key}: {cause}"))?;
     }
     Ok(())
 }
@@ -143,16 +140,14 @@ fn record_refusals(run: RunContext<'_>, history: &History, start: usize) -> Resu
     unread.retain(|it| it.f == Function::ReadReplica);
     if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
         let keys = unread.len();
-        run.recorder
-            .gap(checker::Gap::scope(format!("the final state of {keys} keys: {error}")))?;
+        run.recorder.not_checked(format!("the final state of {keys} keys: {error}"))?;
     }
     let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
     let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
     for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {
         let [node, key, error] =
             [&read.node, &read.key, &read.error].map(|it| it.as_deref().unwrap_or_default());
-        run.recorder
-            .gap(checker::Gap::scope(format!("the final state of {key} on {node}: {error}")))?;
+        run.recorder.not_checked(format!("the final state of {key} on {node}: {error}"))?;
     }
     Ok(())
 }

@@ -11,9 +11,13 @@ use super::rule::{
 /// The nodes to read, and the history that records them.
 #[expect(async_fn_in_trait, reason = "no caller needs a bound on the futures")]
 pub trait FinalReader {
+    /// Returns the history so far.
     fn history(&mut self) -> Result<History>;
+    /// Returns the time on the history's clock.
     fn now(&mut self) -> CurrentTime;
+    /// Appends `note` to the history.
     fn record(&mut self, note: Event) -> Result<()>;
+    /// Waits until the time that `wait` names.
     async fn wait(&mut self, wait: WaitReason) -> Result<()>;
     /// Whether the rounds of several workloads may be sent at once.
     fn reads_side_by_side(&self) -> bool {
@@ -65,7 +69,7 @@ pub async fn execute(
                 reader.record(Repaired::default().to_event(0))?;
             }
             FinalReadAction::Record(notes) => {
-                notes.into_iter().try_for_each(|it| reader.record(it))?
+                notes.into_iter().try_for_each(|it| reader.record(it))?;
             }
             FinalReadAction::Finish(notes, summary) => {
                 notes.into_iter().try_for_each(|it| reader.record(it))?;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use checker::notes::{Limits, RunNote};
-use checker::{Gap, History};
+use checker::{Event, Gap, History};
 
 use crate::history::recorder::Recorder;
 
@@ -17,7 +17,12 @@ impl Recorder {
 
     /// Records a gap. A symptom or an unmet demand makes the run unknown, unless the suite waives it.
     pub(crate) fn gap(&self, gap: impl Into<Gap>) -> Result<()> {
-        self.note(&Limits::from(gap.into()))
+        Ok(self.record(&mut gap_note(gap))?)
+    }
+
+    /// Lists `subject` in the report as not checked. This does not affect the verdict.
+    pub(crate) fn not_checked(&self, subject: impl Into<String>) -> Result<()> {
+        self.gap(Gap::scope(subject))
     }
 
     /// Returns the history so far. *Requires* that no worker runs.
@@ -25,6 +30,11 @@ impl Recorder {
         self.flush()?;
         read_history(self.path())
     }
+}
+
+/// Returns the note that records `gap`, for code that has no recorder.
+pub(crate) fn gap_note(gap: impl Into<Gap>) -> Event {
+    Limits::from(gap.into()).to_event(0)
 }
 
 /// Reads a history from a file of JSON lines.

@@ -18,12 +18,13 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use checker::notes::{FaultBegin, RunNote as _};
 use checker::{Event, Kind, Process};
 
 use crate::history::clock::RunClock;
+use crate::lock;
 
 /// Size at which the buffer is written to the file.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -36,6 +37,7 @@ pub struct Recorder {
 
 /// Sees each event when it is recorded. It runs under the recorder's lock, and must be quick.
 pub trait Observer: Send {
+    /// Takes the next event of the history.
     fn observe(&mut self, event: &Event);
 }
 
@@ -119,11 +121,8 @@ pub enum RecorderError {
 impl Recorder {
     /// Creates the file at `path`, which must not exist yet.
     pub fn create(path: &Path, clock: RunClock) -> Result<Recorder, RecorderError> {
-        let file = File::create_new(path).map_err(|source| RecorderError::File {
-            operation: "create",
-            path: path.to_owned(),
-            source,
-        })?;
+        let error = |source| RecorderError::File { operation: "create", path: path.into(), source };
+        let file = File::create_new(path).map_err(error)?;
         Ok(Recorder::over(file, path, clock))
     }
 
@@ -146,34 +145,35 @@ impl Recorder {
     /// orders the lines.
     pub fn record(&self, event: &mut Event) -> Result<(), RecorderError> {
         let appended = {
-            let mut writer = self.lock();
+            let mut writer = lock(&self.shared.writer);
             event.time = self.shared.clock.now();
             writer.append(event)
         };
-        appended.map_err(|closed| self.error("write", closed))?;
+        appended.map_err(|closed| self.write_error(closed))?;
         self.shared.counters.count(event);
         Ok(())
     }
 
     /// Shows all further events to `observer`, until it is dropped.
     pub fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
-        let mut writer = self.lock();
+        let mut writer = lock(&self.shared.writer);
         writer.observers.retain(|it| it.strong_count() > 0);
         writer.observers.push(observer);
     }
 
     /// Writes everything recorded to the file, so that it can be read.
     pub(crate) fn flush(&self) -> Result<(), RecorderError> {
-        self.lock().flush().map_err(|closed| self.error("write", closed))
+        lock(&self.shared.writer).flush().map_err(|closed| self.write_error(closed))
     }
 
     /// Writes and syncs everything recorded. No event may follow.
     pub fn finish(&self) -> Result<EventCounts, RecorderError> {
-        let mut writer = self.lock();
-        writer.flush().map_err(|closed| self.error("write", closed))?;
+        let mut writer = lock(&self.shared.writer);
+        writer.flush().map_err(|closed| self.write_error(closed))?;
+        let path = self.shared.path.clone();
         writer.file.sync_all().map_err(|source| RecorderError::File {
             operation: "sync",
-            path: self.shared.path.clone(),
+            path,
             source,
         })?;
         writer.closed = Some(Closed::Finished);
@@ -194,8 +194,8 @@ impl Recorder {
     }
 
     /// Returns a process number above all recorded so far.
-    pub fn fresh_process(&self) -> u32 {
-        self.lock().processes
+    pub(crate) fn fresh_process(&self) -> u32 {
+        lock(&self.shared.writer).processes
     }
 
     /// Returns the time base of the run.
@@ -207,27 +207,22 @@ impl Recorder {
         &self.shared.path
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, HistoryWriter> {
-        // No code panics while a tape is inconsistent, so a poisoned lock can be used.
-        self.shared.writer.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn error(&self, operation: &'static str, closed: Closed) -> RecorderError {
+    fn write_error(&self, closed: Closed) -> RecorderError {
         let path = self.shared.path.clone();
         match closed {
             Closed::Finished => RecorderError::Finished { path },
-            Closed::Broken(kind) => RecorderError::File { operation, path, source: kind.into() },
+            Closed::Broken(kind) => {
+                RecorderError::File { operation: "write", path, source: kind.into() }
+            }
         }
     }
 }
 
 impl HistoryWriter {
     fn append(&mut self, event: &Event) -> Result<(), Closed> {
-        if let Some(closed) = self.closed {
-            return Err(closed);
-        }
+        self.closed.map_or(Ok(()), Err)?;
         for observer in self.observers.iter().filter_map(Weak::upgrade) {
-            observer.lock().unwrap_or_else(PoisonError::into_inner).observe(event);
+            lock(&observer).observe(event);
         }
         vm::guest::mark_history_line();
         serde_json::to_writer(&mut self.buffer, event)
@@ -244,14 +239,9 @@ impl HistoryWriter {
     }
 
     fn flush(&mut self) -> Result<(), Closed> {
-        if let Some(closed) = self.closed {
-            return Err(closed);
-        }
-        self.file.write_all(&self.buffer).map_err(|error| {
-            let broken = Closed::Broken(error.kind());
-            self.closed = Some(broken);
-            broken
-        })?;
+        self.closed.map_or(Ok(()), Err)?;
+        let written = self.file.write_all(&self.buffer);
+        written.map_err(|error| *self.closed.insert(Closed::Broken(error.kind())))?;
         self.buffer.clear();
         self.oldest = None;
         Ok(())

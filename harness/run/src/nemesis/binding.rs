@@ -86,9 +86,8 @@ impl FaultScheduler {
             let mut bindings =
                 Bindings::new(shuffled(&members, &mut rng), &entry.selector_words(), suite);
             bindings.order.sort_by_key(|it| it != leader);
-            let spec = bindings
-                .bind(entry, suite, &[])
-                .and_then(|it| it.validate(suite, &[]).map(|()| it));
+            let spec = bindings.bind(entry, suite, &[]);
+            let spec = spec.and_then(|it| it.validate(suite, &[]).map(|()| it));
             let window =
                 FaultPeriod { at: fault.at, lasting: fault.lasting, after_operations: None };
             let context = DrawContext { suite, planned: &[], window, follows_leader: true };
@@ -164,7 +163,7 @@ impl FaultScheduler {
         let begun =
             self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
         let mut busy = self.claimed_nodes();
-        busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.to_vec()));
+        busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.clone()));
         for group in cluster.groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {
                 fault =

@@ -3,10 +3,11 @@
 //! A connection carries one call. The client sends the line `VERSION REQUEST`, with the request in JSON, and gets one
 //! line with a [`ControlReply`]. Closing the connection cancels the call. The server closes it when the session ends.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use plan::fault::FaultTag;
@@ -17,10 +18,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::sync::oneshot;
 
+use crate::lock;
+
+/// The first word of every request. Client and server must have the same.
 pub const PROTOCOL_VERSION: &str = "1";
 
 /// What a run needs to take its steps from a socket.
 pub struct LiveSession {
+    /// The control socket.
     pub listener: UnixListener,
     /// The scenario of the plan, which has no steps yet.
     pub scenario: ScenarioAct,
@@ -28,11 +33,14 @@ pub struct LiveSession {
     pub outer_process: u32,
     /// The user's command line, with its secrets masked. Empty for an interactive shell.
     pub command: String,
+    /// Filled in when the session ends.
     pub outcome: Mutex<SessionOutcome>,
 }
 
+/// What a session leaves behind.
 #[derive(Default)]
 pub struct SessionOutcome {
+    /// The steps that repeat the session.
     pub recording: LiveRecording,
     /// The exit code of the user's command, if it has ended the session.
     pub exit_code: Option<u8>,
@@ -44,45 +52,60 @@ impl LiveSession {
         self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
     }
 
+    /// Locks the outcome.
     pub fn outcome(&self) -> MutexGuard<'_, SessionOutcome> {
-        self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.outcome)
     }
 }
 
+/// A call on the control socket.
 #[derive(Serialize, Deserialize)]
 pub enum ControlRequest {
     /// Asks for an [`Attachment`].
     Attach,
+    /// Asks for the state of each node, and the active faults.
     Status,
+    /// Asks for each replica's copy of a key.
     Show {
+        /// The key, with its keyspace.
         key: String,
     },
+    /// Takes a step of a scenario.
     Step(StepRequest),
+    /// Heals all faults and ends the session.
     Finish {
+        /// The exit code of the user's command.
         exit_code: u8,
     },
 }
 
+/// A step, and how to wait for it.
 #[derive(Serialize, Deserialize)]
 pub struct StepRequest {
     /// A step as a scenario spells it. `stop` also takes a node, or [`ALL_FAULTS`].
     pub step: Value,
+    /// How long the call may wait before it fails.
     pub timeout: Duration,
     /// Whether the reply waits for restarted nodes, commands and membership changes.
     pub waits: bool,
 }
 
+/// The argument of `stop` that selects every active fault.
 pub const ALL_FAULTS: &str = "all";
 
+/// The server's reply to a [`ControlRequest`].
 pub type ControlReply = Result<ControlAnswer, CallError>;
 
 /// The result of a call, for people and for programs.
 #[derive(Default, Serialize, Deserialize)]
 pub struct ControlAnswer {
+    /// The output for a terminal.
     pub text: String,
+    /// The same result for programs.
     pub json: Value,
 }
 
+/// Why a call did not succeed.
 #[derive(Debug, Serialize, Deserialize, thiserror::Error)]
 pub enum CallError {
     /// The call was wrong, and has changed nothing.
@@ -100,15 +123,16 @@ pub struct Attachment {
     pub nodes: Vec<(String, SocketAddr)>,
     /// The members that serve clients.
     pub serving: Vec<String>,
+    /// The absolute path of the run's files.
     pub run_directory: PathBuf,
     /// `None`: the nodes are behind relays.
     pub network: Option<NetworkAccess>,
     /// The connection strings of the targets, by the name of their variable.
     #[serde(default)]
-    pub connection: std::collections::BTreeMap<String, String>,
+    pub connection: BTreeMap<String, String>,
     /// The variables that `setup` has exported.
     #[serde(default)]
-    pub exported: std::collections::BTreeMap<String, String>,
+    pub exported: BTreeMap<String, String>,
 }
 
 pub(crate) struct ControlCall {

@@ -12,10 +12,8 @@ impl FaultScheduler {
     /// A single node gets its intact files instead, if that loses nothing. Returns whether there was one.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
         let (held, mut has_replaced) = (self.held_nodes(), false);
-        let corrupted = cluster
-            .nodes()
-            .iter()
-            .filter(|(name, node)| node.keeps_corruption && !held.contains(*name));
+        let nodes = cluster.nodes().iter();
+        let corrupted = nodes.filter(|(name, node)| node.keeps_corruption && !held.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
             let (is_restarted, outcome) = if cluster.tested_nodes().count() > 1 {
@@ -33,9 +31,9 @@ impl FaultScheduler {
                 it.fault.act.has(FaultTag::KeepsCorruption) && it.started.contains(&node)
             }) {
                 Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
-                None => self.recorder.gap(checker::Gap::scope(format!(
+                None => self.recorder.not_checked(format!(
                     "whether an earlier file corruption is why {node} {outcome}"
-                )))?,
+                ))?,
             }
             if is_restarted {
                 cluster.restart(&[node]).await?;

@@ -29,10 +29,8 @@ impl FaultScheduler {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
         let mut unended = self.active.values().chain(self.recovering.values());
-        let unfinished = reason_to_wait(
-            unended.clone().filter_map(ActiveFault::wiped_node),
-            &CatchUpBacklog::new(),
-        );
+        let wiped = unended.clone().filter_map(ActiveFault::wiped_node);
+        let unfinished = reason_to_wait(wiped, &CatchUpBacklog::new());
         if unfinished.is_some() {
             return unfinished;
         }

@@ -37,14 +37,12 @@ use tokio::time::{Instant, sleep};
 
 use self::recording::{describe, describe_request, describe_unrecovered};
 pub(crate) use self::scenario::live::LiveScenario;
+use crate::POLL_INTERVAL;
 use crate::history::recorder::Recorder;
 use crate::nemesis::fault::{Evidence, FaultContext, Healed, Nemesis, millis};
 
-/// Interval between two checks whether the nodes that are waited for still run.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
 /// Injects and heals faults, and records them.
-pub struct FaultScheduler {
+pub(crate) struct FaultScheduler {
     recorder: Recorder,
     /// The active faults, by number.
     active: BTreeMap<u64, ActiveFault>,
@@ -113,7 +111,7 @@ impl ActiveFault {
 
 impl FaultScheduler {
     /// Creates a scheduler that records to `recorder`.
-    pub fn new(recorder: Recorder) -> FaultScheduler {
+    pub(crate) fn new(recorder: Recorder) -> FaultScheduler {
         FaultScheduler {
             recorder,
             active: BTreeMap::new(),
@@ -175,10 +173,6 @@ impl FaultScheduler {
 
     /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
     /// is over, except if the node's disk was lost: its data is still missing.
-    pub fn crashed(&mut self, crash: &cluster::Crash) -> Result<()> {
-        self.record_crash(&crash.into())
-    }
-
     pub(crate) fn record_crash(&mut self, crash: &Crash) -> Result<()> {
         self.recorder.note(crash)?;
         self.crashed_nodes.insert(crash.node.clone());
@@ -195,7 +189,11 @@ impl FaultScheduler {
     }
 
     /// Injects `fault`, or holds it back until that is allowed.
-    pub async fn begin(&mut self, cluster: &mut Cluster, fault: &PlannedFault) -> Result<()> {
+    pub(crate) async fn begin(
+        &mut self,
+        cluster: &mut Cluster,
+        fault: &PlannedFault,
+    ) -> Result<()> {
         self.record_begin(Kind::Invoke, describe_request(fault))?;
         self.begin_or_wait(cluster, fault.clone()).await
     }
@@ -216,7 +214,7 @@ impl FaultScheduler {
 
     /// Does the periodic work: polls the active faults, ends those whose nodes are back, and
     /// begins the first fault that was held back, if that is now allowed.
-    pub async fn poll(&mut self, cluster: &mut Cluster) -> Result<()> {
+    pub(crate) async fn poll(&mut self, cluster: &mut Cluster) -> Result<()> {
         for state in self.active.values_mut() {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.poll(context).await?;
@@ -237,7 +235,7 @@ impl FaultScheduler {
     }
 
     /// Heals `fault`, and records its evidence. Does nothing if the fault is not active.
-    pub async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
+    pub(crate) async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
         self.end_scenario(cluster, fault).await?;
         for companion in self.companions.remove(&fault).unwrap_or_default() {
             self.end_fault(cluster, companion).await?;
@@ -277,17 +275,11 @@ impl FaultScheduler {
     /// Heals every active fault, in the order in which they began, and waits until all nodes are
     /// back, up to a deadline. If one fault cannot be healed, the others still are. A membership
     /// change that takes longer goes on.
-    pub async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
+    pub(crate) async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut result = Ok(());
-        let faults: Vec<u64> = self
-            .scenarios
-            .active
-            .keys()
-            .chain(self.waiting.keys())
-            .chain(self.active.keys())
-            .copied()
-            .collect();
-        for fault in faults {
+        let scenarios = self.scenarios.active.keys();
+        let faults = scenarios.chain(self.waiting.keys()).chain(self.active.keys());
+        for fault in faults.copied().collect::<Vec<_>>() {
             result = result.and(self.end(cluster, fault).await);
         }
         result.and(self.wait_for_restarted(cluster).await)

@@ -7,7 +7,6 @@ use plan::schedule::PlannedFault;
 
 use super::FaultScheduler;
 use crate::nemesis::fault::Evidence;
-use crate::owned;
 
 impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
@@ -27,12 +26,8 @@ impl FaultScheduler {
     pub(super) fn record_end(&self, fault: &PlannedFault, evidence: &Evidence) -> Result<()> {
         let mut measured = evidence.notes().clone();
         measured.extend(self.step_notes.get(&fault.fault).cloned().unwrap_or_default());
-        let took_effect = Some(evidence.shows_effect());
-        self.recorder.note(&FaultEnd(Fault {
-            evidence: Some(measured),
-            took_effect,
-            ..describe(fault)
-        }))
+        let (evidence, took_effect) = (Some(measured), Some(evidence.shows_effect()));
+        self.recorder.note(&FaultEnd(Fault { evidence, took_effect, ..describe(fault) }))
     }
 
     /// Records that a requested fault never began, and why.
@@ -64,13 +59,14 @@ pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> Str
 
 /// Returns the fields that every event of a fault has.
 pub(super) fn describe(fault: &PlannedFault) -> Fault {
+    let owned = |side: &Vec<&str>| side.iter().map(ToString::to_string).collect();
     Fault {
         number: fault.fault,
         kind: Some(fault.act.kind().to_owned()),
         entry: Some(fault.spec as u64),
         nodes: fault.act.nodes.clone(),
         description: Some(fault.act.to_string()),
-        sides: fault.act.sides().map(|sides| sides.iter().map(|it| owned(it)).collect()),
+        sides: fault.act.sides().map(|sides| sides.iter().map(owned).collect()),
         evidence: None,
         took_effect: None,
     }

@@ -20,6 +20,7 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::{Finding, Verdict};
 use cluster::network_mode::NetworkMode;
+use cluster::space::DiskFull;
 use cluster::tasks::spawn;
 use plan::Plan;
 use results::{RunDirectory, Summary};
@@ -42,7 +43,9 @@ pub trait RunObserver {
 
 /// One run of a plan.
 pub struct Pipeline<'a> {
+    /// The suite with its faults drawn.
     pub plan: &'a Plan,
+    /// Where the history, the logs and the reports go.
     pub directory: &'a RunDirectory,
     /// The command that repeats the run, for its reports.
     pub repeat: &'a str,
@@ -50,6 +53,7 @@ pub struct Pipeline<'a> {
     pub time_budget: Duration,
     /// Whether an executor has started this process, and so limits its time.
     pub is_child: bool,
+    /// Receives the messages for the user.
     pub observer: &'a dyn RunObserver,
     /// Called once the reports are written, also if the run was interrupted and so ends with an error.
     pub on_checked: &'a dyn Fn(&Summary, &[Finding]) -> Result<()>,
@@ -77,7 +81,9 @@ pub fn run_cluster(
 ) -> Ending {
     let error = until_signal(async {
         let display = spawn(Arc::clone(progress).show());
-        let result = crate::run_with(plan, directory, progress, session).await;
+        let result = crate::execute(plan, directory, progress, session).await;
+        let result = result
+            .map_err(|error| DiskFull::behind(&error, directory.path()).map_or(error, Into::into));
         display.abort();
         result
     })

@@ -14,10 +14,8 @@ impl Drop for SealOnDrop<'_> {
         let has_tokens = !workloads::exported::environment().is_empty();
         let seal = if has_tokens { artifact::seal_with_data } else { artifact::seal };
         if let Err(error) = seal(self.0) {
-            self.1.message(&format!(
-                "warning: failed to mask secrets in {}: {error}",
-                self.0.display()
-            ));
+            let path = self.0.display();
+            self.1.message(&format!("warning: failed to mask secrets in {path}: {error}"));
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Probes that follow unrecorded updates stay out of the history.
 
 use anyhow::Result;
-use checker::{CorruptValues, Gap, Reason};
+use checker::{CorruptValues, Reason};
 use cluster::tasks::try_join_all;
 use plan::targets::Capability;
 use workloads::{Completion, Datatype, Invocation, OperationKind};
@@ -12,7 +12,7 @@ use super::{Outcome, Prober, Refusal, Request};
 use crate::clients::slot::Node;
 use crate::evidence::draws::is_call_of;
 use crate::evidence::service_log::OperationSeries;
-use crate::supervisor::probe_client::ProbeClient;
+use crate::supervisor::ProbeClient;
 
 /// How many other updates are sent at most to make a function come up, as a `release` needs an `acquire`.
 const PREPARATIONS_MAX: usize = 20;
@@ -22,10 +22,8 @@ impl Prober<'_, '_> {
     /// answers for a recovery, so those must be checked.
     pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
         let suite = &self.run.plan.suite;
-        let load = suite
-            .workloads
-            .iter()
-            .find(|it| it.workload.keyspace() == self.workload.describe().keyspace);
+        let keyspace = self.workload.describe().keyspace;
+        let load = suite.workloads.iter().find(|it| it.workload.keyspace() == keyspace);
         let Some(load) = load.filter(|_| suite.must_recover) else { return Ok(()) };
         let (mut unused, _) = self.supervisor.members_by_placement(load);
         unused.retain(|(name, _)| !self.service.all.has_reached(name));
@@ -33,10 +31,7 @@ impl Prober<'_, '_> {
             // The first read is a trial, because a follower's refusal must not look like an outage.
             self.set_recording(false);
             for read in reads.iter().take(1).chain(reads) {
-                if !matches!(
-                    self.supervisor.cluster.supervising(self.client.send(node, read)).await??,
-                    Completion::Ok(..)
-                ) {
+                if !matches!(self.send(node, read).await?, Completion::Ok(..)) {
                     break;
                 }
                 self.set_recording(true);
@@ -72,7 +67,7 @@ impl Prober<'_, '_> {
             self.probe_each_node(&requests).await
         } else if suite.must_recover {
             let gap = "whether every node serves clients again: only the primary does";
-            self.run.recorder.gap(Gap::scope(gap))
+            self.run.recorder.not_checked(gap)
         } else {
             Ok(())
         }
@@ -84,15 +79,14 @@ impl Prober<'_, '_> {
         let function = OperationKind::Named(failed.f.name().to_owned());
         if self.service.by_kind.get(&function).is_some_and(OperationSeries::has_refusals) {
             let gap = format!("whether all of the cluster recovered: {outage}, as some did before");
-            return self.run.recorder.gap(Gap::scope(gap));
+            return self.run.recorder.not_checked(gap);
         }
         let (f, key) = (failed.f.clone(), failed.key.clone().unwrap_or_default());
         let update = self.workload.restore(Invocation { f, key, value: failed.argument.clone() });
         let mut retries = self.timer.retries(self.supervisor);
         loop {
-            for node in &self.nodes {
-                let sent = self.supervisor.cluster.supervising(self.client.send(node, &update));
-                if let Completion::Ok(..) = sent.await?? {
+            for node in &self.nodes.clone() {
+                if let Completion::Ok(..) = self.send(node, &update).await? {
                     return Ok(());
                 }
             }
@@ -121,19 +115,16 @@ impl Prober<'_, '_> {
                 let Outcome::Refused(refusal) = self.try_each(node, request).await? else {
                     continue;
                 };
-                if refusal
-                    .error
-                    .as_ref()
-                    .is_some_and(|it| it.starts_with(CorruptValues::ERROR_PREFIX))
-                {
+                let error = refusal.error.as_ref();
+                if error.is_some_and(|it| it.starts_with(CorruptValues::ERROR_PREFIX)) {
                     // That is recorded as a violation already, and is no outage.
                     return Ok(());
                 }
-                if let Some(error) = refusal.error.as_ref().filter(|_| !must_serve) {
+                if let Some(error) = error.filter(|_| !must_serve) {
                     may_be_follower = true;
-                    self.run.recorder.gap(Gap::scope(format!(
+                    self.run.recorder.not_checked(format!(
                         "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
-                    )))?;
+                    ))?;
                 } else if (refusal.error.is_some() || matches!(request, Request::Function(_)))
                     && let Outcome::Refused(refusal @ Refusal { error: Some(_), .. }) =
                         self.retry(node, request).await?
@@ -211,8 +202,7 @@ impl Prober<'_, '_> {
             if is_call_of(&next, function) {
                 return Ok(Some(next));
             }
-            let completion =
-                self.supervisor.cluster.supervising(self.client.send(node, &next)).await??;
+            let completion = self.send(node, &next).await?;
             self.sampler.report(&next, completion.clone());
             if !matches!(completion, Completion::Ok(..)) {
                 break;

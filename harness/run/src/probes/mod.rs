@@ -28,10 +28,7 @@ use crate::evidence::workload_history::{
     WorkloadHistory, is_in_keyspace, is_test_command, probed_after_faults, repeatable,
 };
 use crate::final_reads::unanswered_reads;
-use crate::supervisor::Supervisor;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::probe_client::ProbeClient;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
 const KEYS: usize = 8;
@@ -229,17 +226,13 @@ impl Prober<'_, '_> {
             || self.workload_history.successes().filter(|it| it.kind == OperationKind::Read);
         let plain_read = reads().find(|it| it.operation.f == Function::Read);
         let transactions = final_transactions(&*self.workload, self.history);
+        let keyspace = &self.workload_history.keyspace;
         let unanswered = unanswered_reads(self.history).into_iter().filter_map(|read| {
-            let key = read
-                .key
-                .clone()
-                .filter(|key| is_in_keyspace(&self.workload_history.keyspace, key))?;
+            let key = read.key.clone().filter(|key| is_in_keyspace(keyspace, key))?;
             // A client need not support replica reads, so an ordinary read takes their place.
             if read.f == Function::ReadReplica {
-                return Some(Invocation {
-                    key,
-                    ..repeatable(&*self.workload, plain_read?.operation)?
-                });
+                let ordinary = repeatable(&*self.workload, plain_read?.operation)?;
+                return Some(Invocation { key, ..ordinary });
             }
             let is_same =
                 |it: &&Invocation| it.key == key && Function::named(it.f.name()) == read.f;
@@ -327,10 +320,9 @@ impl Prober<'_, '_> {
             return Ok(None);
         }
         for _ in 0..EXTRA_ROUNDS {
-            if let served @ Outcome::ServedBy(_) =
-                self.try_each(&self.nodes.clone(), request).await?
-            {
-                return Ok(Some(served));
+            let outcome = self.try_each(&self.nodes.clone(), request).await?;
+            if let Outcome::ServedBy(_) = outcome {
+                return Ok(Some(outcome));
             }
         }
         Ok(None)
@@ -346,8 +338,7 @@ impl Prober<'_, '_> {
                 Request::Function(function) => self.draw_function(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
-            let completion =
-                self.supervisor.cluster.supervising(self.client.send(node, &invocation)).await??;
+            let completion = self.send(node, &invocation).await?;
             if !matches!(request, Request::Repeat(_)) {
                 self.sampler.report(&invocation, completion.clone());
             }
@@ -367,6 +358,11 @@ impl Prober<'_, '_> {
         // The first node is the one that served last, so its error says more than a follower's.
         let refusal = refusals.into_iter().min_by_key(|it| it.error.is_some());
         Ok(refusal.map_or(Outcome::NothingToSend, Outcome::Refused))
+    }
+
+    /// Sends one operation, and keeps supervising the nodes meanwhile.
+    async fn send(&mut self, node: &Node, invocation: &Invocation) -> Result<Completion> {
+        self.supervisor.cluster.supervising(self.client.send(node, invocation)).await?
     }
 
     /// Records the violation that `must-recover` reports.

@@ -3,10 +3,11 @@
 pub mod signals;
 pub mod status_line;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::history::recorder::{EventCounts, Recorder, RecorderError};
+use crate::history::recorder::{Recorder, RecorderError};
+use crate::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Interval between two lines in a log, which also gets one at each phase.
@@ -49,32 +50,32 @@ impl ProgressDisplay {
 
     /// Shows the begin of a phase.
     pub fn phase(&self, name: &str) {
-        name.clone_into(&mut self.lock().phase);
+        name.clone_into(&mut lock(&self.state).phase);
         self.update(Duration::ZERO);
     }
 
     /// Counts an injected fault.
     pub fn fault(&self) {
-        self.lock().faults += 1;
+        lock(&self.state).faults += 1;
     }
 
     /// Sets the recorder from which operations are counted.
     pub fn follow(&self, recorder: Recorder) {
-        self.lock().recorder = Some(recorder);
+        lock(&self.state).recorder = Some(recorder);
     }
 
     pub(crate) fn recorder(&self) -> Option<Recorder> {
-        self.lock().recorder.clone()
+        lock(&self.state).recorder.clone()
     }
 
     /// Returns the wall-clock time at which the history began, if it has.
     pub(crate) fn origin(&self) -> Option<jiff::Timestamp> {
-        Some(self.lock().recorder.as_ref()?.clock().origin)
+        Some(lock(&self.state).recorder.as_ref()?.clock().origin)
     }
 
     /// Finishes the history of a run that was stopped. *Returns* whether there is one.
-    pub fn finish_history(&self) -> bool {
-        let state = self.lock();
+    pub(crate) fn finish_history(&self) -> bool {
+        let state = lock(&self.state);
         let finished = state.recorder.as_ref().map(Recorder::finish);
         matches!(finished, Some(Ok(_) | Err(RecorderError::Finished { .. })))
     }
@@ -85,54 +86,38 @@ impl ProgressDisplay {
         status_line::print_above(&format!("note: {text}"));
     }
 
-    pub(crate) fn warn(&self, text: &str) {
-        self.done();
+    pub(crate) fn warn(text: &str) {
+        status_line::clear();
         status_line::print_above(&format!("warning: {}", results::printable::for_log(text, false)));
     }
 
     /// Hides the line while another program uses the terminal.
     pub fn set_hidden(&self, is_hidden: bool) {
-        self.lock().is_hidden = is_hidden;
-        self.done();
-    }
-
-    /// Clears the progress line.
-    pub fn done(&self) {
+        lock(&self.state).is_hidden = is_hidden;
         status_line::clear();
     }
 
     fn update(&self, log_interval: Duration) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         if !state.is_hidden {
             status_line::update(log_interval, || state.line(self.start, self.planned_faults));
         }
     }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// Returns the number of operations that have ended, whatever the result.
-fn completed(counts: &EventCounts) -> u64 {
-    counts.ok + counts.fail + counts.info
 }
 
 impl State {
     /// Returns the line: `  4.2 s  faults    812 ops/s  3 of 9 faults`.
     fn line(&mut self, start: Instant, planned_faults: Option<usize>) -> String {
         let now = Instant::now();
-        let total = self.recorder.as_ref().map_or(0, |recorder| completed(&recorder.tally()));
+        let counts = self.recorder.as_ref().map_or_default(Recorder::tally);
+        let total = counts.ok + counts.fail + counts.info;
         let (since, before) = self.last.unwrap_or((start, 0));
         let seconds = now.duration_since(since).as_secs_f64();
         let rate = if seconds > 0.0 { total.saturating_sub(before) as f64 / seconds } else { 0.0 };
         self.last = Some((now, total));
         let elapsed = now.duration_since(start).as_secs_f64();
-        let faults = planned_faults.map(|planned| format!("  {} of {planned} faults", self.faults));
-        format!(
-            "{elapsed:6.1} s  {:<12} {rate:8.0} ops/s {total:9} operations{}",
-            self.phase,
-            faults.unwrap_or_default()
-        )
+        let faults =
+            planned_faults.map_or_default(|it| format!("  {} of {it} faults", self.faults));
+        format!("{elapsed:6.1} s  {:<12} {rate:8.0} ops/s {total:9} operations{faults}", self.phase)
     }
 }

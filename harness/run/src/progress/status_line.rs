@@ -4,10 +4,12 @@
 //! end jobs that print nothing. Nothing here starts a thread, which would keep a run from entering its namespaces.
 
 use std::io::Write as _;
-use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+
+use crate::lock;
 
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -20,7 +22,7 @@ struct Display {
 fn display() -> MutexGuard<'static, Display> {
     static DISPLAY: LazyLock<Mutex<Display>> =
         LazyLock::new(|| Mutex::new(Display { bar: None, last_output: Instant::now() }));
-    DISPLAY.lock().unwrap_or_else(PoisonError::into_inner)
+    lock(&DISPLAY)
 }
 
 /// Shows `status` if an update is due, which in a log is after `log_interval`. *Requires* that `status` prints nothing.

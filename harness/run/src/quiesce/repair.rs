@@ -2,11 +2,10 @@
 
 use anyhow::Result;
 use checker::Reason;
-use plan::targets::Capability;
+use plan::targets::{Capability, Replicas};
 use tokio::time::sleep;
 
-use crate::supervisor::Supervisor;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{RecoveryTimer, Supervisor};
 
 /// Waits for `background-work`, which may still bring updates to some replicas, and then repairs.
 pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>) -> Result<bool> {
@@ -28,10 +27,8 @@ pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bo
     let run = supervisor.run;
     let suite = &run.plan.suite;
     let target = suite.cluster.target();
-    let repairer = target
-        .replicas()
-        .and_then(plan::targets::Replicas::repairer)
-        .expect("the caller has checked the capability");
+    let repairer = target.replicas().and_then(Replicas::repairer);
+    let repairer = repairer.expect("the caller has checked the capability");
     let members: Vec<_> = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for node in supervisor.cluster.contexts(&members) {
         let mut retries = RecoveryTimer::start(supervisor).retries(supervisor);

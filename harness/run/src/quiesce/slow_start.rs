@@ -16,10 +16,7 @@ use crate::clients::worker::SharedGenerator;
 use crate::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::evidence::draws::OperationSampler;
 use crate::evidence::workload_history::{WorkloadHistory, repeatable};
-use crate::supervisor::Supervisor;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::probe_client::ProbeClient;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
 /// Waits until the nodes that the final reads need answer them, for at most `timeouts.recovery`.
 pub(crate) async fn await_answers(
@@ -68,11 +65,8 @@ impl SlowStart<'_, '_> {
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
         let mut sampler =
             OperationSampler::new(self.run.plan, index, Some(self.generators[index].clone()));
-        let mut client = ProbeClient::new(
-            self.run,
-            self.timer,
-            self.run.clients.connector(&*self.run.clients.workloads[index]),
-        );
+        let connector = self.run.clients.connector(&*self.run.clients.workloads[index]);
+        let mut client = ProbeClient::new(self.run, self.timer, connector);
         client.is_recording = true;
         let (placed, others) =
             self.supervisor.members_by_placement(&self.run.plan.suite.workloads[index]);

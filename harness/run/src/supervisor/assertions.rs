@@ -42,11 +42,8 @@ fn gaps(
     all: &Assertions,
 ) -> Vec<Gap> {
     fn required(assertions: &Assertions) -> BTreeSet<&str> {
-        assertions
-            .iter()
-            .filter(|(_, it)| it.must_be_evaluated)
-            .map(|(message, _)| message)
-            .collect()
+        let required = assertions.iter().filter(|(_, it)| it.must_be_evaluated);
+        required.map(|(message, _)| message).collect()
     }
     let list = |messages: &BTreeSet<&str>| messages.iter().map(|it| format!("{it:?}")).join(", ");
     let unevaluated = all.iter().filter(|(_, it)| {

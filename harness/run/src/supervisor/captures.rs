@@ -22,10 +22,9 @@ impl Captures {
                 let path = run.captures().join(format!("{node}.pcap"));
                 let capture = std::fs::create_dir_all(run.captures())
                     .and_then(|()| Capture::start(fabric, node, &path));
-                captures.push((
-                    node.to_owned(),
-                    capture.with_context(|| format!("failed to capture to {}", path.display()))?,
-                ));
+                let capture =
+                    capture.with_context(|| format!("failed to capture to {}", path.display()))?;
+                captures.push((node.to_owned(), capture));
             }
         }
         Ok(Captures(captures))
@@ -34,15 +33,12 @@ impl Captures {
     /// Completes the files. An incomplete one does not affect the verdict.
     pub(crate) fn finish(self, progress: &ProgressDisplay) {
         for (node, capture) in self.0 {
-            match capture.finish() {
-                Ok(0) => {}
-                Ok(missed) => {
-                    progress.note(&format!("the capture of {node} lacks {missed} packets"));
-                }
-                Err(error) => {
-                    progress.note(&format!("the capture of {node} is incomplete: {error}"));
-                }
-            }
+            let problem = match capture.finish() {
+                Ok(0) => continue,
+                Ok(missed) => format!("lacks {missed} packets"),
+                Err(error) => format!("is incomplete: {error}"),
+            };
+            progress.note(&format!("the capture of {node} {problem}"));
         }
     }
 }

@@ -14,11 +14,17 @@ use crate::progress::ProgressDisplay;
 /// The inputs and outputs of a run.
 #[derive(Clone, Copy)]
 pub struct RunContext<'r> {
+    /// The suite with its faults drawn.
     pub plan: &'r Plan,
+    /// The workloads, and how they reach the nodes.
     pub clients: &'r Clients,
+    /// Where the history and the logs go.
     pub directory: &'r RunDirectory,
+    /// Shows phases and notes to the user.
     pub progress: &'r ProgressDisplay,
+    /// Writes the history.
     pub recorder: &'r Recorder,
+    /// Tracks which nodes have served which operations.
     pub service: &'r ServiceLog,
     /// The source of the faults, if they are not planned.
     pub session: Option<&'r LiveSession>,

@@ -11,6 +11,7 @@ use checker::notes::{Period, StarvedDeadline};
 use cluster::Cluster;
 use cluster::starvation::LostTime;
 
+use crate::millis;
 use crate::supervisor::Supervisor;
 
 /// A shorter extension would not suffice to observe quiescence.
@@ -49,7 +50,6 @@ impl CpuCredit {
             }
             Expiry::Missed => Ok(None),
             Expiry::Starved => {
-                let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
                 let mut note = StarvedDeadline::default();
                 note.waited_ms = millis(period.lost);
                 note.elapsed_ms = millis(period.length);

@@ -135,14 +135,14 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
             let detail = format!("{name} {} during start-up: {}", exit.status, exit.ending.excerpt);
             supervisor.run.recorder.gap(Reason::CrashAtStart.because(detail).on(name))?;
         } else if at_start.next().is_some() {
-            supervisor.run.recorder.gap(checker::Gap::scope(format!(
+            supervisor.run.recorder.not_checked(format!(
                 "why {name} exited during start-up, before its restart policy brought it up"
-            )))?;
+            ))?;
         }
         if exits.iter().any(|it| it.is_during_test) {
-            supervisor.run.recorder.gap(checker::Gap::scope(format!(
+            supervisor.run.recorder.not_checked(format!(
                 "why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"
-            )))?;
+            ))?;
         }
     }
     Ok(())

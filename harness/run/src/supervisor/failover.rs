@@ -12,7 +12,7 @@
 //! synchronous replication nothing is lost: a majority has a node with every write that was
 //! confirmed, and none is confirmed later.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -189,7 +189,7 @@ impl Failover {
 fn has_majority(
     node: &str,
     nodes: &[String],
-    roles: &BTreeMap<String, workloads::Leadership>,
+    roles: &ReportedRoles,
     connects: impl Fn(&str, &str) -> bool,
 ) -> bool {
     let reached = roles.keys().filter(|other| *other == node || connects(node, other)).count();
@@ -200,7 +200,7 @@ fn has_majority(
 fn successor(
     primary: &str,
     nodes: &[String],
-    roles: &BTreeMap<String, workloads::Leadership>,
+    roles: &ReportedRoles,
     connects: impl Fn(&str, &str) -> bool + Copy,
 ) -> Option<String> {
     let others = roles.iter().filter(|(name, _)| *name != primary);
@@ -218,7 +218,7 @@ mod tests {
         ["n1", "n2", "n3"].map(str::to_owned).to_vec()
     }
 
-    fn roles(received: &[(&str, u64)]) -> BTreeMap<String, Leadership> {
+    fn roles(received: &[(&str, u64)]) -> ReportedRoles {
         let role = |&(name, received): &(&str, u64)| {
             (name.to_owned(), Leadership { received, ..Leadership::default() })
         };

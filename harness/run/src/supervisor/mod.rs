@@ -1,22 +1,24 @@
-//! Supervises the nodes throughout a run: restarts them by their policies, records their crashes, fails over, and follows the membership.
+//! Supervises the nodes throughout a run: restarts them by their policies, records their crashes,
+//! fails over, and follows the membership.
 
 pub mod assertions;
-pub(crate) mod captures;
+mod captures;
 pub mod context;
 pub(crate) mod cpu_credit;
-pub(crate) mod crash_loops;
+mod crash_loops;
 mod elections;
 mod failover;
 pub(crate) mod idle_replicas;
-pub(crate) mod leader_changes;
-pub(crate) mod machine_load;
-pub(crate) mod probe_client;
-pub(crate) mod ready_nodes;
-pub(crate) mod recovery_timer;
+mod leader_changes;
+mod machine_load;
+mod probe_client;
+mod ready_nodes;
+mod recovery_timer;
 
 use std::time::Duration;
 
 use anyhow::Result;
+use checker::notes::Crash;
 use cluster::Cluster;
 use cluster::members::survey;
 use plan::fault::FaultSpec;
@@ -27,9 +29,19 @@ use tokio::time::{Instant, sleep};
 use crate::POLL_INTERVAL;
 use crate::clients::slot::Node;
 use crate::nemesis::FaultScheduler;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::elections::ElectionWatch;
-use crate::supervisor::failover::Failover;
+use crate::progress::ProgressDisplay;
+
+pub(crate) use self::captures::Captures;
+pub(crate) use self::context::RunContext;
+pub(crate) use self::cpu_credit::CpuCredit;
+pub(crate) use self::crash_loops::{StabilityWatch, await_stable_nodes};
+use self::elections::ElectionWatch;
+use self::failover::Failover;
+pub(crate) use self::leader_changes::LeaderChanges;
+pub(crate) use self::machine_load::MachineLoad;
+pub(crate) use self::probe_client::ProbeClient;
+pub(crate) use self::ready_nodes::await_ready_nodes;
+pub(crate) use self::recovery_timer::RecoveryTimer;
 
 /// The cluster of a run, with everything that changes its nodes.
 pub(crate) struct Supervisor<'r> {
@@ -47,13 +59,8 @@ impl<'r> Supervisor<'r> {
         let sets = suite.failover_sets().into_iter();
         let failovers = sets.map(|nodes| Failover::new(nodes, run.recorder.clone())).collect();
         let elections = ElectionWatch::new(suite, run.recorder.clone());
-        Supervisor {
-            run,
-            cluster,
-            scheduler: FaultScheduler::new(run.recorder.clone()),
-            elections,
-            failovers,
-        }
+        let scheduler = FaultScheduler::new(run.recorder.clone());
+        Supervisor { run, cluster, scheduler, elections, failovers }
     }
 
     /// Does the periodic work while faults may be active.
@@ -83,16 +90,13 @@ impl<'r> Supervisor<'r> {
             self.scheduler.record_crash(&crash)?;
             // The verdict of a session may be hours away.
             if self.run.session.is_some() {
-                let checker::notes::Crash { node, status, last_output, .. } = crash;
-                self.run
-                    .progress
-                    .warn(&format!("{node} has crashed: {status}; end of its log: {last_output}"));
+                let Crash { node, status, last_output, .. } = crash;
+                let text = format!("{node} has crashed: {status}; end of its log: {last_output}");
+                ProgressDisplay::warn(&text);
             }
         }
-        self.cluster
-            .take_unclean_shutdowns()
-            .into_iter()
-            .try_for_each(|it| self.run.recorder.gap(it))
+        let mut unclean = self.cluster.take_unclean_shutdowns().into_iter();
+        unclean.try_for_each(|it| self.run.recorder.gap(it))
     }
 
     /// Heals all faults, and waits for the nodes that were restarted.
@@ -143,9 +147,8 @@ impl<'r> Supervisor<'r> {
         let deadline = Instant::now() + timeout;
         while self.scheduler.has_overdue_change() {
             if Instant::now() > deadline {
-                return Ok(Some(
-                    "a command or a membership change was not complete in time".to_owned(),
-                ));
+                let reason = "a command or a membership change was not complete in time";
+                return Ok(Some(reason.to_owned()));
             }
             sleep(POLL_INTERVAL).await;
             self.supervise().await?;

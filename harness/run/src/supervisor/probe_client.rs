@@ -14,8 +14,7 @@ use crate::clients::slot::Node;
 use crate::clients::worker::{complete, invoked};
 use crate::evidence::silence::RequestFailure;
 use crate::history::recorder::Recorder;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{RecoveryTimer, RunContext};
 
 /// The connections of one workload's probes.
 pub(crate) struct ProbeClient {

@@ -1,14 +1,14 @@
 //! Shares `timeouts.recovery` among all waits for the cluster to serve again, and paces their retries.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Result;
 use plan::suite::Suite;
 use tokio::time::{Instant, sleep};
 
-use crate::supervisor::Supervisor;
-use crate::supervisor::cpu_credit::CpuCredit;
+use crate::lock;
+use crate::supervisor::{CpuCredit, Supervisor};
 
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -86,7 +86,7 @@ impl Retries {
     ) -> Result<bool> {
         supervisor.supervise().await?;
         if Instant::now() >= self.deadline {
-            let mut credit = self.credit.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut credit = lock(&self.credit);
             self.deadline = Instant::now() + credit.extend(supervisor)?.unwrap_or_default();
         }
         let left = self.deadline.saturating_duration_since(Instant::now());

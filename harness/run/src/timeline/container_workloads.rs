@@ -15,6 +15,7 @@ use sandbox::image::EXEC_SCRIPT;
 use sandbox::isolation::exec::PID_FILE;
 use tokio::time::{Instant, sleep};
 use workloads::WorkloadSpec;
+use workloads::antithesis::Assertions;
 use workloads::test_template::containers::{
     Command, Container, Manifest, is_driver, is_final_check, runs_under_faults,
 };
@@ -50,9 +51,8 @@ impl ContainerWorkloads {
             ContainerWorkloads { gaps: lost_assertions(cluster), ..ContainerWorkloads::default() };
         let is_on_machine = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
         if plan.suite.workloads.iter().any(|it| is_on_machine(it.workload.without_command())) {
-            found.gaps.extend(
-                library::find_loss_on_machine().map(|it| describe_loss("test commands", &it)),
-            );
+            let loss = library::find_loss_on_machine();
+            found.gaps.extend(loss.map(|it| describe_loss("test commands", &it)));
         }
         let (candidates, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
@@ -91,16 +91,12 @@ impl ContainerWorkloads {
         let TemplateChoice { mut commands, alternatives, skipped } =
             TemplateChoice::new(candidates, seed)?;
         if !alternatives.is_empty() {
-            self.not_checked.push(format!(
-                "test templates that other seeds choose: {}",
-                alternatives.join(", ")
-            ));
+            let names = alternatives.join(", ");
+            self.not_checked.push(format!("test templates that other seeds choose: {names}"));
         }
         if !skipped.is_empty() {
-            self.gaps.insert(
-                Reason::CommandSkipped
-                    .because(format!("test commands were skipped: {}", skipped.join(", "))),
-            );
+            let detail = format!("test commands were skipped: {}", skipped.join(", "));
+            self.gaps.insert(Reason::CommandSkipped.because(detail));
         }
         self.has_drivers = commands.keys().any(|it| runs_under_faults(it));
         self.has_final_checks = commands.keys().any(|it| is_final_check(it));
@@ -161,15 +157,12 @@ impl ContainerWorkloads {
                 continue;
             }
             let reports = cluster.local_assertions();
-            if self.has_drivers
-                || self.has_final_checks
-                || reports
-                    .values()
-                    .any(|all| all.iter().any(|(_, it)| !it.is_coverage && it.passes > 0))
-            {
-                run.recorder.gap(checker::Gap::scope(format!(
+            let mut assertions = reports.values().flat_map(Assertions::iter);
+            let has_passed = assertions.any(|(_, it)| !it.is_coverage && it.passes > 0);
+            if self.has_drivers || self.has_final_checks || has_passed {
+                run.recorder.not_checked(format!(
                     "what {name} checks at its end: it was still running after `seconds`"
-                )))?;
+                ))?;
             } else {
                 run.recorder.gap(Reason::CommandUnfinished.because(format!(
                     "nothing was checked: the command of {name} did not end within `seconds` after the faults, and no `always` assertion was evaluated"
@@ -202,12 +195,8 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, 
         manifest.containers.insert(name.clone(), container);
         // The commands of a workload that has exited give an error.
         let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
-        candidates.push(TemplateCandidate {
-            name,
-            programs: programs_of(&home),
-            is_workload,
-            has_ended,
-        });
+        let programs = programs_of(&home);
+        candidates.push(TemplateCandidate { name, programs, is_workload, has_ended });
     }
     Ok((candidates, manifest))
 }

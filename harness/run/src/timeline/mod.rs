@@ -30,12 +30,9 @@ use crate::clients::worker::SharedGenerator;
 use crate::clients::workers::{Workers, create_slots};
 use crate::nemesis::control::LiveSession;
 use crate::nemesis::fault;
-use crate::supervisor::Supervisor;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::crash_loops::StabilityWatch;
-use crate::supervisor::leader_changes::LeaderChanges;
-use crate::supervisor::machine_load::MachineLoad;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{
+    LeaderChanges, MachineLoad, RecoveryTimer, RunContext, StabilityWatch, Supervisor,
+};
 use crate::timeline::cpu_share::CpuShare;
 use crate::timeline::live::Controller;
 use crate::timeline::quiet_periods::QuietPeriods;
@@ -175,9 +172,9 @@ impl<'r> TimelineRunner<'_, 'r> {
         let mut watch = StabilityWatch::start();
         while !watch.is_over(self.supervisor).await? {
             if self.run.recorder.tally().invoked >= operations_max {
-                return self.run.recorder.gap(checker::Gap::scope(
+                return self.run.recorder.not_checked(
                     "whether restarted nodes stay up under load: give the clients a `rate`",
-                ));
+                );
             }
             sleep(POLL_INTERVAL).await;
             self.poll().await?;
@@ -223,9 +220,8 @@ impl<'r> TimelineRunner<'_, 'r> {
                     let fault = self.supervisor.among_members(fault, self.position())?;
                     self.supervisor.scheduler.begin(&mut self.supervisor.cluster, &fault).await?;
                 } else {
-                    self.supervisor
-                        .scheduler
-                        .skip(fault, "a test command ran ANTITHESIS_STOP_FAULTS")?;
+                    let reason = "a test command ran ANTITHESIS_STOP_FAULTS";
+                    self.supervisor.scheduler.skip(fault, reason)?;
                 }
                 self.run.progress.fault();
                 Ok(())

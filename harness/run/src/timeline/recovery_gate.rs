@@ -1,6 +1,6 @@
 //! Delays each fault, and the end of the run, until the workloads that check every recovery have decided.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use checker::Event;
@@ -8,6 +8,7 @@ use plan::Plan;
 use workloads::{RecoveryTracker, RunHooks};
 
 use crate::history::recorder::{Observer, Recorder};
+use crate::lock;
 
 pub(crate) struct RecoveryGate {
     trackers: Vec<Arc<Mutex<RecoveryTracker>>>,
@@ -34,7 +35,7 @@ impl RecoveryGate {
     /// Whether a step that has been due for `waited` must wait longer.
     pub(crate) fn is_closed(&self, waited: Duration) -> bool {
         self.trackers.iter().any(|tracker| {
-            let tracker = tracker.lock().unwrap_or_else(PoisonError::into_inner);
+            let tracker = lock(tracker);
             tracker.is_undecided() && waited < tracker.wait_max(self.request_timeout)
         })
     }

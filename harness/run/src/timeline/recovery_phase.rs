@@ -16,8 +16,7 @@ use super::{EXTRA_OPERATIONS_MAX, TimelineRunner};
 use crate::POLL_INTERVAL;
 use crate::clients::workers::Workers;
 use crate::evidence::service_log::{OperationsAfterFaults, WorkloadService};
-use crate::supervisor::Supervisor;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{RecoveryTimer, Supervisor};
 
 /// Clients have stopped trying an operation if they send none for this long, beyond their timeout.
 const RETRY_GAP_MAX: Duration = Duration::from_secs(2);
@@ -53,10 +52,7 @@ impl TimelineRunner<'_, '_> {
         while run.clients.workloads.iter().any(|it| !run.service.of(&**it).stranded.is_empty())
             && !self.workers.is_empty()
             && !self.supervisor.scheduler.has_seen_crash()
-            && matches!(
-                RecoveryState::of(self.supervisor, &self.workers),
-                RecoveryState::Awaiting(_)
-            )
+            && let RecoveryState::Awaiting(_) = RecoveryState::of(self.supervisor, &self.workers)
         {
             sleep(POLL_INTERVAL).await;
             self.poll().await?;
@@ -109,18 +105,15 @@ impl TimelineRunner<'_, '_> {
     /// `timeouts.recovery`, a probe that succeeds a moment later must not make the run valid.
     fn record_missing_traffic(&self, operation: &str, has_timed_out: bool) -> Result<()> {
         let suite = &self.run.plan.suite;
-        let may_miss_leader = suite.cluster.supports(Capability::Leader)
-            && suite
-                .workloads
-                .iter()
-                .any(|it| !self.supervisor.members_by_placement(it).1.is_empty());
+        let is_restricted = |load| !self.supervisor.members_by_placement(load).1.is_empty();
+        let may_miss_leader =
+            suite.cluster.supports(Capability::Leader) && suite.workloads.iter().any(is_restricted);
         let gap = format!("the clients stopped before any {operation} succeeded again");
         if has_timed_out && !may_miss_leader {
-            self.run.recorder.gap(
-                Reason::NotRecovered.because(format!("`timeouts.recovery` ran out, and {gap}")),
-            )
+            let detail = format!("`timeouts.recovery` ran out, and {gap}");
+            self.run.recorder.gap(Reason::NotRecovered.because(detail))
         } else {
-            self.run.recorder.gap(checker::Gap::scope(format!("traffic after the recovery: {gap}")))
+            self.run.recorder.not_checked(format!("traffic after the recovery: {gap}"))
         }
     }
 }

@@ -15,6 +15,7 @@ use plan::Plan;
 use plan::fault::Act;
 use plan::scale::{Decision, LoadSurvey, Meter, Observation, Scaler, ScalingAction};
 use plan::schedule::PlannedFault;
+use plan::through_yaml::parse_entry;
 use serde_json::json;
 
 use crate::nemesis::FaultScheduler;
@@ -118,10 +119,9 @@ impl Scaling {
 
     /// Returns the change that carries out `action`.
     fn plan_change(&self, action: ScalingAction, at: Duration) -> PlannedFault {
-        let nodes = self.nodes.clone();
         let act = match action {
-            ScalingAction::Grow => membership_act("join", nodes),
-            _ => membership_act("leave", nodes.into_iter().rev().collect()),
+            ScalingAction::Grow => membership_act("join", &self.nodes),
+            _ => membership_act("leave", &self.nodes.iter().rev().cloned().collect::<Vec<_>>()),
         };
         let (fault, spec, lasting) = (self.next_fault, self.entry, CHANGE_WAIT_MAX);
         PlannedFault {
@@ -151,9 +151,9 @@ impl Scaling {
 }
 
 /// Returns the act by which the first possible one of `candidates` joins or leaves.
-fn membership_act(kind: &str, candidates: Vec<String>) -> Act {
-    let entry = serde_json::json!({ kind: candidates });
-    plan::through_yaml::parse_entry(&entry).expect("`join` and `leave` take a list of nodes")
+fn membership_act(kind: &str, candidates: &[String]) -> Act {
+    let entry = json!({ kind: candidates });
+    parse_entry(&entry).expect("`join` and `leave` take a list of nodes")
 }
 
 #[cfg(test)]
@@ -170,11 +170,11 @@ mod tests {
         let mut nodes = plan.suite.node_names();
         let join = scaling.plan_change(ScalingAction::Grow, Duration::ZERO);
         assert!(plan.faults.iter().all(|fault| fault.fault < join.fault));
-        assert_eq!(join.act, membership_act("join", nodes.clone()));
+        assert_eq!(join.act, membership_act("join", &nodes));
         nodes.reverse();
         assert_eq!(
             scaling.plan_change(ScalingAction::Shrink, Duration::ZERO).act,
-            membership_act("leave", nodes)
+            membership_act("leave", &nodes)
         );
     }
 }

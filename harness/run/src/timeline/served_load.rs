@@ -55,14 +55,11 @@ impl WorkingTime {
             return Ok(());
         }
         if self.was_crowded_out && plan.suite.workloads.iter().any(|it| it.rate.is_none()) {
-            recorder.gap(Gap::scope("the load of an idle machine, because this one was busy"))?;
+            recorder.not_checked("the load of an idle machine, because this one was busy")?;
         }
         let history = recorder.history()?;
-        plan.suite
-            .workloads
-            .iter()
-            .filter_map(|it| self.gap(it, &history))
-            .try_for_each(|it| recorder.gap(it))
+        let mut gaps = plan.suite.workloads.iter().filter_map(|it| self.gap(it, &history));
+        gaps.try_for_each(|it| recorder.gap(it))
     }
 
     fn gap(&self, load: &Load, history: &History) -> Option<Gap> {
@@ -122,11 +119,8 @@ impl WorkingTime {
         let Some(first) = faults.iter().filter_map(|it| it.asked.or(it.begin)).min() else {
             return vec![self.period.clone()];
         };
-        let healed = faults
-            .iter()
-            .filter(|it| it.begin.is_some())
-            .map(|it| it.end.unwrap_or(end))
-            .fold(first, u64::max);
+        let injected = faults.iter().filter(|it| it.begin.is_some());
+        let healed = injected.map(|it| it.end.unwrap_or(end)).fold(first, u64::max);
         vec![start..first, healed.max(end.saturating_sub(self.recovery.as_nanos() as u64))..end]
     }
 }

@@ -36,11 +36,8 @@ impl TemplateCandidate {
 
 impl TemplateChoice {
     pub(crate) fn new(containers: &[TemplateCandidate], seed: u64) -> Result<TemplateChoice> {
-        let runnable = containers
-            .iter()
-            .filter(|it| !it.has_ended)
-            .flat_map(TemplateCandidate::commands)
-            .collect_vec();
+        let running = containers.iter().filter(|it| !it.has_ended);
+        let runnable = running.flat_map(TemplateCandidate::commands).collect_vec();
         let has_drivers = runnable.iter().any(|it| runs_under_faults(&it.name));
         let eligible = runnable.iter().filter(|it| !has_drivers || runs_under_faults(&it.name));
         let templates: BTreeSet<String> = eligible.map(|it| it.template.clone()).collect();

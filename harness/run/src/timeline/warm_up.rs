@@ -1,7 +1,7 @@
 //! Extends the warm-up until each workload has had an update acknowledged, so that faults find data.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -14,7 +14,8 @@ use crate::evidence::workload_history::{
     Attempt, WorkloadHistory, is_in_keyspace, is_test_command, required_before_faults,
 };
 use crate::history::recorder::{Observer, Recorder};
-use crate::supervisor::context::RunContext;
+use crate::lock;
+use crate::supervisor::RunContext;
 
 /// Watches a run's events for the operations that must precede the faults.
 pub(crate) struct WarmUp {
@@ -56,7 +57,7 @@ impl WarmUp {
 
     /// Describes what the faults still wait for, when the warm-up has been extended by `extension`.
     pub(crate) fn awaited(&self, extension: Duration) -> Option<String> {
-        let pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        let pending = lock(&self.pending);
         // A first operation always gets its own timeout, which is long for a test command.
         let is_at_first = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();
         let first = pending.iter().find(|it| extension < self.timeout || is_at_first(it))?;
@@ -105,8 +106,8 @@ pub(crate) fn record_early_faults(
     if required.iter().all(|kind| workload_history.before_faults(kind).any(Attempt::succeeded)) {
         return Ok(());
     }
-    run.recorder.gap(checker::Gap::scope(format!(
+    run.recorder.not_checked(format!(
         "{}: whether the first fault loses data, because it came before any acknowledged update",
         workload_history.keyspace
-    )))
+    ))
 }

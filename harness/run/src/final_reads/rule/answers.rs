@@ -41,8 +41,11 @@ pub(super) struct RoundAnswers<'a> {
 #[derive(Clone)]
 pub struct MissingAnswer {
     pub(crate) node: String,
+    /// The name of the operation, such as `read`.
     pub function: String,
+    /// The key that was read.
     pub key: String,
+    /// The node's last error, or `no reply`.
     pub error: String,
 }
 
@@ -98,16 +101,13 @@ impl<'a> RoundAnswers<'a> {
             let reads = reads.values().filter_map(replies);
             differences(&*checked.workload, cx.history, reads)
         });
+        let silent = silent.into_values().map(MissingAnswer::of);
         let mut answers = RoundAnswers {
             comparison,
             round,
             ended: operations.iter().filter_map(|it| it.ended).max().unwrap_or(round.began),
             keys: operations.iter().filter_map(|it| it.key.clone()).collect(),
-            silent: silent
-                .into_values()
-                .map(MissingAnswer::of)
-                .map(|it| (it.node, it.error))
-                .collect(),
+            silent: silent.map(|it| (it.node, it.error)).collect(),
             missing_answers: missing_answers.into_iter().map(MissingAnswer::of).collect(),
             awaits_recovery,
             copies: copies.max().unwrap_or_default(),
@@ -120,21 +120,17 @@ impl<'a> RoundAnswers<'a> {
 
     /// Returns why each node with missing answers keeps the run from being valid.
     pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
-        self.missing_answers.iter().unique_by(|it| &it.node).map(
-            |MissingAnswer { node, key, error, .. }| {
-                let others = self.missing_answers.iter().filter(|it| it.node == *node).count() - 1;
-                let (reason, keys) = match others {
-                    _ if self.silent.contains_key(node) => {
-                        (Reason::UnansweredFinalReads, key.clone())
-                    }
-                    0 => (Reason::UnreadableKeys, key.clone()),
-                    _ => (Reason::UnreadableKeys, format!("{key} and {others} more")),
-                };
-                let detail =
-                    format!("the final reads of {keys} through {node} kept failing ({error})");
-                reason.because(detail).on(node)
-            },
-        )
+        let first_of_each_node = self.missing_answers.iter().unique_by(|it| &it.node);
+        first_of_each_node.map(|MissingAnswer { node, key, error, .. }| {
+            let others = self.missing_answers.iter().filter(|it| it.node == *node).count() - 1;
+            let (reason, keys) = match others {
+                _ if self.silent.contains_key(node) => (Reason::UnansweredFinalReads, key.clone()),
+                0 => (Reason::UnreadableKeys, key.clone()),
+                _ => (Reason::UnreadableKeys, format!("{key} and {others} more")),
+            };
+            let detail = format!("the final reads of {keys} through {node} kept failing ({error})");
+            reason.because(detail).on(node)
+        })
     }
 
     fn add_comparison(&mut self, quorum: &Quorum<'_>) {

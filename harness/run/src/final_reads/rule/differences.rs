@@ -20,10 +20,8 @@ pub(crate) fn differences<'v>(
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
 ) -> Comparison {
     let split = LazyCell::new(|| {
-        workload
-            .final_reads()
-            .and_then(|it| it.split_replies(history))
-            .unwrap_or_else(ReplyPart::opaque)
+        let split = workload.final_reads().and_then(|it| it.split_replies(history));
+        split.unwrap_or_else(ReplyPart::opaque)
     });
     let mut comparison = Comparison::default();
     workload.describe().keyspace.clone_into(&mut comparison.keyspace);

@@ -68,19 +68,14 @@ pub(super) fn next(
                 return Some(FinalReadAction::Repair);
             }
             let due = cx.deadlines.due_after_start();
-            (
-                "the replicas to converge (`phases.quiesce`)",
-                due.time.min(due.limit),
-                time >= due.time,
-            )
+            let awaited = "the replicas to converge (`phases.quiesce`)";
+            (awaited, due.time.min(due.limit), time >= due.time)
         }
         _ => return None,
     };
     if time < until {
-        return Some(FinalReadAction::Wait(WaitReason {
-            until,
-            cause: Some((awaited.to_owned(), until)),
-        }));
+        let cause = Some((awaited.to_owned(), until));
+        return Some(FinalReadAction::Wait(WaitReason { until, cause }));
     }
     Some(set_isolation(true, is_due))
 }

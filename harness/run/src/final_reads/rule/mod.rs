@@ -26,7 +26,7 @@ use checker::notes::{
     FinalReadsBegin, FinalReadsEnd, Followers, Limits, Quiesce, ReadIsolation, Repaired, Round,
     RoundKind, RunNote as _, TargetState,
 };
-use checker::{Event, History, Reason, Rounds};
+use checker::{Event, Gap, History, Reason, RecordedRound, Rounds};
 use plan::targets::{Capability, IsolatedRead};
 use plan::{Plan, configuration};
 use workloads::Invocation;
@@ -38,6 +38,7 @@ pub(super) use self::differences::differences;
 use self::isolation::Isolation;
 use self::stage::ReadStage;
 pub(crate) use self::subject::CheckedWorkload;
+use crate::history::notes::gap_note;
 
 const STAGES: &[RoundKind] = &[
     RoundKind::Local,
@@ -85,8 +86,9 @@ pub(crate) enum FinalReadAction {
 pub struct RoundRequest {
     /// The index of the workload.
     pub load: usize,
+    /// The note that announces the round in the history.
     pub round: Round,
-    /// Each goes to every node.
+    /// The reads, each of which goes to every node.
     pub invocations: Vec<Invocation>,
     pub(crate) nodes: Vec<String>,
     /// The nodes that have had their time to answer, each with the error that stands for its replies.
@@ -96,6 +98,7 @@ pub struct RoundRequest {
     pub(crate) as_replica_reads: BTreeMap<String, &'static str>,
 }
 
+/// A pause between rounds.
 pub struct WaitReason {
     /// In nanoseconds since the run began.
     pub until: u64,
@@ -224,8 +227,8 @@ impl<'p> FinalReadRule<'p> {
         let mut notes = starvation_notes(cx, &stages);
         notes.push(quiesce.to_event(0));
         if is_only_ready && cx.facts.members.len() > 1 {
-            let gap = "whether replicas agree: no two nodes were read and compared".to_owned();
-            notes.push(Limits { not_checked: vec![gap], ..Limits::default() }.to_event(0));
+            let gap = "whether replicas agree: no two nodes were read and compared";
+            notes.push(gap_note(Gap::scope(gap)));
         }
         notes
     }
@@ -246,7 +249,7 @@ impl<'p> FinalReadRule<'p> {
                 let partly_readable =
                     why.node.clone().filter(|_| why.reason == Reason::UnreadableKeys);
                 if is_needed(stage) || partly_readable.is_some() {
-                    let note = Limits { partly_readable, ..checker::Gap::from(why).into() };
+                    let note = Limits { partly_readable, ..Gap::from(why).into() };
                     notes.push(note.to_event(0));
                 }
             }
@@ -255,27 +258,22 @@ impl<'p> FinalReadRule<'p> {
             stages.iter().filter(|it| it.kind == RoundKind::Local && cx.isolated_reads.is_some());
         if isolated.any(|it| it.has_pending_keys() && it.missing_answer().is_none()) {
             let reason = "the isolated reads ended before a difference between copies was due";
-            notes.push(
-                Limits::from(checker::Gap::from(Reason::FinalReadsCutShort.because(reason)))
-                    .to_event(0),
-            );
+            notes.push(gap_note(Reason::FinalReadsCutShort.because(reason)));
         }
         let drains = || stages.iter().filter(|it| it.kind == RoundKind::Drain);
         for ReadStage { checked, .. } in
             drains().filter(|it| it.lacks_data() && cx.expects_recovery())
         {
             let followers = checked.followers(&cx.facts, cx.history);
-            notes.push(
-                Followers { keyspace: checked.keyspace().to_owned(), nodes: followers }.to_event(0),
-            );
+            let note = Followers { keyspace: checked.keyspace().to_owned(), nodes: followers };
+            notes.push(note.to_event(0));
         }
         // An indeterminate update may take effect after the comparison, and never reach every replica.
         let had_converged = cx.is_quiescent == Some(true);
-        let transaction_stages =
+        let transactions =
             stages.iter().filter(|it| had_converged && it.kind == RoundKind::Transactions);
-        let differing = transaction_stages
-            .filter(|it| !it.has_pending_keys())
-            .find_map(ReadStage::differing_key);
+        let differing =
+            transactions.filter(|it| !it.has_pending_keys()).find_map(ReadStage::differing_key);
         notes.extend(differing.map(|key| quiesce_note(Some(key)).to_event(0)));
         notes.push(FinalReadsEnd::default().to_event(0));
         let summary = FinalReadSummary {
@@ -335,10 +333,7 @@ impl<'a> RuleContext<'a> {
         }
     }
 
-    fn rounds_of(
-        &self,
-        checked: &CheckedWorkload,
-    ) -> impl Iterator<Item = &checker::RecordedRound> {
+    fn rounds_of(&self, checked: &CheckedWorkload) -> impl Iterator<Item = &RecordedRound> {
         let rounds = self.rounds.all().iter().filter(|it| !it.is_superseded);
         rounds.filter(|it| it.note.keyspace == checked.keyspace())
     }
@@ -371,6 +366,6 @@ fn starvation_notes(cx: &RuleContext<'_>, stages: &[ReadStage<'_>]) -> Vec<Event
         "the machine left the nodes too little time to converge before the final reads ended";
     vec![
         cx.deadlines.starvation_note(end).to_event(0),
-        Limits::from(checker::Gap::from(Reason::FinalReadsCutShort.because(reason))).to_event(0),
+        gap_note(Reason::FinalReadsCutShort.because(reason)),
     ]
 }

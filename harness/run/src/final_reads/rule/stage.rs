@@ -246,15 +246,13 @@ impl<'a> ReadStage<'a> {
         let is_first_of_queue = kind == RoundKind::Drain
             && self.last().is_none()
             && checked.awaits(AwaitedData::Messages);
+        let nodes =
+            if is_first_of_queue { checked.placed(&cx.facts) } else { cx.facts.members.clone() };
         RoundRequest {
             load,
             round,
             invocations,
-            nodes: if is_first_of_queue {
-                checked.placed(&cx.facts)
-            } else {
-                cx.facts.members.clone()
-            },
+            nodes,
             abandoned: self.abandoned(),
             as_replica_reads: checked.reads_recorded_as_local(cx, kind),
         }

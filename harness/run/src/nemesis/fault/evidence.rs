@@ -5,6 +5,7 @@
 //! evidence, but a wait status is.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use checker::{FaultWindow, Note};
 use serde::Serialize;
@@ -36,6 +37,7 @@ impl Evidence {
         self
     }
 
+    /// Adds the measurements and the effect of `later`, which win over those with the same name.
     pub fn merge(&mut self, later: Evidence) {
         self.notes.extend(later.notes);
         self.is_effective |= later.is_effective;
@@ -79,8 +81,8 @@ impl Evidence {
 }
 
 /// Converts a duration to the format of the history.
-pub fn millis(duration: std::time::Duration) -> Value {
-    json!(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
+pub fn millis(duration: Duration) -> Value {
+    json!(crate::millis(duration))
 }
 
 #[cfg(test)]

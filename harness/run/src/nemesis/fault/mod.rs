@@ -89,6 +89,7 @@ pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
 pub struct FaultContext<'a> {
     /// Number of the fault, by which the network distinguishes the partitions of different faults.
     pub fault: u64,
+    /// The cluster into which the fault is injected.
     pub cluster: &'a mut Cluster,
     /// Where the fault records its measurements.
     pub evidence: &'a mut Evidence,

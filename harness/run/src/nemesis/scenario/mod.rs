@@ -73,13 +73,8 @@ impl FaultScheduler {
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
         let act = Arc::new(act);
         let round = ScenarioRound::new(fault.spec, act.clone(), 0);
-        let scenario = ActiveScenario {
-            fault: fault.clone(),
-            act,
-            round,
-            completed: 0,
-            abandoned: Vec::new(),
-        };
+        let abandoned = Vec::new();
+        let scenario = ActiveScenario { fault: fault.clone(), act, round, completed: 0, abandoned };
         self.scenarios.active.insert(fault.fault, scenario);
         self.record_begin(Kind::Info, describe(fault))
     }
@@ -139,11 +134,8 @@ impl ActiveScenario {
             RoundState::Abandoned(why) => self.abandoned.push(why),
         }
         self.round.heal(cx).await?;
-        self.round = ScenarioRound::new(
-            self.fault.spec,
-            self.act.clone(),
-            self.completed + self.abandoned.len(),
-        );
+        let number = self.completed + self.abandoned.len();
+        self.round = ScenarioRound::new(self.fault.spec, self.act.clone(), number);
         Ok(!self.act.repeat)
     }
 

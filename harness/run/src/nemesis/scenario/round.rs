@@ -105,10 +105,8 @@ impl ScenarioRound {
                 Ok(false) => return Ok(RoundState::Waiting),
                 Err(error) => {
                     let why: ImpossibleStep = error.downcast()?;
-                    return Ok(RoundState::Abandoned(format!(
-                        "{why} {}",
-                        self.position(cx.scheduler)
-                    )));
+                    let position = self.position(cx.scheduler);
+                    return Ok(RoundState::Abandoned(format!("{why} {position}")));
                 }
             }
         }
@@ -235,10 +233,8 @@ impl ScenarioRound {
             }
             ScenarioStep::ResumeClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
-                cx.scheduler
-                    .scenarios
-                    .paused
-                    .send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
+                let paused = &cx.scheduler.scenarios.paused;
+                paused.send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
             }
             ScenarioStep::Await(trigger) if self.has_happened(trigger, cx)? => self.listener = None,
             ScenarioStep::Await(_) => return self.keep_waiting(),
@@ -315,11 +311,10 @@ impl ScenarioRound {
         cx: &mut RoundContext<'_>,
     ) -> Result<(), ImpossibleStep> {
         let acts = source.draw(&self.bindings, &cx.cluster.plan.suite, &mut self.rng)?;
-        if acts.is_empty()
-            || acts
-                .iter()
-                .any(|new| self.faults.iter().any(|it| are_conflicting(&it.planned.act, &new.act)))
-        {
+        let is_blocked = |new: &TimedAct| {
+            self.faults.iter().any(|it| are_conflicting(&it.planned.act, &new.act))
+        };
+        if acts.is_empty() || acts.iter().any(is_blocked) {
             return Err(ImpossibleStep("no node was free".to_owned()));
         }
         for TimedAct { after, lasting, act } in acts {
@@ -361,11 +356,10 @@ impl ScenarioRound {
             fault.drawn_at = Instant::now();
         }
         let current = self.step;
-        self.stop(
-            |it| it.has_begun && it.step < current && it.drawn_at.elapsed() >= it.planned.end(),
-            cx,
-        )
-        .await?;
+        let is_over = |it: &StepFault| {
+            it.has_begun && it.step < current && it.drawn_at.elapsed() >= it.planned.end()
+        };
+        self.stop(is_over, cx).await?;
         for fault in &mut self.faults {
             if !fault.has_begun && fault.drawn_at.elapsed() >= fault.planned.at {
                 fault.has_begun = true;

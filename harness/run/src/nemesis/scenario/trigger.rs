@@ -1,7 +1,8 @@
 //! Detects the events that scenarios wait for. Nothing here blocks the run.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use anyhow::Result;
@@ -17,6 +18,7 @@ use super::RoundContext;
 use super::convergence::ConvergenceQuery;
 use super::round::ImpossibleStep;
 use crate::history::recorder::Observer;
+use crate::lock;
 
 /// Listens for one event on some nodes.
 pub(super) enum Listener {
@@ -47,13 +49,9 @@ impl Listener {
             Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
             Trigger::Log { pattern, nodes } => {
                 let pattern = Regex::new(pattern)?;
-                let logs = select(nodes)?.into_iter().map(|node| {
-                    Watcher::new(
-                        cx.cluster.nodes()[&node].directory.join("node.log"),
-                        pattern.clone(),
-                    )
-                });
-                Listener::Log(logs.collect())
+                let watch =
+                    |node: &String| Watcher::new(log_file(cx.cluster, node), pattern.clone());
+                Listener::Log(select(nodes)?.iter().map(watch).collect())
             }
             Trigger::File { pattern, nodes } => {
                 let nodes = select(nodes)?;
@@ -74,7 +72,7 @@ impl Listener {
     /// Returns a clause on how far a wait for operations has come.
     pub(super) fn progress(&self) -> Option<String> {
         let Listener::Operations { countdown, count, .. } = self else { return None };
-        let remaining = countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining;
+        let remaining = lock(countdown).remaining;
         Some(match count - remaining {
             0 => ", and got none".to_owned(),
             some => format!(", and got {some}; raise `lasting` or the workload's `rate`"),
@@ -90,17 +88,21 @@ impl Listener {
                 count_file_operations(cx.cluster, nodes, pattern)? > *before
             }
             Listener::Operations { countdown, count, deadline } => {
-                let remaining = countdown.lock().unwrap_or_else(PoisonError::into_inner).remaining;
+                let remaining = lock(countdown).remaining;
                 let is_late = deadline.is_some_and(|it| Instant::now() >= it);
                 if is_late && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let gap = format!("a scenario's full wait for {count} operations: {cause}");
-                    cx.scheduler.recorder.gap(checker::Gap::scope(&gap))?;
+                    cx.scheduler.recorder.not_checked(&gap)?;
                 }
                 is_late || remaining == 0
             }
         })
     }
+}
+
+pub(super) fn log_file(cluster: &Cluster, node: &str) -> PathBuf {
+    cluster.nodes()[node].directory.join("node.log")
 }
 
 fn count_file_operations(

@@ -19,6 +19,7 @@ use plan::suite::Suite;
 use self::majority::connected_majority;
 use self::suspicion::Suspicion;
 use crate::history::recorder::Recorder;
+use crate::millis;
 use crate::nemesis::FaultScheduler;
 
 /// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
@@ -112,10 +113,10 @@ impl ElectionWatch {
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
             // A suite like this is refused, but an exploration or shrinking can derive such a plan.
-            None => self.recorder.gap(checker::Gap::scope(
+            None => self.recorder.not_checked(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",
-            )),
+            ),
             Some(_) if self.led_groups.is_empty() => self.recorder.gap(
                 Reason::LeaderNotObserved
                     .because("no node ever passed the target's `leader` check"),
@@ -153,7 +154,6 @@ impl ElectionWatch {
                 suspicion.rivals.join(" and ")
             )));
         }
-        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let mut note = ElectionTimeout::default();
         note.majority.clone_from(&suspicion.majority);
         note.leaders.clone_from(&suspicion.rivals);

@@ -1,7 +1,5 @@
 //! The calls that wait for an event. Each has its own listener, so several can wait at once.
 
-use std::path::PathBuf;
-
 use anyhow::{Result, bail};
 use cluster::Cluster;
 use logs::LogReader;
@@ -10,10 +8,11 @@ use plan::scenario::{ScenarioStep, Trigger, validate_step};
 use regex_lite::Regex;
 use serde_json::json;
 
+use super::faults::poll_recovery;
 use super::{Binding, CallState, LiveScenario, OpenCall};
 use crate::nemesis::control::{CallError, ControlAnswer};
 use crate::nemesis::scenario::RoundContext;
-use crate::nemesis::scenario::trigger::Listener;
+use crate::nemesis::scenario::trigger::{Listener, log_file};
 
 impl LiveScenario {
     pub(super) fn await_event(
@@ -43,7 +42,7 @@ impl LiveScenario {
             Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) => {
                 self.await_leader(trigger, call, cx)?
             }
-            Trigger::Recovery => super::faults::poll_recovery(&self.round.stopped, cx)?,
+            Trigger::Recovery => poll_recovery(&self.round.stopped, cx)?,
             _ => {
                 if call.listener.is_none() {
                     call.listener = self.start_listener(trigger, &call.step, cx)?;
@@ -138,10 +137,6 @@ fn poll(listener: &mut Listener, cx: &mut RoundContext<'_>) -> Result<CallState>
     let last_error =
         if let Listener::Convergence(it) = listener { it.last_error.clone() } else { None };
     Ok(CallState::Waiting(last_error.unwrap_or_else(|| "the event has not occurred".to_owned())))
-}
-
-fn log_file(cluster: &Cluster, node: &str) -> PathBuf {
-    cluster.nodes()[node].directory.join("node.log")
 }
 
 fn leader_answer(node: &str) -> ControlAnswer {

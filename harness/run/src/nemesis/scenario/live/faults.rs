@@ -71,13 +71,11 @@ impl LiveScenario {
             call.answer = self.describe("", &|it| faults.contains(&it.planned.fault), cx.scheduler);
         }
         for fault in faults.iter().filter(|_| call.waits) {
-            let is_unfinished =
-                progress(*fault, cx.scheduler).is_some_and(|it| it != FaultProgress::Active);
+            let progress = progress(*fault, cx.scheduler);
+            let is_unfinished = progress.is_some_and(|it| it != FaultProgress::Active);
             if is_unfinished || cx.scheduler.recovering.contains_key(fault) {
-                return Ok(CallState::Waiting(format!(
-                    "{} is still in progress",
-                    call.answer.text
-                )));
+                let reason = format!("{} is still in progress", call.answer.text);
+                return Ok(CallState::Waiting(reason));
             }
             if let Some(evidence) = cx.scheduler.ineffective.get(fault) {
                 bail!(Failed(format!("{} had no effect: {}", call.answer.text, json!(evidence))));
@@ -127,7 +125,7 @@ impl LiveScenario {
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
                 || act.kind() == pattern
                 // Every node is on some side of a partition.
-                || act.links.as_ref().is_none() && act.nodes.iter().any(|it| it == pattern)
+                || act.links.is_none() && act.nodes.iter().any(|it| it == pattern)
         });
         // A fault may have ended by itself just before its caller heals it.
         if labels.is_empty()
@@ -214,7 +212,7 @@ impl LiveScenario {
             next.map_err(|error| Refused(error.to_string()))?;
         }
         for node in act.holds() {
-            if act.reconfiguration.as_ref().is_some() && cx.cluster.is_spare(node) {
+            if act.reconfiguration.is_some() && cx.cluster.is_spare(node) {
                 continue;
             }
             let mut holders =
@@ -299,11 +297,9 @@ pub(super) fn poll_recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result
     if let Some(ActiveFault { fault, .. }) =
         faults.iter().find_map(|it| cx.scheduler.recovering.get(it))
     {
-        let kind = fault.act.kind();
-        return Ok(CallState::Waiting(format!(
-            "the cluster is still recovering from {kind} {}",
-            fault.act
-        )));
+        let (kind, act) = (fault.act.kind(), &fault.act);
+        let reason = format!("the cluster is still recovering from {kind} {act}");
+        return Ok(CallState::Waiting(reason));
     }
     if let Some(node) = cx.scheduler.crashed_nodes.iter().find(|it| !cx.cluster.is_running(it)) {
         if cx.cluster.is_running_or_restarting(node) {

@@ -263,15 +263,13 @@ impl LiveScenario {
 fn call_error(error: anyhow::Error) -> Result<CallError> {
     if let Some(ValidationError { message, help, path }) = error.downcast_ref() {
         let key = path.iter().rev().find_map(|step| match step {
-            PathSegment::Key(key) if key != "start" => Some(format!("{key}: ")),
+            PathSegment::Key(key) if key != "start" => Some(key),
             _ => None,
         });
-        let key = key.unwrap_or_default();
+        let key = key.map_or_default(|key| format!("{key}: "));
         let help = help.as_ref().map_or_default(|it| format!("; {it}"));
         return Ok(CallError::Refused(format!("{key}{message}{help}")));
     }
-    error
-        .downcast()
-        .map(|ImpossibleStep(reason)| CallError::Refused(reason))
-        .or_else(anyhow::Error::downcast)
+    let refusal = error.downcast().map(|ImpossibleStep(reason)| CallError::Refused(reason));
+    refusal.or_else(anyhow::Error::downcast)
 }
