@@ -15,16 +15,14 @@ use crate::history::log_patterns::search_logs;
 use crate::probes::probe_service;
 use crate::quiesce::await_quiescence;
 use crate::quiesce::slow_start::await_answers;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::crash_loops::await_stable_nodes;
-use crate::supervisor::leader_changes::LeaderChanges;
-use crate::supervisor::machine_load::MachineLoad;
-use crate::supervisor::ready_nodes::await_ready_nodes;
-use crate::supervisor::{Supervisor, assertions, idle_replicas};
+use crate::supervisor::{
+    LeaderChanges, MachineLoad, RunContext, Supervisor, assertions, await_ready_nodes,
+    await_stable_nodes, idle_replicas,
+};
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
 
-/// Holds what outlives the phases.
+/// Runs the phases of a run in order, and holds the state that they share.
 pub struct Conductor<'r> {
     supervisor: Supervisor<'r>,
     machine: MachineLoad,
@@ -34,6 +32,7 @@ pub struct Conductor<'r> {
 }
 
 impl<'r> Conductor<'r> {
+    /// Takes over a `cluster` that serves clients.
     pub fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
         Conductor {
             supervisor: Supervisor::new(run, cluster),
@@ -43,23 +42,19 @@ impl<'r> Conductor<'r> {
         }
     }
 
+    /// Runs all phases, from the setup of the workloads to the final probes.
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
         let Conductor { supervisor, machine, leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
         if plan.suite.cluster.settles() {
             supervisor.cluster.settle_disks().await?;
         }
-        containers.not_checked.iter().try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
-        supervisor
-            .cluster
-            .target
-            .info
-            .not_checked
-            .iter()
-            .try_for_each(|it| recorder.gap(checker::Gap::scope(it)))?;
+        containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
+        let target = &supervisor.cluster.target;
+        target.info.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process();
-        supervisor.cluster.supervising(clients.can_connect()).await??;
+        supervisor.cluster.supervising(clients.await_connectable()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
@@ -78,10 +73,8 @@ impl<'r> Conductor<'r> {
         let mut target = await_quiescence(supervisor, &mut timer).await?;
 
         containers.await_self_driven(supervisor).await?;
-        invoke_serially(supervisor, "checks", |it| {
-            it.hooks().map_or_default(RunHooks::final_checks)
-        })
-        .await?;
+        let final_checks = |it: &dyn Workload| it.hooks().map_or_default(RunHooks::final_checks);
+        invoke_serially(supervisor, "checks", final_checks).await?;
         containers.record_gaps(supervisor)?;
         let is_quiescent = loop {
             let Some(state) = target else { break false };
@@ -92,9 +85,7 @@ impl<'r> Conductor<'r> {
         };
 
         if !plan.suite.expects_recovery() {
-            recorder.gap(checker::Gap::scope(
-                "whether the cluster recovers (`expect-recovery: false`)",
-            ))?;
+            recorder.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
         } else if is_quiescent && !containers.has_load_ended(supervisor) {
             probe_service(supervisor, &timer, &generators).await?;
         }
@@ -140,9 +131,8 @@ impl<'r> Conductor<'r> {
 
     fn record_log_matches(&self) -> Result<()> {
         let Supervisor { run, cluster, .. } = &self.supervisor;
-        search_logs(cluster, run.directory, &mut |mut event| {
-            Ok(run.recorder.record(&mut event)?)
-        })?;
+        let mut record = |mut event| Ok(run.recorder.record(&mut event)?);
+        search_logs(cluster, run.directory, &mut record)?;
         Ok(())
     }
 }
@@ -160,7 +150,7 @@ impl Drop for Conductor<'_> {
             let _ = recorder.gap(full.gap());
             return;
         }
-        let _ = self.machine.record_late_stall(recorder);
+        let _ = self.machine.record_if_missing(recorder);
         let _ = self.supervisor.elections.record_remaining();
         let _ = self.record_log_matches();
         let _ = assertions::record(recorder, &self.supervisor.cluster.local_assertions(), clients);
@@ -171,12 +161,12 @@ impl Drop for Conductor<'_> {
 async fn invoke_serially(
     supervisor: &mut Supervisor<'_>,
     phase: &str,
-    of: impl Fn(&dyn Workload) -> Vec<Invocation>,
+    operations_of: impl Fn(&dyn Workload) -> Vec<Invocation>,
 ) -> Result<()> {
     let run = supervisor.run;
     let Some((node, address)) = supervisor.members().into_iter().next() else { return Ok(()) };
     for workload in &run.clients.workloads {
-        let invocations = of(&**workload);
+        let invocations = operations_of(&**workload);
         if invocations.is_empty() {
             continue;
         }

@@ -16,8 +16,7 @@
 use std::io;
 use std::time::Duration;
 
-use checker::event::Note;
-use checker::notes::{self, RunNote as _};
+use checker::notes;
 use plan::suite::Rate;
 use rand::RngExt as _;
 use rand::rngs::ChaCha8Rng;
@@ -29,7 +28,7 @@ use crate::history::clock::RunClock;
 
 /// By how much the harness may be late with an operation for which a client is free.
 pub const LATE: Duration = Duration::from_millis(5);
-/// Operations that were never sent are counted for each of these intervals, to tell which fault was in force.
+/// Operations that were never sent are counted for each of these intervals, to tell which fault was active.
 const SHED_INTERVAL_MS: u128 = 100;
 
 /// The times at which the operations of some clients are due.
@@ -37,7 +36,7 @@ pub struct Arrivals {
     /// Locked by the client whose turn it is. The others queue for the lock in the order in which they became free.
     schedule: Mutex<Schedule>,
     /// How long an operation may be due before it is shed.
-    patience: Duration,
+    shed_after: Duration,
 }
 
 struct Schedule {
@@ -74,13 +73,13 @@ impl ArrivalTimes {
 
 impl Arrivals {
     /// Creates a schedule for clients that begin to work at `start` in a run of this `clock`. The first operation is due
-    /// after `offset`. Operations are shed after `patience`.
+    /// after `offset`. Operations are shed after `shed_after`.
     pub fn new(
         times: ArrivalTimes,
         offset: Duration,
         start: Instant,
         clock: RunClock,
-        patience: Duration,
+        shed_after: Duration,
     ) -> io::Result<Arrivals> {
         let schedule = Schedule {
             start,
@@ -90,33 +89,28 @@ impl Arrivals {
             timer: PreciseTimer::new()?,
             tally: notes::Arrivals::default(),
         };
-        Ok(Arrivals { schedule: Mutex::new(schedule), patience })
+        Ok(Arrivals { schedule: Mutex::new(schedule), shed_after })
     }
 
     /// Waits until an operation is due that no other client takes. Returns when it was due. If the call is cancelled,
     /// the operation stays due.
     pub async fn next(&self) -> io::Result<Instant> {
-        let free = Instant::now();
+        let free_since = Instant::now();
         let mut schedule = self.schedule.lock().await;
-        if let Some(before) = Instant::now().checked_sub(self.patience) {
+        if let Some(before) = Instant::now().checked_sub(self.shed_after) {
             schedule.shed(before);
         }
         let due = schedule.due();
         schedule.timer.wait_until(due).await?;
         schedule.advance();
-        schedule.tally.late += u64::from(free.max(due).elapsed() > LATE);
+        schedule.tally.late += u64::from(free_since.max(due).elapsed() > LATE);
         Ok(due)
-    }
-
-    /// Ends the schedule `now`. Returns the numbers of operations for the history.
-    pub async fn finish(&self, now: Instant) -> Note {
-        self.close(now).await.to_fields()
     }
 
     /// Ends the schedule `now`. Returns its note, without the keyspace and the nodes.
     pub(crate) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
-        if let Some(before) = now.checked_sub(self.patience) {
+        if let Some(before) = now.checked_sub(self.shed_after) {
             schedule.shed(before);
         }
         while schedule.due() < now {
@@ -150,6 +144,7 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
+    use checker::notes::RunNote as _;
     use rand::SeedableRng as _;
     use serde_json::json;
 
@@ -189,7 +184,7 @@ mod tests {
         let second = arrivals.next().await.unwrap();
         assert!(second > due);
 
-        let note = arrivals.finish(start + Duration::from_millis(2405)).await;
+        let note = arrivals.close(start + Duration::from_millis(2405)).await.to_fields();
         let shed = note["shed"].as_object().unwrap().values().map(|n| n.as_u64().unwrap());
         assert_eq!((note["due"].clone(), note["late"].clone()), (json!(241), json!(0)));
         assert_eq!(note["waiting"], json!(20));

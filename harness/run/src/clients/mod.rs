@@ -20,17 +20,19 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use checker::{Budget, Function, History, ReplicaReads};
+use itertools::Itertools as _;
 use plan::Plan;
 use tokio::time::{Instant, sleep};
 use workloads::{BrokenClient, Connector, Datatype, Driver, Invocation, Unsupported, Workload};
 
-use crate::GLANCE;
+use crate::POLL_INTERVAL;
 use crate::clients::bounded_client::BoundedConnector;
 
 /// The workloads of a run, and the nodes they use.
 pub struct Clients {
     /// Address of each node that serves clients.
     pub nodes: BTreeMap<String, SocketAddr>,
+    /// The workloads, in the order of the suite.
     pub workloads: Vec<Arc<dyn Workload>>,
     pub(crate) driver: Arc<dyn Driver>,
     /// Whether the target uses a client of this project.
@@ -39,10 +41,11 @@ pub struct Clients {
     pub timeout: Duration,
     /// The longest time that the first client of a workload took to start and connect.
     connect_time: OnceLock<Duration>,
-    startup: Duration,
+    startup_timeout: Duration,
 }
 
 impl Clients {
+    /// Builds the workloads of `plan`, and keeps those of `nodes` that serve clients.
     pub fn new(
         plan: &Plan,
         mut nodes: BTreeMap<String, SocketAddr>,
@@ -50,33 +53,25 @@ impl Clients {
     ) -> Clients {
         let serving = plan.suite.client_nodes();
         nodes.retain(|name, _| serving.contains(name));
-        let are_built_in = plan.suite.cluster.target().info.protocol.is_some();
-        let workloads: Vec<_> =
-            plan.suite.workloads.iter().map(|load| load.workload.build()).collect();
-        let (timeout, startup) = (plan.suite.connect_timeout(), plan.suite.timeouts.startup());
         Clients {
             nodes,
-            workloads,
+            workloads: plan.suite.workloads.iter().map(|load| load.workload.build()).collect(),
             driver,
-            are_built_in,
-            timeout,
+            are_built_in: plan.suite.cluster.target().info.protocol.is_some(),
+            timeout: plan.suite.connect_timeout(),
             connect_time: OnceLock::new(),
-            startup,
+            startup_timeout: plan.suite.timeouts.startup(),
         }
     }
 
     /// Returns the addresses in the order of the node numbers: n10 after n2.
     fn addresses(&self) -> Vec<SocketAddr> {
-        let mut nodes: Vec<_> = self.nodes.iter().collect();
-        nodes.sort_by_key(|(name, _)| name.len());
-        nodes.into_iter().map(|(_, address)| *address).collect()
+        self.nodes.iter().sorted_by_key(|(name, _)| name.len()).map(|(_, it)| *it).collect()
     }
 
     /// Returns the connector for the clients of a workload.
     pub fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        let nodes = self.addresses();
-        let connector = workloads::connector(workload, &*self.driver, &nodes);
-        self.bounded(connector)
+        self.bounded(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
     /// Keeps a multiplexing client's process running until the result is dropped. Clients of other
@@ -89,9 +84,7 @@ impl Clients {
 
     /// Returns the connector for the final reads of a workload.
     pub(crate) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        let nodes = self.addresses();
-        let connector = workloads::final_connector(workload, &*self.driver, &nodes);
-        self.bounded(connector)
+        self.bounded(workloads::final_connector(workload, &*self.driver, &self.addresses()))
     }
 
     fn bounded(&self, connector: Result<Arc<dyn Connector>, Unsupported>) -> Arc<dyn Connector> {
@@ -101,9 +94,9 @@ impl Clients {
 
     /// Waits until a client of each workload can connect, so that a client that never can is an
     /// error and no run without operations.
-    pub(crate) async fn can_connect(&self) -> Result<()> {
+    pub(crate) async fn await_connectable(&self) -> Result<()> {
         let mut longest = Duration::ZERO;
-        let deadline = Instant::now() + self.startup;
+        let deadline = Instant::now() + self.startup_timeout;
         for workload in &self.workloads {
             let connector = self.connector(&**workload);
             for (node, &address) in self.nodes.iter().cycle() {
@@ -119,14 +112,14 @@ impl Clients {
                      limits each attempt, and `timeouts.startup` all of them)",
                     workload.describe().name
                 );
-                sleep(GLANCE).await;
+                sleep(POLL_INTERVAL).await;
             }
         }
         self.connect_time.get_or_init(|| longest);
         Ok(())
     }
 
-    /// Returns how long a client takes to start and connect, once `can_connect` has measured it.
+    /// Returns how long a client takes to start and connect, once `await_connectable` has measured it.
     pub(crate) fn connect_time(&self) -> Duration {
         self.connect_time.get().copied().unwrap_or_default()
     }
@@ -140,7 +133,7 @@ pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
 }
 
 /// Returns the reads and transactions that show all data of `workload`, except what needs a drain.
-pub(crate) fn reads_of(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
+pub(crate) fn all_final_reads(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
     let info = workload.describe();
     let mut reads = info.replica_reads(&history.keys(info.keyspace));
     reads.extend(final_transactions(workload, history));

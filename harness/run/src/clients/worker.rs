@@ -14,7 +14,7 @@
 //!
 //! Source: Jepsen's interpreter (process numbers, crashed processes).
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
 use checker::{Event, Kind, Process};
@@ -24,6 +24,7 @@ use workloads::{Completion, Generator, Invocation};
 use crate::clients::pacing::Pacing;
 use crate::clients::slot::{ClientSlot, is_stopped, stopped};
 use crate::history::recorder::{Recorder, RecorderError};
+use crate::lock;
 
 /// A generator shared by the workers of one workload. It must not be locked across an await.
 pub type SharedGenerator = Arc<Mutex<Box<dyn Generator>>>;
@@ -50,16 +51,17 @@ impl Worker {
     /// Works until `stop` becomes true or the generator is exhausted. Then every operation that was
     /// begun has a completion in the history. An error means that the run cannot continue.
     pub async fn run(self) -> Result<()> {
-        let Worker { number, workers, mut seat, generator, recorder, mut pacing, mut stop } = self;
+        let Worker { number, workers, seat: mut slot, generator, recorder, mut pacing, mut stop } =
+            self;
         let mut process = number;
         while !is_stopped(&stop) {
             // Guarantees of a session do not carry over to another client process.
-            if seat.disconnect_for_abandoning() {
+            if slot.disconnect_for_abandoning() {
                 process += workers;
             }
             // A client without a connection must not take an operation that another could send.
-            if seat.client(&mut stop).await.is_none() {
-                seat.broken().cloned().map_or(Ok(()), Err)?;
+            if slot.client(&mut stop).await.is_none() {
+                slot.broken().cloned().map_or(Ok(()), Err)?;
                 break;
             }
             let due = tokio::select! {
@@ -67,16 +69,16 @@ impl Worker {
                 due = pacing.wait() => due?,
                 () = stopped(&mut stop) => break,
             };
-            seat.await_resumed().await;
-            let (node, client) = seat.connected();
+            slot.await_resumed().await;
+            let (node, client) = slot.connected();
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
             let Some(invocation) = next(&mut **lock(&generator), number) else { break };
             let mut event = invoked(process, node, &invocation);
             event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64);
             record(&recorder, &generator, &mut event)?;
-            complete(&mut event, seat.invoke(&invocation).await?);
+            complete(&mut event, slot.invoke(&invocation).await?);
             record(&recorder, &generator, &mut event)?;
-            seat.broken().cloned().map_or(Ok(()), Err)?;
+            slot.broken().cloned().map_or(Ok(()), Err)?;
             if event.kind == Kind::Info {
                 process += workers;
             }
@@ -95,12 +97,6 @@ fn record(
     recorder.record(event)?;
     generator.observe(event);
     Ok(())
-}
-
-pub(crate) fn lock(generator: &SharedGenerator) -> MutexGuard<'_, Box<dyn Generator>> {
-    // If a generator panicked, its worker failed and ends the run. The other workers may still use
-    // it to finish.
-    generator.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the event of `invocation`. Its time is set when it is recorded.
@@ -125,18 +121,10 @@ pub fn complete(event: &mut Event, completion: Completion) {
     event.waited = 0;
     match completion {
         Completion::Ok(value, version) => {
-            event.kind = Kind::Ok;
-            event.value = value;
-            event.version = version;
+            (event.kind, event.value, event.version) = (Kind::Ok, value, version);
         }
-        Completion::Fail(why) => {
-            event.kind = Kind::Fail;
-            event.error = Some(why);
-        }
-        Completion::Info(why) => {
-            event.kind = Kind::Info;
-            event.error = Some(why);
-        }
+        Completion::Fail(error) => (event.kind, event.error) = (Kind::Fail, Some(error)),
+        Completion::Info(error) => (event.kind, event.error) = (Kind::Info, Some(error)),
     }
 }
 

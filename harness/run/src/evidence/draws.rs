@@ -8,9 +8,10 @@ use std::sync::{Arc, Mutex};
 use plan::Plan;
 use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
-use crate::clients::worker::{SharedGenerator, complete, invoked, lock};
+use crate::clients::worker::{SharedGenerator, complete, invoked};
 use crate::clients::workers::new_generator;
-use crate::evidence::workload_history::stands_for;
+use crate::evidence::workload_history::can_substitute;
+use crate::lock;
 
 /// A kind that does not come up in this many operations counts as absent.
 const DRAWS_MAX: usize = 5_000;
@@ -33,13 +34,9 @@ impl OperationSampler {
         let workload = plan.suite.workloads[index].workload.build();
         let generator = generator
             .unwrap_or_else(|| Arc::new(Mutex::new(new_generator(plan, index, &*workload))));
-        let workers = plan.clients.iter().filter(|it| it.workload == index).map(|it| it.client);
-        OperationSampler {
-            workload,
-            generator,
-            workers: workers.collect(),
-            tried_keys: BTreeSet::new(),
-        }
+        let clients = plan.clients.iter().filter(|it| it.workload == index);
+        let workers = clients.map(|it| it.client).collect();
+        OperationSampler { workload, generator, workers, tried_keys: BTreeSet::new() }
     }
 
     /// Returns the kinds that the generator produces, up to the first of kind `last`.
@@ -58,7 +55,7 @@ impl OperationSampler {
         // A custom operation may be refused by design, such as the second write of an immutable key.
         let prefers_new_key = self.workload.describe().datatype == Datatype::Custom;
         let is_wanted = |kind: Option<&OperationKind>, next: &Invocation| {
-            kind.is_some_and(|kind| stands_for(kind, wanted)) || is_call_of(next, wanted)
+            kind.is_some_and(|kind| can_substitute(kind, wanted)) || is_call_of(next, wanted)
         };
         let on_new_key = |kind: Option<&OperationKind>, next: &Invocation| {
             is_wanted(kind, next) && (!prefers_new_key || tried.insert(next.key.clone()))

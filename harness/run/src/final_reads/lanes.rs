@@ -2,7 +2,7 @@
 //!
 //! Final reads are ordinary operations in the history, by new processes. A node that does not
 //! answer is asked again until the deadline, and each attempt is recorded. Replicas that could not
-//! be read cannot be judged, and the history must show that: if there was never a connection, the
+//! be read cannot be checked, and the history must show that: if there was never a connection, the
 //! read is recorded as failed. A refusal counts as an answer (usually it means that the node is no
 //! replica of the key).
 //!
@@ -11,7 +11,7 @@
 //! up to half of that limit.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -24,6 +24,7 @@ use workloads::{Completion, Connector, Invocation};
 use crate::clients::slot::{ClientSlot, Node};
 use crate::clients::worker::{complete, invoked};
 use crate::history::recorder::Recorder;
+use crate::lock;
 
 /// Number of connections to each node: enough to hide the round trip, too few to cause load.
 const LANES: u32 = 4;
@@ -85,12 +86,8 @@ impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `patience`, in ascending order.
     pub async fn run(self) -> Result<Vec<UnansweredRead>> {
-        Ok(self
-            .run_with(&|_, _| None, &BTreeMap::new())
-            .await?
-            .into_iter()
-            .map(|it| it.read)
-            .collect())
+        let unanswered = self.run_with(&|_, _| None, &BTreeMap::new()).await?;
+        Ok(unanswered.into_iter().map(|it| it.read).collect())
     }
 
     /// Sends every read and its follow-ups to every node, under the contract of [`FinalReads::run`].
@@ -107,9 +104,9 @@ impl FinalReads {
                 lanes.push(self.lane(node.clone(), queue.clone(), follow_up, options.clone()));
             }
         }
-        let mut unread: Vec<_> = try_join_all(lanes).await?.into_iter().flatten().collect();
-        unread.sort();
-        Ok(unread)
+        let mut unanswered: Vec<_> = try_join_all(lanes).await?.into_iter().flatten().collect();
+        unanswered.sort();
+        Ok(unanswered)
     }
 
     /// Executes reads from the queue until it is empty. Returns those that were not answered.
@@ -121,18 +118,20 @@ impl FinalReads {
         options: NodeOptions,
     ) -> Result<Vec<Unanswered>> {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
-        let (_running, mut never) = watch::channel(false);
+        let (_running, mut never_stop) = watch::channel(false);
         let (name, mut last_error) = (node.0.clone(), None);
-        let seat_with =
+        let slot_with_timeout =
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
-        let (mut seat, mut timeout) = (seat_with(self.timeout), self.timeout);
+        let (mut slot, mut timeout) = (slot_with_timeout(self.timeout), self.timeout);
         let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.patience };
-        let (mut unread, mut deadline) = (Vec::new(), Instant::now() + limit);
+        let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
         let mut process = None;
-        while let Some(invocation) = take(&queue) {
+        let next_read = || lock(&queue).pop_front();
+        while let Some(invocation) = next_read() {
             let mut client = None;
             if Instant::now() < deadline {
-                let answered = tokio::time::timeout_at(deadline, seat.client(&mut never)).await;
+                let answered =
+                    tokio::time::timeout_at(deadline, slot.client(&mut never_stop)).await;
                 let in_time = Instant::now() < deadline;
                 client = answered.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
             }
@@ -144,7 +143,7 @@ impl FinalReads {
             }
             self.recorder.record(&mut event)?;
             let Some(client) = client else {
-                let cause = self.cause(seat.connect_error().or(last_error.as_deref()));
+                let cause = self.cause(slot.connect_error().or(last_error.as_deref()));
                 let (error, cause) = match &options.abandoned {
                     Some(error) => (error.clone(), error.clone()),
                     None => (format!("not sent, because {cause}"), cause),
@@ -152,7 +151,7 @@ impl FinalReads {
                 complete(&mut event, Completion::Fail(error));
                 self.recorder.record(&mut event)?;
                 let read = UnansweredRead { node: name.clone(), key: invocation.key };
-                unread.push(Unanswered { read, cause });
+                unanswered.push(Unanswered { read, cause });
                 continue;
             };
             let start = Instant::now();
@@ -166,7 +165,7 @@ impl FinalReads {
                 process = None;
             }
             if event.kind != Kind::Ok && !client.is_usable() {
-                put_back(&queue, invocation);
+                lock(&queue).push_back(invocation);
                 last_error = event.error;
                 if start.elapsed() < timeout && options.is_follower {
                     deadline = deadline.min(Instant::now() + FOLLOWER_TIMEOUT);
@@ -174,16 +173,16 @@ impl FinalReads {
                 // Retries with the same timeout would keep a slow node overloaded, and never succeed.
                 if start.elapsed() >= timeout && timeout < self.patience / 2 {
                     timeout = (timeout * 2).min(self.patience / 2);
-                    seat = seat_with(timeout);
+                    slot = slot_with_timeout(timeout);
                 }
             } else if event.kind == Kind::Ok {
                 deadline = Instant::now() + self.patience;
                 if let Some(next) = follow_up(&invocation, &event.value) {
-                    put_back(&queue, next);
+                    lock(&queue).push_back(next);
                 }
             }
         }
-        Ok(unread)
+        Ok(unanswered)
     }
 
     /// Says why a node was given up.
@@ -196,14 +195,6 @@ impl FinalReads {
             ),
         }
     }
-}
-
-fn take(queue: &Queue) -> Option<Invocation> {
-    queue.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
-}
-
-fn put_back(queue: &Queue, invocation: Invocation) {
-    queue.lock().unwrap_or_else(PoisonError::into_inner).push_back(invocation);
 }
 
 #[cfg(test)]
@@ -251,8 +242,8 @@ mod tests {
     #[tokio::test]
     async fn every_node_is_asked_every_key_once() {
         let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
-        let unread = reads(fake, &tape, 20, &[1, 2, 3]).run().await.unwrap();
-        assert_eq!(unread, []);
+        let unanswered = reads(fake, &tape, 20, &[1, 2, 3]).run().await.unwrap();
+        assert_eq!(unanswered, []);
         let events = tape.events();
         let mut asked = completions(&events);
         asked.dedup();
@@ -290,10 +281,10 @@ mod tests {
         fake.set_dead(&[2]);
         let mut reads = reads(fake, &tape, 2, &[1, 2]);
         reads.patience = Duration::from_millis(300);
-        let unread = reads.run().await.unwrap();
+        let unanswered = reads.run().await.unwrap();
         let expected = ["register:0", "register:1"]
             .map(|key| UnansweredRead { node: "n2".into(), key: key.into() });
-        assert_eq!(unread, expected);
+        assert_eq!(unanswered, expected);
         let events = tape.events();
         let expected =
             ["n1 register:0 Ok", "n1 register:1 Ok", "n2 register:0 Fail", "n2 register:1 Fail"];
@@ -320,11 +311,11 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_slow_node_is_read_with_a_longer_timeout_up_to_a_limit() {
-        for (latency, unread) in [(PATIENCE / 6, 0), (PATIENCE * 3 / 4, 1)] {
+        for (latency, unanswered) in [(PATIENCE / 6, 0), (PATIENCE * 3 / 4, 1)] {
             let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
             fake.latency.set(latency).unwrap();
             let reads = FinalReads { timeout: PATIENCE / 20, ..reads(fake, &tape, 1, &[1]) };
-            assert_eq!(reads.run().await.unwrap().len(), unread, "{latency:?}");
+            assert_eq!(reads.run().await.unwrap().len(), unanswered, "{latency:?}");
         }
     }
 
@@ -347,8 +338,8 @@ mod tests {
         let tape = Tape::new();
         let mut reads = reads(Fake::new(lost), &tape, 1, &[1]);
         reads.patience = Duration::from_millis(300);
-        let unread = reads.run().await.unwrap();
-        assert_eq!(unread, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
+        let unanswered = reads.run().await.unwrap();
+        assert_eq!(unanswered, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
         let attempts = tape.events().len() / 2;
         assert!((1..30).contains(&attempts), "{attempts} attempts");
     }

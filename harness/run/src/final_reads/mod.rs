@@ -1,7 +1,7 @@
 //! The phase of final reads: rounds of reads that show whether the cluster converged, and kept its data.
 //!
 //! `rule` decides what to read and when to stop, from the plan and the history alone. `shell` carries
-//! that out through a reader: of a run's cluster here, of a crash state in `trials`, or of a simulation.
+//! that out through a reader: of a run's cluster here, of a crash state in the crate `search`, or of a simulation.
 
 mod cluster_reader;
 mod comparison;
@@ -30,9 +30,7 @@ use self::rule::FinalReadRule;
 use self::shell::FinalReader as _;
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::clients::needs_all_replicas;
-use crate::supervisor::Supervisor;
-use crate::supervisor::context::RunContext;
-use crate::supervisor::recovery_timer::RecoveryTimer;
+use crate::supervisor::{RecoveryTimer, RunContext, Supervisor};
 use crate::timeline::warm_up::record_early_faults;
 
 /// Linux's longest retransmission timeout.
@@ -51,13 +49,13 @@ pub(crate) async fn read_final_state(
     let rule = FinalReadRule::new(run.plan, &before);
     let facts = gather_facts(supervisor, timer, target);
     let mut reader =
-        ClusterReader::new(supervisor, &rule.subjects, &facts, &before, timer.slowest_answer());
+        ClusterReader::new(supervisor, &rule.workloads, &facts, &before, timer.slowest_answer());
     let result = shell::execute(&rule, &facts, &mut reader).await;
     if reader.has_isolated {
         reader.isolate(false)?;
         timer.restart();
     }
-    let ending = match result {
+    let summary = match result {
         Err(error) if error.is::<NodeRestarted>() => return Ok(None),
         Err(error) if error.is::<RepairFailed>() => return Ok(Some(false)),
         result => result?,
@@ -70,7 +68,7 @@ pub(crate) async fn read_final_state(
     }
     advise_on_local_reads(run, &history);
     record_refusals(run, &history, before.ledger().entries().len())?;
-    Ok(Some(ending.is_quiescent))
+    Ok(Some(summary.is_quiescent))
 }
 
 fn gather_facts(
@@ -105,9 +103,8 @@ fn tcp_backoff(run: RunContext<'_>) -> Duration {
 fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
     for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
         let Unanswered { read: UnansweredRead { node, key }, cause } = first;
-        run.recorder.gap(checker::Gap::scope(format!(
-            "{count} final reads of {node}, such as {key}: {cause}"
-        )))?;
+        run.recorder
+            .not_checked(format!("{count} final reads of {node}, such as {key}: {cause}"))?;
     }
     Ok(())
 }
@@ -143,16 +140,14 @@ fn record_refusals(run: RunContext<'_>, history: &History, start: usize) -> Resu
     unread.retain(|it| it.f == Function::ReadReplica);
     if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
         let keys = unread.len();
-        run.recorder
-            .gap(checker::Gap::scope(format!("the final state of {keys} keys: {error}")))?;
+        run.recorder.not_checked(format!("the final state of {keys} keys: {error}"))?;
     }
     let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
     let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
     for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {
         let [node, key, error] =
             [&read.node, &read.key, &read.error].map(|it| it.as_deref().unwrap_or_default());
-        run.recorder
-            .gap(checker::Gap::scope(format!("the final state of {key} on {node}: {error}")))?;
+        run.recorder.not_checked(format!("the final state of {key} on {node}: {error}"))?;
     }
     Ok(())
 }

@@ -5,6 +5,7 @@
 //! evidence, but a wait status is.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use checker::{FaultWindow, Note};
 use serde::Serialize;
@@ -36,6 +37,7 @@ impl Evidence {
         self
     }
 
+    /// Adds the measurements and the effect of `later`, which win over those with the same name.
     pub fn merge(&mut self, later: Evidence) {
         self.notes.extend(later.notes);
         self.is_effective |= later.is_effective;
@@ -48,9 +50,9 @@ impl Evidence {
 
     /// Records a measurement of each node. For a single node, the value is recorded without its
     /// name.
-    pub fn note_each<T: Serialize>(&mut self, name: &str, of: &BTreeMap<String, T>) {
-        let alone = if of.len() == 1 { of.values().next() } else { None };
-        self.notes.insert(name.to_owned(), alone.map_or_else(|| json!(of), |it| json!(it)));
+    pub fn note_each<T: Serialize>(&mut self, name: &str, by_node: &BTreeMap<String, T>) {
+        let single = if by_node.len() == 1 { by_node.values().next() } else { None };
+        self.notes.insert(name.to_owned(), single.map_or_else(|| json!(by_node), |it| json!(it)));
     }
 
     /// Adds a sentence to the report's list of what was not checked.
@@ -79,8 +81,8 @@ impl Evidence {
 }
 
 /// Converts a duration to the format of the history.
-pub fn millis(duration: std::time::Duration) -> Value {
-    json!(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
+pub fn millis(duration: Duration) -> Value {
+    json!(crate::millis(duration))
 }
 
 #[cfg(test)]
@@ -90,9 +92,9 @@ mod tests {
     #[test]
     fn a_node_alone_is_not_named_twice() {
         let mut evidence = Evidence::default();
-        let of = |nodes: &[&str]| nodes.iter().map(|node| ((*node).to_owned(), "T")).collect();
-        evidence.note_each("one", &of(&["n1"]));
-        evidence.note_each("two", &of(&["n1", "n2"]));
+        let by_node = |nodes: &[&str]| nodes.iter().map(|node| ((*node).to_owned(), "T")).collect();
+        evidence.note_each("one", &by_node(&["n1"]));
+        evidence.note_each("two", &by_node(&["n1", "n2"]));
         assert_eq!(json!(evidence.notes()), json!({ "one": "T", "two": { "n1": "T", "n2": "T" } }));
     }
 }

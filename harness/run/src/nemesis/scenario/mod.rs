@@ -1,4 +1,4 @@
-//! Runs scenarios. The nemesis treats each fault that a step starts like a planned one.
+//! Runs scenarios. The scheduler treats each fault that a step starts like a planned one.
 
 mod convergence;
 pub(super) mod live;
@@ -36,7 +36,7 @@ pub(super) struct Scenarios {
 /// What a round works on.
 struct RoundContext<'a> {
     cluster: &'a mut Cluster,
-    nemesis: &'a mut FaultScheduler,
+    scheduler: &'a mut FaultScheduler,
 }
 
 pub(super) struct ActiveScenario {
@@ -73,13 +73,8 @@ impl FaultScheduler {
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
         let act = Arc::new(act);
         let round = ScenarioRound::new(fault.spec, act.clone(), 0);
-        let scenario = ActiveScenario {
-            fault: fault.clone(),
-            act,
-            round,
-            completed: 0,
-            abandoned: Vec::new(),
-        };
+        let abandoned = Vec::new();
+        let scenario = ActiveScenario { fault: fault.clone(), act, round, completed: 0, abandoned };
         self.scenarios.active.insert(fault.fault, scenario);
         self.record_begin(Kind::Info, describe(fault))
     }
@@ -87,7 +82,7 @@ impl FaultScheduler {
     /// Takes all steps that are due. Scenarios overlap only in edited plans, and then take turns.
     pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
         let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
-        if scenario.advance(&mut RoundContext { cluster, nemesis: self }).await? {
+        if scenario.advance(&mut RoundContext { cluster, scheduler: self }).await? {
             return scenario.record_end(self);
         }
         self.scenarios.active.insert(number, scenario);
@@ -102,7 +97,7 @@ impl FaultScheduler {
         if scenario.completed == 0 || scenario.round.time_in_step() > scenario.fault.lasting / 3 {
             scenario.abandoned.push(format!("`lasting` ran out {}", scenario.round.position(self)));
         }
-        scenario.round.heal(&mut RoundContext { cluster, nemesis: self }).await?;
+        scenario.round.heal(&mut RoundContext { cluster, scheduler: self }).await?;
         scenario.record_end(self)
     }
 
@@ -125,7 +120,7 @@ impl FaultScheduler {
     }
 
     /// Returns the reason if `fault` was requested, but is not safe to inject yet.
-    fn delay(&self, fault: u64) -> Option<&str> {
+    fn wait_reason(&self, fault: u64) -> Option<&str> {
         self.waiting.get(&fault).map(|(_, why)| why.as_str())
     }
 }
@@ -139,15 +134,12 @@ impl ActiveScenario {
             RoundState::Abandoned(why) => self.abandoned.push(why),
         }
         self.round.heal(cx).await?;
-        self.round = ScenarioRound::new(
-            self.fault.spec,
-            self.act.clone(),
-            self.completed + self.abandoned.len(),
-        );
+        let number = self.completed + self.abandoned.len();
+        self.round = ScenarioRound::new(self.fault.spec, self.act.clone(), number);
         Ok(!self.act.repeat)
     }
 
-    fn record_end(&self, nemesis: &FaultScheduler) -> Result<()> {
+    fn record_end(&self, scheduler: &FaultScheduler) -> Result<()> {
         let mut evidence = Evidence::default().with(ROUNDS_COMPLETED, self.completed);
         evidence.set_effective(self.completed > 0);
         if let Some(why) = self.abandoned.first() {
@@ -155,7 +147,7 @@ impl ActiveScenario {
             evidence.note(FaultWindow::REASON, why);
             evidence.note_unchecked(&format!("a round of the scenario {}: {why}", self.fault.act));
         }
-        nemesis.record_end_request(&self.fault)?;
-        nemesis.record_end(&self.fault, &evidence)
+        scheduler.record_end_request(&self.fault)?;
+        scheduler.record_end(&self.fault, &evidence)
     }
 }

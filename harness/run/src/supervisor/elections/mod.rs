@@ -19,6 +19,7 @@ use plan::suite::Suite;
 use self::majority::connected_majority;
 use self::suspicion::Suspicion;
 use crate::history::recorder::Recorder;
+use crate::millis;
 use crate::nemesis::FaultScheduler;
 
 /// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
@@ -29,10 +30,10 @@ pub(crate) struct ElectionWatch {
     recorder: Recorder,
     deadline: Option<Duration>,
     /// For how long several leaders are tolerated without a deadline.
-    rivalry_max: Duration,
+    multiple_leaders_max: Duration,
     /// The groups that have had a leader. Others may need none, or have a broken check.
     led_groups: BTreeSet<String>,
-    /// By the name of the group.
+    /// The open suspicions, by the name of the group.
     suspicions: BTreeMap<String, Suspicion>,
     has_missed_deadline: bool,
 }
@@ -42,7 +43,7 @@ impl ElectionWatch {
         ElectionWatch {
             recorder,
             deadline: suite.election_deadline(),
-            rivalry_max: suite.recovery_timeout(),
+            multiple_leaders_max: suite.recovery_timeout(),
             led_groups: BTreeSet::new(),
             suspicions: BTreeMap::new(),
             has_missed_deadline: false,
@@ -50,13 +51,13 @@ impl ElectionWatch {
     }
 
     /// Does the periodic work, without waiting for any node.
-    pub(crate) fn poll(&mut self, cluster: &mut Cluster, nemesis: &FaultScheduler) -> Result<()> {
+    pub(crate) fn poll(&mut self, cluster: &mut Cluster, scheduler: &FaultScheduler) -> Result<()> {
         if !cluster.watches_leaders() {
             return Ok(());
         }
         let groups = cluster.groups.clone();
         for group in &*groups {
-            let majority = connected_majority(group, cluster, nemesis).unwrap_or_default();
+            let majority = connected_majority(group, cluster, scheduler).unwrap_or_default();
             let mut leaders: Vec<_> = cluster.last_known_leaders().cloned().collect();
             if leaders.iter().any(|it| group.contains(it)) {
                 self.led_groups.insert(group.name.clone());
@@ -91,8 +92,9 @@ impl ElectionWatch {
     /// Whether the end of a run, which has been due for `waited`, must wait for a majority to settle on one leader.
     pub(crate) fn is_settling(&self, waited: Duration) -> bool {
         // Time that the machine has lost does not count against rivals.
-        let awaits_demotion =
-            self.deadline.is_none() && !self.has_missed_deadline && waited < self.rivalry_max * 2;
+        let awaits_demotion = self.deadline.is_none()
+            && !self.has_missed_deadline
+            && waited < self.multiple_leaders_max * 2;
         self.is_pending() && (awaits_demotion || self.may_wait(waited))
     }
 
@@ -111,10 +113,10 @@ impl ElectionWatch {
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
             // A suite like this is refused, but an exploration or shrinking can derive such a plan.
-            None => self.recorder.gap(checker::Gap::scope(
+            None => self.recorder.not_checked(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",
-            )),
+            ),
             Some(_) if self.led_groups.is_empty() => self.recorder.gap(
                 Reason::LeaderNotObserved
                     .because("no node ever passed the target's `leader` check"),
@@ -132,7 +134,7 @@ impl ElectionWatch {
     }
 
     fn is_overdue(&self, suspicion: &Suspicion) -> bool {
-        suspicion.longest > self.deadline.unwrap_or(self.rivalry_max)
+        suspicion.longest > self.deadline.unwrap_or(self.multiple_leaders_max)
     }
 
     fn record(&self, suspicion: &Suspicion) -> Result<()> {
@@ -152,7 +154,6 @@ impl ElectionWatch {
                 suspicion.rivals.join(" and ")
             )));
         }
-        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let mut note = ElectionTimeout::default();
         note.majority.clone_from(&suspicion.majority);
         note.leaders.clone_from(&suspicion.rivals);
