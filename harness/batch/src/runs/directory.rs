@@ -18,7 +18,7 @@ use results::batch::Report;
 use results::bench::Bench;
 use walkdir::{DirEntry, WalkDir};
 
-use super::call::InvocationEnd;
+use super::invocation::InvocationEnd;
 use super::record::BatchRecord;
 
 /// Returns the directory of a run in the directory of its batch.

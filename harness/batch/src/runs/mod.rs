@@ -9,15 +9,15 @@
 //! The record is saved before the first run starts and whenever one starts or ends, so it is true however this process
 //! ends.
 
-mod call;
 mod directory;
-mod explored;
+mod exploration;
+mod invocation;
 mod record;
 mod recorder;
+mod report;
 mod required;
 mod retry;
 mod selection;
-mod standing;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -25,11 +25,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
-pub use call::{InvocationEnd, without_results};
 use clap::ValueEnum;
 use directory::{attempt_directory, run_directory};
 pub use directory::{claim, ensure_unused, records};
-pub use explored::{ExplorationShard, MergedExploration};
+pub use exploration::{ExplorationShard, MergedExploration};
+pub use invocation::{InvocationEnd, without_results};
 use plan::Plan;
 use plan::suite::Suite;
 pub use record::BatchRecord;

@@ -16,9 +16,9 @@ use anyhow::{Context, Result, ensure};
 use results::batch::{Conclusion, Report, Scope, Totals};
 use serde::{Deserialize, Serialize};
 
-use super::call::Invocation;
-use super::explored::MergedExploration;
-use super::standing;
+use super::exploration::MergedExploration;
+use super::invocation::Invocation;
+use super::report;
 
 /// The version of the file format.
 ///
@@ -94,7 +94,7 @@ impl BatchRecord {
 
     /// Returns what the calls show together.
     pub fn report(&self) -> Report {
-        standing::report(self)
+        report::report(self)
     }
 
     /// Encodes the record, after what its `report` shows.

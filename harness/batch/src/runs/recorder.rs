@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf, absolute};
 use anyhow::Result;
 use results::batch::Run;
 
-use super::call::Invocation;
 use super::directory::claim;
-use super::explored::ExplorationShard;
+use super::exploration::ExplorationShard;
+use super::invocation::Invocation;
 use super::record::BatchRecord;
 
 /// A call, and the directories in which it is recorded.

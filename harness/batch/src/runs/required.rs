@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use results::batch::{Conclusion, Report, Run};
 use results::known::KnownOutcome;
 
-use super::call::{Invocation, InvocationEnd};
+use super::invocation::{Invocation, InvocationEnd};
 use super::record::BatchRecord;
 use super::selection::Shard;
 

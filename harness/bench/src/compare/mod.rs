@@ -8,15 +8,15 @@
 //! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a promise is broken is
 //! compared with Fisher's exact test, with the same correction.
 
+mod alternating;
 pub mod conditions;
 mod figure;
 pub mod gate;
-mod pages;
 mod ratio;
 mod ruling;
 mod side;
+mod sweeps;
 pub mod text;
-mod turns;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -25,12 +25,12 @@ use anyhow::{Result, ensure};
 use checker::{Undecided, Waived};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
+pub use self::alternating::AlternatingRuns;
 pub use self::conditions::{Conditions, flatten};
 pub(crate) use self::figure::{ComparedMetric, Quantity};
 pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
-pub use self::turns::AlternatingRuns;
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
 const CHANCE: f64 = 0.05;
@@ -94,10 +94,10 @@ impl Comparison {
     /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
     pub fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
         for latest in [before, after].map(|side| side.join("latest")) {
-            ensure!(!pages::is_page(&latest), "name one sweep, such as {}", latest.display());
+            ensure!(!sweeps::is_page(&latest), "name one sweep, such as {}", latest.display());
         }
-        match [before, after].map(pages::is_page) {
-            [true, true] => return pages::compare([before, after]),
+        match [before, after].map(sweeps::is_page) {
+            [true, true] => return sweeps::compare([before, after]),
             [one, other] => {
                 ensure!(one == other, "a sweep can only be compared with another sweep");
             }

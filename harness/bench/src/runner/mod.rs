@@ -7,7 +7,7 @@
 //! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the processor time
 //! of that thread tells whether it was the bottleneck.
 
-mod conclusion;
+mod checks;
 mod connection;
 mod delays;
 mod evidence;
@@ -40,7 +40,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations};
 
-pub use self::conclusion::BenchChecks;
+pub use self::checks::BenchChecks;
 use self::faults::{FaultEvent, FaultLink, FaultRun};
 use self::generator::Generator;
 use self::loading::Loading;

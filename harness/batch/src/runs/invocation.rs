@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use results::batch::{Run, Status};
 use serde::{Deserialize, Serialize};
 
-use super::explored::{ExplorationShard, MergedExploration};
+use super::exploration::{ExplorationShard, MergedExploration};
 use super::selection::{Selection, Shard};
 
 /// One invocation of a command with a verdict.

@@ -10,7 +10,7 @@ use itertools::Itertools as _;
 use plan::suite::variables::VariableValues;
 use results::batch::{Conclusion, Report, Run, Status, Totals};
 
-use super::call::{Invocation, InvocationEnd};
+use super::invocation::{Invocation, InvocationEnd};
 use super::record::BatchRecord;
 use super::required;
 use super::selection::{Selection, Shard};
