@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use cluster::network_mode::NetworkMode;
-use plan::Plan;
+use plan::{Plan, references};
 use results::{RunDirectory, printable};
 use run::judge;
 use run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
@@ -44,21 +44,16 @@ pub fn record(
     setup::prepare(plan, observer)?;
     let mut options = plan.suite.record.clone().unwrap_or_default();
     // The guest resolves the plan's references again.
-    let text = plan::references::to_yaml(plan)?;
+    let text = references::to_yaml(plan)?;
     options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
+    let uses_relays = network_mode == NetworkMode::Relays;
     let run = vm::Run {
         directory: directory.path(),
-        arguments: if network_mode == NetworkMode::Relays {
-            vec!["--relays".to_owned()]
-        } else {
-            Vec::new()
-        },
+        arguments: Vec::from_iter(uses_relays.then(|| "--relays".to_owned())),
         options,
         timeout: 2 * (plan.working_time() + plan.suite.recovery_timeout()) + HANG_MARGIN,
     };
-    Ok(conclude(
-        watch_signals().and_then(|()| Tools::find()?.record(&run, &GuestConsole(observer))),
-    ))
+    Ok(run_guest(observer, |console| Tools::find()?.record(&run, console)))
 }
 
 /// Replays `recording` into `directory`, and waits for a debugger at `stop`.
@@ -68,13 +63,15 @@ pub fn replay(
     stop: Option<StopPoint>,
     observer: &dyn RunObserver,
 ) -> Ending {
-    conclude(
-        watch_signals()
-            .and_then(|()| recording.replay(directory.path(), stop, &GuestConsole(observer))),
-    )
+    run_guest(observer, |console| recording.replay(directory.path(), stop, console))
 }
 
-fn conclude(result: Result<Ending>) -> Ending {
+/// Calls `run` with signals taken over. An error becomes part of the result.
+fn run_guest(
+    observer: &dyn RunObserver,
+    run: impl FnOnce(&GuestConsole<'_>) -> Result<Ending>,
+) -> Ending {
+    let result = watch_signals().and_then(|()| run(&GuestConsole(observer)));
     let mut ending = result.unwrap_or_else(|error| Ending {
         error: Some(without_repeated_causes(&error)),
         ..Ending::default()

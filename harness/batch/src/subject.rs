@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use plan::Plan;
+use plan::suite::Suite;
 use plan::suite::store_options::to_yaml_without_ignored;
-use plan::suite::{ClusterSpec, Suite};
 use plan::targets::{Description, TargetSpec};
 use serde_yaml::Value;
 
@@ -74,16 +74,16 @@ impl RunSubject {
         // A bare file name would be looked up in `PATH`, where another build may be.
         let is_local = suite.cluster.hosts.is_empty() && build.is_file();
         let build = if is_local { std::path::absolute(build)? } else { build.to_owned() };
-        let changed = with_program(
-            &suite.cluster,
-            build.to_str().context("the path of a build must be UTF-8")?,
-        );
+        let program = Some(build.to_str().context("the path of a build must be UTF-8")?.to_owned());
+        suite.cluster.target = suite.cluster.target.take().map(|target| {
+            TargetSpec::Described(Box::new(Description { program, ..target.description() }))
+        });
         ensure!(
-            changed.target().info.uses_program,
+            suite.cluster.target().info.uses_program,
             "{} would start the same server for every build: use \"{{{{program}}}}\" in `cluster.target.start`",
             self.source.display()
         );
-        suite.cluster = changed;
+
         match &mut document {
             SubjectFile::Suite(suite) => write_text(&to_yaml_without_ignored(suite)?, &copy),
             SubjectFile::Plan(plan) => write_yaml(plan, &copy),
@@ -104,13 +104,4 @@ impl RunSubject {
         }
         Job { program: self.program.clone(), arguments, directory }
     }
-}
-
-fn with_program(cluster: &ClusterSpec, program: &str) -> ClusterSpec {
-    let mut cluster = cluster.clone();
-    cluster.target = cluster.target.map(|target| {
-        let program = Some(program.to_owned());
-        TargetSpec::Described(Box::new(Description { program, ..target.description() }))
-    });
-    cluster
 }

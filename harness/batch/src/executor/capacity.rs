@@ -49,7 +49,7 @@ impl Usage {
     }
 }
 
-fn cpus() -> usize {
+pub(super) fn cpus() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 

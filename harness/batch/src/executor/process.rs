@@ -2,8 +2,6 @@
 //!
 //! The process is `schism ARGUMENTS --runs DIR`. All that it prints goes to a file in that directory, and its verdict
 //! is read from its exit code and its reports.
-//!
-//! Each run needs its own process, because a process can enter its namespaces only before it has threads.
 
 use std::ffi::OsString;
 use std::fs::{self, File, TryLockError};
@@ -115,17 +113,10 @@ impl Job {
         // The lock lasts as long as any process has this file as its output.
         let _ = output.try_lock();
         let mut command = Command::new(&program);
-        command
-            .args(&self.arguments)
-            .args(options)
-            .arg("--runs")
-            .arg(Path::new(".").join(&self.directory));
-        command
-            .env(CHILD_VARIABLE, "1")
-            .envs(secrets::for_child())
-            .stdin(Stdio::null())
-            .stdout(output.try_clone()?)
-            .stderr(output);
+        command.args(&self.arguments).args(options);
+        command.arg("--runs").arg(Path::new(".").join(&self.directory));
+        command.env(CHILD_VARIABLE, "1").envs(secrets::for_child());
+        command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         if self.program.is_some() {
             // It would print `cargo run` as its own command.
             command.env_remove("CARGO");
@@ -134,12 +125,7 @@ impl Job {
         command.spawn().with_context(|| format!("failed to start {}", program.display()))
     }
 
-    /// Returns what the process has printed, or the end of a flood.
-    fn read_output(&self) -> std::io::Result<String> {
-        logs::tail(&self.output(), 1 << 20)
-    }
-
-    pub(crate) fn output(&self) -> PathBuf {
+    fn output(&self) -> PathBuf {
         self.directory.join(Run::OUTPUT)
     }
 
@@ -171,7 +157,8 @@ impl Job {
                 .map(|it: Bench| (it.ruling.verdict(), it.run.interrupted)),
         };
         let status = status(exit.code(), report, stop.is_some());
-        let error = last_error(&self.read_output().unwrap_or_default(), exit);
+        // A run may flood its output, so only the end is read.
+        let error = last_error(&logs::tail(&self.output(), 1 << 20).unwrap_or_default(), exit);
         ProcessOutput {
             status,
             took,

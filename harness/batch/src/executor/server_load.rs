@@ -3,11 +3,13 @@
 //! Those are all processes below that of the run, apart from the harness's copies of itself. Source: proc(5).
 
 use std::collections::BTreeMap;
-use std::num::NonZero;
+
 use std::time::{Duration, Instant};
 
 use procfs::process::{Process, Stat};
 use sandbox::process::descendants::{cpu_time, descendants};
+
+use super::capacity::cpus;
 
 const WINDOW: Duration = Duration::from_secs(1);
 /// A light load takes at most so many CPUs in each window, and at most this share of all.
@@ -53,8 +55,8 @@ impl ServerLoad {
             });
             added.sum::<u64>() as f64 / seconds
         };
-        let cpus = std::thread::available_parallelism().map_or(1, NonZero::get) as f64;
-        let is_light = rate(|it| it.cpu_ms) / 1000.0 <= CPUS_MAX.min(cpus * SHARE_MAX)
+
+        let is_light = rate(|it| it.cpu_ms) / 1000.0 <= CPUS_MAX.min(cpus() as f64 * SHARE_MAX)
             && rate(|it| it.written_bytes) <= WRITES_MAX;
         self.is_light = Some(is_light && self.is_light != Some(false));
     }

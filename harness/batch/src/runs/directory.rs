@@ -73,17 +73,12 @@ fn holds_only_wrong_usage(directory: &Path) -> bool {
     })
 }
 
-/// Returns the files of all records in and below `path`, in the order of their names. A record that has gone from
-/// beside its reports is returned too, so that it is missed.
-pub fn records(path: &Path) -> Result<Vec<PathBuf>> {
-    if path.is_file() {
-        return Ok(vec![path.to_owned()]);
+/// Returns the files of all records in and below `root`, in the order of their names, each once even if several
+/// links lead to it. A record that is absent beside its reports is returned too, so that reading it fails.
+pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
+    if root.is_file() {
+        return Ok(vec![root.to_owned()]);
     }
-    search(path)
-}
-
-/// Returns the records in and below `root`, each once, even if several links lead to it.
-fn search(root: &Path) -> Result<Vec<PathBuf>> {
     let has = |directory: &Path, name: &str| directory.join(name).exists();
     let mut seen = BTreeSet::new();
     let is_searched = |entry: &DirEntry| {
@@ -101,12 +96,8 @@ fn search(root: &Path) -> Result<Vec<PathBuf>> {
             && path.canonicalize().is_ok_and(|it| seen.insert(it))
     };
     let mut found = Vec::new();
-    for entry in WalkDir::new(root)
-        .follow_links(true)
-        .sort_by_file_name()
-        .into_iter()
-        .filter_entry(is_searched)
-    {
+    let walk = WalkDir::new(root).follow_links(true).sort_by_file_name();
+    for entry in walk.into_iter().filter_entry(is_searched) {
         let path = match entry {
             Ok(entry) => entry.into_path(),
             // A cycle, or a dangling link.

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use results::batch::{Run, Status};
 use serde::{Deserialize, Serialize};
 
+use super::directory::{attempt_directory, run_directory};
 use super::exploration::{ExplorationShard, MergedExploration};
 use super::selection::{Selection, Shard};
 
@@ -82,10 +83,6 @@ impl Invocation {
         self.selection.as_ref().map(|it| it.shard).or(explored).unwrap_or(Shard::WHOLE)
     }
 
-    fn is_shard_of_exploration(&self) -> bool {
-        self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE)
-    }
-
     /// Returns the cases that count beside the `united` explorations. The runs of other calls must not outweigh those
     /// of one that could decide nothing.
     pub(super) fn own_cases(&self, united: &[MergedExploration]) -> impl Iterator<Item = &Run> {
@@ -109,7 +106,8 @@ impl Invocation {
 
     /// Returns a problem if this is a shard that has ended, and its state is in none of the `united` explorations.
     pub(super) fn missing_state(&self, united: &[MergedExploration]) -> Option<String> {
-        let has_state = self.is_shard_of_exploration() && self.ending == InvocationEnd::Complete;
+        let is_shard = self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE);
+        let has_state = is_shard && self.ending == InvocationEnd::Complete;
         (has_state && !self.is_in(united))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
@@ -127,11 +125,11 @@ impl Invocation {
     pub(super) fn locate_runs(&mut self, directory: Option<&Path>) {
         for run in &mut self.runs {
             let moved = directory.and_then(|now| match &self.directory {
-                None => Some(super::run_directory(now, &run.suite, run.seed)),
+                None => Some(run_directory(now, &run.suite, run.seed)),
                 Some(then) => Some(now.join(run.directory.as_ref()?.strip_prefix(then).ok()?)),
             });
             for (number, attempt) in (1..).zip(&mut run.retried) {
-                let moved = moved.as_ref().map(|it| super::attempt_directory(it, number));
+                let moved = moved.as_ref().map(|it| attempt_directory(it, number));
                 attempt.directory = moved.filter(|it| it.is_dir());
             }
             run.directory = moved.filter(|it| it.is_dir());
@@ -140,9 +138,8 @@ impl Invocation {
 
     /// Whether its runs are part of one of the `united` explorations.
     pub(super) fn is_in(&self, united: &[MergedExploration]) -> bool {
-        self.exploration
-            .as_ref()
-            .is_some_and(|own| united.iter().any(|it| it.calls.contains(&own.id)))
+        let shard = self.exploration.as_ref();
+        shard.is_some_and(|own| united.iter().any(|it| it.calls.contains(&own.id)))
     }
 
     /// Returns why results of this call are lacking, unless its runs show that, or a retry among `all` supplies them.
@@ -151,36 +148,31 @@ impl Invocation {
         all: &[Invocation],
         united: &[MergedExploration],
     ) -> Option<String> {
+        use InvocationEnd::{
+            Complete, FailFast, Failed, Interrupted, TimeLimit, Unfinished, WrongUsage,
+        };
+
         let completes_shard = |it: &Invocation| {
             let both = it.exploration.as_ref().zip(self.exploration.as_ref());
-            it.ending == InvocationEnd::Complete
-                && both.is_some_and(|(other, own)| own.is_same_shard(other))
+            it.ending == Complete && both.is_some_and(|(other, own)| own.is_same_shard(other))
         };
         let is_retry = |it: &Invocation| {
             it.arguments == self.arguments
                 && it.working_directory == self.working_directory
                 && it.started > self.started
         };
-        let predicate = match self.ending {
-            InvocationEnd::Complete | InvocationEnd::TimeLimit | InvocationEnd::FailFast => {
-                return None;
-            }
-            InvocationEnd::Unfinished | InvocationEnd::Interrupted if self.is_batch() => {
-                return None;
-            }
+        let reason = match self.ending {
+            Complete | TimeLimit | FailFast => return None,
+            Unfinished | Interrupted if self.is_batch() => return None,
             // An exploration saves its bugs after each run.
             _ if self.is_in(united) && all.iter().any(completes_shard) => return None,
             // It may have found a violation that it could not record, and a retry must not clear that.
-            InvocationEnd::Unfinished => {
-                "has no result: it is still running, or it was killed.".to_owned()
-            }
+            Unfinished => "has no result: it is still running, or it was killed.".to_owned(),
             _ if all.iter().any(is_retry) || self.is_repeated_by(all) => return None,
-            InvocationEnd::Interrupted => "was interrupted.".to_owned(),
-            InvocationEnd::Failed | InvocationEnd::WrongUsage => {
-                format!("failed: {}", self.error.as_deref().unwrap_or_default())
-            }
+            Interrupted => "was interrupted.".to_owned(),
+            Failed | WrongUsage => format!("failed: {}", self.error.as_deref().unwrap_or_default()),
         };
-        Some(format!("`schism {}` {predicate}", self.arguments))
+        Some(format!("`schism {}` {reason}", self.arguments))
     }
 
     pub(super) fn is_copy_of(&self, other: &Invocation) -> bool {

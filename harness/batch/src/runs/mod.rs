@@ -234,27 +234,28 @@ impl Batch {
 
 /// Fills in `run` from what its process has left.
 fn conclude(run: &mut Run, exit: Result<ProcessOutput>, keep: KeepPolicy) {
-    match exit {
-        Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
-        Ok(ProcessOutput { status, took, results, error, has_exited_with_verdict, .. }) => {
-            (run.status, run.duration_ms) = (status, took.as_millis() as u64);
-            match (status, results) {
-                (Status::CutShort, None) => {}
-                (Status::Error, _) | (_, None) => {
-                    run.message = format!("The harness failed: {error}.");
-                }
-                (_, Some((summary, findings))) => {
-                    run.explain(&summary, &findings);
-                    run.apply_known_failures(&summary, &findings);
-                    if run.status == Status::Known && !has_exited_with_verdict {
-                        run.status = Status::Error;
-                        run.message = format!("The harness failed: {error}.");
-                    }
-                    // That of a recorded run replays its directory.
-                    if keep != KeepPolicy::None && status != Status::Valid {
-                        run.repeat = summary.run.repeat;
-                    }
-                }
+    let output = match exit {
+        Ok(output) => output,
+        Err(error) => {
+            (run.status, run.message) = (Status::Error, format!("The harness {error:#}"));
+            return;
+        }
+    };
+    let ProcessOutput { status, took, results, error, has_exited_with_verdict, .. } = output;
+    (run.status, run.duration_ms) = (status, took.as_millis() as u64);
+    let failure = format!("The harness failed: {error}.");
+    match (status, results) {
+        (Status::CutShort, None) => {}
+        (Status::Error, _) | (_, None) => run.message = failure,
+        (_, Some((summary, findings))) => {
+            run.explain(&summary, &findings);
+            run.apply_known_failures(&summary, &findings);
+            if run.status == Status::Known && !has_exited_with_verdict {
+                (run.status, run.message) = (Status::Error, failure);
+            }
+            // The command in the summary of a recorded run replays its directory, which is kept.
+            if keep != KeepPolicy::None && status != Status::Valid {
+                run.repeat = summary.run.repeat;
             }
         }
     }

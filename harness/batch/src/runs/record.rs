@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 
 use super::exploration::MergedExploration;
 use super::invocation::Invocation;
-use super::report;
 
 /// The version of the file format.
 ///
@@ -92,11 +91,6 @@ impl BatchRecord {
         self.explorations.push(united);
     }
 
-    /// Returns what the calls show together.
-    pub fn report(&self) -> Report {
-        report::report(self)
-    }
-
     /// Encodes the record, after what its `report` shows.
     pub fn to_json(&self, report: &Report) -> Result<String> {
         #[derive(Serialize)]
@@ -127,9 +121,8 @@ impl BatchRecord {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;
         let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];
-        for (name, text) in
-            BatchRecord::FILES.into_iter().zip(texts).filter(|(name, _)| wanted(name))
-        {
+        let files = BatchRecord::FILES.into_iter().zip(texts);
+        for (name, text) in files.filter(|(name, _)| wanted(name)) {
             results::write_report(&directory.join(name), text.as_bytes())
                 .context("failed to save the result")?;
         }

@@ -41,11 +41,8 @@ impl Location {
 
 impl BatchRecorder {
     pub fn new(arguments: &str) -> BatchRecorder {
-        BatchRecorder {
-            call: Invocation::start(secrets::mask(arguments)),
-            claimed: None,
-            shared: None,
-        }
+        let call = Invocation::start(secrets::mask(arguments));
+        BatchRecorder { call, claimed: None, shared: None }
     }
 
     /// Records the call in `directory`, which must not hold another result.
@@ -93,10 +90,8 @@ impl BatchRecorder {
 
     fn record_in(&self, directory: &Path) -> BatchRecord {
         let directory = (!self.call.is_batch()).then(|| directory.to_owned());
-        BatchRecord {
-            calls: vec![Invocation { directory, ..self.call.clone() }],
-            ..BatchRecord::default()
-        }
+        let calls = vec![Invocation { directory, ..self.call.clone() }];
+        BatchRecord { calls, ..BatchRecord::default() }
     }
 
     /// Saves the record, and its reports in a claimed directory.

@@ -1,8 +1,8 @@
-//! Decides what the calls of a record show together: the status that stands for each run, and the conclusion.
+//! Builds the report of a record: the status that counts for each run, the problems, and the conclusion.
 //!
-//! Of several attempts at one suite and seed the worst verdict stands, so that a retry never clears a violation. Any
-//! verdict replaces the lack of one, so that a retry can complete a shard that was cut short. The cases of
-//! other commands all count, from every attempt.
+//! Several invocations may have attempted the same suite and seed, for example because a CI job was retried. The worst
+//! verdict counts, so that a retry never clears a violation. Any verdict replaces the lack of one, so that a retry can
+//! complete a shard that was cut short. Commands other than batches report test cases, and all of those count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,103 +15,129 @@ use super::record::BatchRecord;
 use super::required;
 use super::selection::{Selection, Shard};
 
-/// What one call did about one suite and seed.
+/// The result that one invocation has for one run or test case.
 #[derive(Clone, Copy)]
 struct Attempt<'r> {
     status: Status,
-    /// `None` if it was never started.
+    /// `None` if the run was never started.
     run: Option<&'r Run>,
-    /// `None` if its shard is missing, or it is a case of several calls.
-    call: Option<&'r Invocation>,
+    /// `None` if the run's shard is missing, or for a test case of a merged exploration.
+    invocation: Option<&'r Invocation>,
 }
 
-/// The shards of one batch that no call has reported on.
-struct Gap<'r> {
-    /// The selection of a shard that is there.
-    sibling: &'r Selection,
+/// The attempt that counts for each suite, seed and set of variables.
+type CountedAttempts<'r> = BTreeMap<((&'r str, u64), &'r VariableValues), Attempt<'r>>;
+
+/// The shards of one batch or exploration that a merged record lacks.
+struct MissingShards<'r, T> {
+    /// A shard that is present, which describes the work that all of them divide.
+    sibling: &'r T,
+    shard_count: u16,
     numbers: BTreeSet<u16>,
 }
 
-/// Returns what `record` shows.
-pub(super) fn report(record: &BatchRecord) -> Report {
-    let gaps = if record.merged { gaps(&record.calls) } else { Vec::new() };
-    let standing = standing(&record.calls, &gaps);
-    let united = &record.explorations;
-    let calls = record.calls.iter();
-    let cases = calls.flat_map(|call| {
-        let is_repeated = call.is_repeated_by(&record.calls);
-        let cases = call.own_cases(united);
-        cases
-            .filter(move |it| !is_repeated || it.status != Status::CutShort)
-            .map(move |run| (run, Some(call)))
-    });
-    let cases = cases.chain(united.iter().flat_map(|it| &it.cases).map(|run| (run, None)));
-    let cases = cases
-        .map(|(run, call)| (run.subject(), Attempt { status: run.status, run: Some(run), call }));
-    let batches = standing.iter().map(|(&((suite, _), _), &attempt)| (suite.to_owned(), attempt));
-    let (subjects, attempts): (Vec<_>, Vec<_>) = batches.chain(cases).unzip();
-    let mut suites = BTreeMap::<String, Totals>::new();
-    for (subject, attempt) in subjects.into_iter().zip(&attempts) {
-        suites.entry(subject).or_default().add(attempt.status);
+impl BatchRecord {
+    /// Combines the results of all invocations.
+    pub fn report(&self) -> Report {
+        let selections = self.calls.iter().filter_map(|it| it.selection.as_ref());
+        let missing_shards = find_missing_shards(selections.filter(|_| self.merged), |it| {
+            ((&it.suites, it.seeds, &it.variables), it.shard)
+        });
+        let counted = choose_attempts(&self.calls, &missing_shards);
+        let batch_runs = counted.iter().map(|(&((suite, _), _), &it)| (suite.to_owned(), it));
+        let (mut suites, mut attempts) = (BTreeMap::<String, Totals>::new(), Vec::new());
+        for (subject, attempt) in batch_runs.chain(self.test_cases()) {
+            suites.entry(subject).or_default().add(attempt.status);
+            attempts.push(attempt);
+        }
+        let mut runs = attempts.iter().filter_map(|it| it.run).cloned().collect_vec();
+        runs.sort_by_key(|run| Status::IN_ORDER.iter().position(|&status| status == run.status));
+
+        let problems = self.problems(&missing_shards);
+        let conclusion = conclude(&attempts, &problems);
+        let shard = self.calls.first().map(Invocation::shard);
+        let shard = shard.filter(|&it| !self.merged && it != Shard::WHOLE).map(String::from);
+        let mut notes = describe_early_ends(&counted);
+        notes.extend(describe_retries(&self.calls));
+        let summaries = self.explorations.iter().filter_map(|it| it.cases.last());
+        notes.extend(summaries.map(|it| format!("Exploration of {}: {}", it.suite, it.message)));
+
+        let mut report = Report { conclusion, shard, suites, runs, problems, notes };
+        required::check_required_failures(self, &mut report);
+        report
     }
-    let mut runs: Vec<Run> = attempts.iter().filter_map(|attempt| attempt.run).cloned().collect();
-    runs.sort_by_key(|run| Status::IN_ORDER.iter().position(|&status| status == run.status));
-    let errors = record.calls.iter().filter_map(|call| call.problem(&record.calls, united));
-    let states =
-        record.calls.iter().filter(|_| record.merged).filter_map(|it| it.missing_state(united));
-    let errors = missing_explorers(record).into_iter().chain(states).chain(errors);
-    let problems: Vec<String> =
-        gaps.iter().map(Gap::sentence).chain(record.unread.clone()).chain(errors).collect();
-    let searches = united.iter().filter_map(|it| it.cases.last());
-    let efforts = searches.map(|it| format!("Exploration of {}: {}", it.suite, it.message));
-    let shard = record.calls.first().map(Invocation::shard);
-    let mut report = Report {
-        conclusion: conclusion(&attempts, &problems),
-        shard: shard.filter(|&it| !record.merged && it != Shard::WHOLE).map(String::from),
-        suites,
-        runs,
-        problems,
-        notes: early_ends(&standing)
-            .into_iter()
-            .chain(retries(&record.calls))
-            .chain(efforts)
-            .collect(),
-    };
-    required::check(record, &mut report);
-    report
+
+    /// Returns the test cases of the commands other than batches, each with its subject.
+    fn test_cases(&self) -> impl Iterator<Item = (String, Attempt<'_>)> {
+        let of_invocations = self.calls.iter().flat_map(|invocation| {
+            let is_repeated = invocation.is_repeated_by(&self.calls);
+            let counts = move |run: &&Run| !is_repeated || run.status != Status::CutShort;
+            let cases = invocation.own_cases(&self.explorations).filter(counts);
+            cases.map(move |run| (run, Some(invocation)))
+        });
+        let explored = self.explorations.iter().flat_map(|it| &it.cases).map(|run| (run, None));
+        of_invocations.chain(explored).map(|(run, invocation)| {
+            (run.subject(), Attempt { status: run.status, run: Some(run), invocation })
+        })
+    }
+
+    /// Returns a sentence for each reason why results are lacking.
+    fn problems(&self, missing_shards: &[MissingShards<'_, Selection>]) -> Vec<String> {
+        let mut problems = Vec::new();
+        for missing in missing_shards {
+            let Selection { suites, seeds, variables, .. } = missing.sibling;
+            let values = variables.iter().map(|(name, it)| format!(", {name}={it}")).join("");
+            let suites = suites.iter().join(", ");
+            problems.push(missing.describe(&format!("seeds {seeds} of {suites}{values}")));
+        }
+        problems.extend(self.unread.clone());
+        let invocations = || self.calls.iter();
+        if self.merged {
+            let shards = invocations().filter_map(|it| it.exploration.as_ref());
+            for missing in find_missing_shards(shards, |it| ((&it.name, &it.round), it.shard)) {
+                problems
+                    .push(missing.describe(&format!("exploration of {}", missing.sibling.name)));
+            }
+            problems.extend(invocations().filter_map(|it| it.missing_state(&self.explorations)));
+        }
+        problems.extend(invocations().filter_map(|it| it.problem(&self.calls, &self.explorations)));
+        problems
+    }
 }
 
-type BestAttempts<'r> = BTreeMap<((&'r str, u64), &'r VariableValues), Attempt<'r>>;
-
-/// Returns the attempt that stands for each suite, seed and set of variables. Of equal ones it is the last.
-fn standing<'r>(calls: &'r [Invocation], gaps: &[Gap<'r>]) -> BestAttempts<'r> {
-    let mut standing = BestAttempts::new();
-    let mut offer = |key, status, run, call| {
-        let attempt = Attempt { status, run, call };
-        let known = standing.entry(key).or_insert(attempt);
-        if weight(status) >= weight(known.status) {
-            *known = attempt;
+/// Chooses the attempt with the highest precedence for each run of a batch. Of equal ones, the last counts.
+fn choose_attempts<'r>(
+    invocations: &'r [Invocation],
+    missing_shards: &[MissingShards<'r, Selection>],
+) -> CountedAttempts<'r> {
+    let mut counted = CountedAttempts::new();
+    let mut consider = |key, status, run, invocation| {
+        let attempt = Attempt { status, run, invocation };
+        let chosen = counted.entry(key).or_insert(attempt);
+        if precedence(status) >= precedence(chosen.status) {
+            *chosen = attempt;
         }
     };
-    for gap in gaps {
-        let missing = gap.sibling.runs_of(|number| gap.numbers.contains(&number));
-        missing.for_each(|key| offer((key, &gap.sibling.variables), Status::Missing, None, None));
+    for &MissingShards { sibling, ref numbers, .. } in missing_shards {
+        for key in sibling.runs_of(|number| numbers.contains(&number)) {
+            consider((key, &sibling.variables), Status::Missing, None, None);
+        }
     }
-    for call in calls {
-        let Some(selection) = &call.selection else { continue };
+    for invocation in invocations {
+        let Some(selection) = &invocation.selection else { continue };
         let variables = &selection.variables;
-        selection
-            .runs()
-            .for_each(|key| offer((key, variables), Status::NotStarted, None, Some(call)));
-        for run in &call.runs {
-            offer(((&run.suite, run.seed), variables), run.status, Some(run), Some(call));
+        for key in selection.runs() {
+            consider((key, variables), Status::NotStarted, None, Some(invocation));
+        }
+        for run in &invocation.runs {
+            consider(((&run.suite, run.seed), variables), run.status, Some(run), Some(invocation));
         }
     }
-    standing
+    counted
 }
 
-/// Of two attempts, that with the greater weight stands.
-fn weight(status: Status) -> u8 {
+/// Ranks the statuses without a verdict below all verdicts, and the verdicts by severity.
+fn precedence(status: Status) -> u8 {
     match status {
         Status::Missing => 0,
         Status::NotStarted => 1,
@@ -124,7 +150,7 @@ fn weight(status: Status) -> u8 {
     }
 }
 
-fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
+fn conclude(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
     let any = |conclusion| attempts.iter().any(|attempt| attempt.conclusion() == conclusion);
     if any(Conclusion::Invalid) {
         Conclusion::Invalid
@@ -142,21 +168,23 @@ fn conclusion(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
 }
 
 impl Attempt<'_> {
-    /// Whether it has passed only because its snapshot is unknown too.
+    /// Whether the run is unknown, and passed only because its snapshot expects that.
     fn is_accepted_unknown(&self) -> bool {
         self.status == Status::Passed && self.run.is_some_and(|it| !it.reasons.is_empty())
     }
 
     fn conclusion(&self) -> Conclusion {
-        let was_asked_to_stop = |call: &Invocation| {
-            matches!(call.ending, InvocationEnd::TimeLimit | InvocationEnd::FailFast)
+        let was_stopped_by_option = |it: &Invocation| {
+            matches!(it.ending, InvocationEnd::TimeLimit | InvocationEnd::FailFast)
         };
         match self.status {
             Status::Valid | Status::Known => Conclusion::Valid,
             Status::Passed => Conclusion::Passed,
             Status::Invalid => Conclusion::Invalid,
             Status::Unknown => Conclusion::Unknown,
-            Status::CutShort | Status::NotStarted if self.call.is_some_and(was_asked_to_stop) => {
+            Status::CutShort | Status::NotStarted
+                if self.invocation.is_some_and(was_stopped_by_option) =>
+            {
                 Conclusion::Unknown
             }
             Status::CutShort | Status::NotStarted | Status::Error | Status::Missing => {
@@ -166,68 +194,42 @@ impl Attempt<'_> {
     }
 }
 
-/// Returns the missing shards. Calls belong to one batch if they have the same suites, seeds, variables and number
-/// of shards.
-fn gaps(calls: &[Invocation]) -> Vec<Gap<'_>> {
-    let mut gaps = BTreeMap::new();
-    for selection in calls.iter().filter_map(|call| call.selection.as_ref()) {
-        let Selection { suites, seeds, shard, variables } = selection;
-        let all = || Gap { sibling: selection, numbers: (1..=shard.of).collect() };
-        gaps.entry((suites, seeds, variables, shard.of))
-            .or_insert_with(all)
-            .numbers
-            .remove(&shard.number);
+/// Returns the shards that are not among the `present` ones. `identify` returns a key for the work that a shard is
+/// part of, and the shard. Shards belong together if they have the same key and the same number of shards.
+fn find_missing_shards<'r, T, K: Ord>(
+    present: impl Iterator<Item = &'r T>,
+    identify: impl Fn(&'r T) -> (K, Shard),
+) -> Vec<MissingShards<'r, T>> {
+    let mut groups = BTreeMap::new();
+    for sibling in present {
+        let (key, Shard { number, of }) = identify(sibling);
+        let all = || MissingShards { sibling, shard_count: of, numbers: (1..=of).collect() };
+        groups.entry((key, of)).or_insert_with(all).numbers.remove(&number);
     }
-    gaps.into_values().filter(|gap| !gap.numbers.is_empty()).collect()
+    groups.into_values().filter(|it| !it.numbers.is_empty()).collect()
 }
 
-impl Gap<'_> {
-    fn sentence(&self) -> String {
-        let Selection { suites, seeds, shard, variables } = self.sibling;
-        let set = variables.iter().map(|(name, it)| format!(", {name}={it}")).join("");
-        missing_shards(
-            &self.numbers,
-            shard.of,
-            &format!("seeds {seeds} of {}{set}", suites.iter().join(", ")),
-        )
-    }
-}
-
-/// Returns a sentence for each round of an exploration that lacks shards.
-fn missing_explorers(record: &BatchRecord) -> Vec<String> {
-    let mut rounds = BTreeMap::<_, BTreeSet<u16>>::new();
-    for part in
-        record.calls.iter().filter(|_| record.merged).filter_map(|it| it.exploration.as_ref())
-    {
-        let Shard { number, of } = part.shard;
-        rounds
-            .entry((&part.name, &part.round, of))
-            .or_insert_with(|| (1..=of).collect())
-            .remove(&number);
-    }
-    let gaps = rounds.iter().filter(|(_, numbers)| !numbers.is_empty());
-    gaps.map(|((name, _, of), it)| missing_shards(it, *of, &format!("exploration of {name}")))
-        .collect()
-}
-
-fn missing_shards(numbers: &BTreeSet<u16>, of: u16, whole: &str) -> String {
-    let shards = numbers.iter().map(|number| format!("{number}/{of}")).join(", ");
-    match numbers.len() {
-        1 => format!("Shard {shards} is missing ({whole})."),
-        _ => format!("Shards {shards} are missing ({whole})."),
+impl<T> MissingShards<'_, T> {
+    /// Formats the problem. `work` names what the shards divide.
+    fn describe(&self, work: &str) -> String {
+        let shards = self.numbers.iter().map(|it| format!("{it}/{}", self.shard_count)).join(", ");
+        match self.numbers.len() {
+            1 => format!("Shard {shards} is missing ({work})."),
+            _ => format!("Shards {shards} are missing ({work})."),
+        }
     }
 }
 
-/// Says of each call that has left runs undone why it has.
-fn early_ends(standing: &BestAttempts<'_>) -> Vec<String> {
+/// Returns a sentence for each shard that left runs undone, with the reason.
+fn describe_early_ends(counted: &CountedAttempts<'_>) -> Vec<String> {
     let undone =
-        standing.values().filter(|it| matches!(it.status, Status::CutShort | Status::NotStarted));
+        counted.values().filter(|it| matches!(it.status, Status::CutShort | Status::NotStarted));
     let ends: BTreeSet<_> =
-        undone.filter_map(|it| it.call).map(|it| (it.shard(), it.ending)).collect();
-    let sentence = |(shard, ending): (Shard, InvocationEnd)| {
+        undone.filter_map(|it| it.invocation).map(|it| (it.shard(), it.ending)).collect();
+    let describe = |(shard, ending): (Shard, InvocationEnd)| {
         let subject =
             if shard == Shard::WHOLE { "The batch".to_owned() } else { format!("Shard {shard}") };
-        let predicate = match ending {
+        let reason = match ending {
             InvocationEnd::Complete | InvocationEnd::Failed | InvocationEnd::WrongUsage => {
                 return None;
             }
@@ -238,16 +240,17 @@ fn early_ends(standing: &BestAttempts<'_>) -> Vec<String> {
             InvocationEnd::FailFast => "stopped at its first failure",
             InvocationEnd::Interrupted => "was interrupted",
         };
-        Some(format!("{subject} {predicate}."))
+        Some(format!("{subject} {reason}."))
     };
-    ends.into_iter().filter_map(sentence).collect()
+    ends.into_iter().filter_map(describe).collect()
 }
 
-fn retries(calls: &[Invocation]) -> Option<String> {
-    let batches =
-        calls.iter().filter_map(|call| Some((&call.selection.as_ref()?.variables, &call.runs)));
-    let runs =
-        batches.flat_map(|(set, runs)| runs.iter().map(move |run| (&run.suite, run.seed, set)));
+/// Returns a sentence that counts the runs that were started more than once, if there are any.
+fn describe_retries(invocations: &[Invocation]) -> Option<String> {
+    let batches = invocations.iter().filter_map(|it| Some((it.selection.as_ref()?, &it.runs)));
+    let runs = batches.flat_map(|(selection, runs)| {
+        runs.iter().map(move |run| (&run.suite, run.seed, &selection.variables))
+    });
     let retried = runs.duplicates().count();
     (retried > 0).then(|| {
         format!("Runs that were tried more than once: {retried}. The worst verdict of each counts.")

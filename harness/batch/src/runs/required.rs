@@ -11,7 +11,7 @@ use super::selection::Shard;
 
 /// Fails `report` for each required failure that no run of `record` shows. If a run that is lacking or has failed
 /// could have shown it, there is only a note.
-pub(super) fn check(record: &BatchRecord, report: &mut Report) {
+pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report) {
     let united = record.explorations.iter().flat_map(|it| &it.cases);
     let mut failures = missing(record.calls.iter().flat_map(|it| &it.runs).chain(united));
     // Such a call has failed by itself, which a merge must not clear.
@@ -46,10 +46,8 @@ fn missing<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
     for run in runs {
         if let Some(known) = &run.scope.known {
-            outcomes
-                .entry(run.subject())
-                .and_modify(|it| it.merge(known))
-                .or_insert_with(|| known.clone());
+            let outcome = outcomes.entry(run.subject());
+            outcome.and_modify(|it| it.merge(known)).or_insert_with(|| known.clone());
         }
     }
     let failures = outcomes.iter().flat_map(|(subject, outcome)| {

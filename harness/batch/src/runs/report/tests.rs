@@ -1,4 +1,4 @@
-//! Tests which status stands for a run, and the conclusion of a batch.
+//! Tests which status counts for a run, and the conclusion of a batch.
 
 use Status::{CutShort, Error, Invalid, Known, Missing, NotStarted, Unknown, Valid};
 use jiff::Timestamp;
@@ -30,7 +30,7 @@ fn merged(calls: &[Invocation]) -> Report {
     for call in calls {
         whole.join(BatchRecord { calls: vec![call.clone()], ..BatchRecord::default() });
     }
-    report(&whole)
+    whole.report()
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_copy_of_a_call_is_no_retry_unless_its_results_differ() {
 #[test]
 fn a_shard_is_missing_only_from_a_merged_record() {
     let first = call(1, "1/3", InvocationEnd::Complete, &[Valid; 2]);
-    let alone = report(&BatchRecord { calls: vec![first.clone()], ..BatchRecord::default() });
+    let alone = BatchRecord { calls: vec![first.clone()], ..BatchRecord::default() }.report();
     assert_eq!((alone.conclusion, alone.totals().runs()), (Conclusion::Valid, 2));
     let whole = merged(&[first]);
     assert_eq!((whole.conclusion, whole.totals().of(Missing)), (Conclusion::Incomplete, 2));
