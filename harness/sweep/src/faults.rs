@@ -87,12 +87,9 @@ impl Fault {
         targets: &[Arc<ResolvedTarget>],
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let times = if targets.iter().all(|it| it.info.is_lightweight) {
-            TIMES_MS
-        } else {
-            TIMES_OF_TARGETS_MS
-        };
-        let [warm_up, usual, recovery] = times;
+        let are_lightweight = targets.iter().all(|it| it.info.is_lightweight);
+        let [warm_up, usual, recovery] =
+            if are_lightweight { TIMES_MS } else { TIMES_OF_TARGETS_MS };
         // A longer fault gets an equally long time without it to compare with.
         let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));

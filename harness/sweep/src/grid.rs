@@ -71,10 +71,8 @@ impl Grid {
         let suites = self.cells.iter().map(|cell| &cell.suite);
         let suites = suites.filter(|it| it.cluster.supports(Capability::Placement));
         let keyspaces = suites.flat_map(|suite| {
-            suite
-                .workloads
-                .iter()
-                .filter_map(|it| suite.cluster.keyspaces.get(it.workload.keyspace()))
+            let names = suite.workloads.iter().map(|it| it.workload.keyspace());
+            names.filter_map(|name| suite.cluster.keyspaces.get(name))
         });
         let policies = keyspaces.map(|keyspace| match keyspace.policy {
             Policy::Register => {

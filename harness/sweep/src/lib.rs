@@ -29,8 +29,9 @@ use anyhow::Result;
 use batch::executor::Executor;
 use batch::{RunOutcome, Seeds};
 use checker::History;
-use itertools::Itertools as _;
+use itertools::{Itertools as _, iproduct};
 use plan::Plan;
+use results::RunDirectory;
 use results::sweep::{Samples, Sweep};
 use run::judge::read_history;
 
@@ -68,7 +69,7 @@ impl SweepRunner {
         let begun = Instant::now();
         let mut tallies = grid.cells.iter().map(CellTally::new).collect_vec();
         let mut samples = BTreeMap::<(usize, &str), Samples>::new();
-        let tasks = itertools::iproduct!(self.seeds.iter(), 0..grid.cells.len());
+        let tasks = iproduct!(self.seeds.iter(), 0..grid.cells.len());
         let all = tasks.size_hint().0;
         let mut runs = 0;
         let directories: Result<Vec<_>> =
@@ -80,15 +81,11 @@ impl SweepRunner {
                 runs += 1;
                 let cell = &grid.cells[at];
                 let left = minutes(begun.elapsed().mul_f64((all - runs) as f64 / runs as f64));
-                report(&format!(
-                    "{runs}/{all}  {}, seed {seed}: {}{left}",
-                    cell.title(),
-                    tallies[at].describe(&outcome)
-                ));
+                let result = tallies[at].describe(&outcome);
+                report(&format!("{runs}/{all}  {}, seed {seed}: {result}{left}", cell.title()));
                 tallies[at].add(seed, &outcome);
-                for keyspace in
-                    cell.suite.workloads.iter().map(|it| it.workload.keyspace()).unique()
-                {
+                let keyspaces = cell.suite.workloads.iter().map(|it| it.workload.keyspace());
+                for keyspace in keyspaces.unique() {
                     let empty = || {
                         Samples::new(&cell.suite.cluster.datacentres, grid.detection)
                             .after(cell.warm_up)
@@ -120,7 +117,7 @@ impl SweepRunner {
     fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(RunOutcome, History)> {
         let plan = Plan::resolve(cell.suite.clone(), seed);
         let outcome = self.executor.run_plan(&plan, &directory.join(seed.to_string()))?;
-        let files = results::RunDirectory::open(&outcome.directory)?;
+        let files = RunDirectory::open(&outcome.directory)?;
         for node in cell.suite.node_names() {
             // The data of hundreds of clusters would fill the disk. If some stays, that does no harm.
             let _ = fs::remove_dir_all(files.node(&node).join("data"));

@@ -149,11 +149,9 @@ fn named<'t, T>(
 ) -> Result<(&'t String, &'t T), ValidationError> {
     let name = name.unwrap_or("~");
     all.get_key_value(name).ok_or_else(|| {
-        ValidationError::at(
-            steps!["table", line, column],
-            format!("`{name}` is not among the {kind}"),
-        )
-        .help(format!("there are: {}", all.keys().sorted().join(", ")))
+        let message = format!("`{name}` is not among the {kind}");
+        let help = format!("there are: {}", all.keys().sorted().join(", "));
+        ValidationError::at(steps!["table", line, column], message).help(help)
     })
 }
 

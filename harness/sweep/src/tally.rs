@@ -53,11 +53,8 @@ impl<'c> CellTally<'c> {
     /// or the machine left unknown.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let counts = |run: &&CellRun| {
-            run.verdict(keyspace, checkers) != Verdict::Unknown
-                || run
-                    .findings_for(keyspace, checkers)
-                    .flat_map(|it| &it.undecided)
-                    .any(Undecided::may_be_a_bug)
+            let mut gaps = run.findings_for(keyspace, checkers).flat_map(|it| &it.undecided);
+            run.verdict(keyspace, checkers) != Verdict::Unknown || gaps.any(Undecided::may_be_a_bug)
         };
         Verdict::worst(self.runs.values().filter(counts).map(|run| run.verdict(keyspace, checkers)))
     }
@@ -133,9 +130,8 @@ fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
     for property in &mut *properties {
         property.verdict = property.verdict.max(Verdict::Unknown);
     }
-    let name = PropertyVerdict::BASELINE.to_owned();
     properties.push(PropertyVerdict {
-        name,
+        name: PropertyVerdict::BASELINE.to_owned(),
         verdict: Verdict::Unknown,
         broken_runs: 0,
         expected: None,

@@ -6,8 +6,9 @@
 
 use checker::pbs::PartialQuorum;
 use plan::suite::Suite;
+use plan::targets::Capability;
 use results::sweep::Expected::{self, Breaks, Holds, MayBreak};
-use settings::{Level, Policy, Quorum, Sync};
+use settings::{Keyspace, Policy, Quorum, Sync};
 use workloads::WorkloadSpec;
 
 use super::Fault;
@@ -25,17 +26,10 @@ struct Case {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_plain =
-        cluster.supports(plan::targets::Capability::Placement) && cluster.datacentres.is_empty();
+    let is_plain = cluster.supports(Capability::Placement) && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
-    let count = |level| match level {
-        Level::Count(count) => count,
-        Level::One | Level::LocalOne => 1,
-        Level::Quorum | Level::LocalQuorum | Level::EachQuorum => keyspace.n / 2 + 1,
-        Level::All | Level::LocalAll => keyspace.n,
-    };
-    let [replicas, read, write] =
-        [keyspace.n, count(keyspace.r), count(keyspace.w)].map(|it| it as u32);
+    let Keyspace { n, r, w, .. } = *keyspace;
+    let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|it| it as u32);
     Some(PartialQuorum { replicas, read, write })
 }
 

@@ -44,10 +44,8 @@ impl AlternatingRuns {
 
     /// Whether the run in `directory` is of the first side of a comparison at or below `top`.
     pub(super) fn is_baseline_below(directory: &Path, top: &Path) -> bool {
-        directory
-            .ancestors()
-            .nth(3)
-            .is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
+        let side = directory.ancestors().nth(3);
+        side.is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
     }
 
     /// Returns the directory above both sides, if the run in `directory` is of the second.

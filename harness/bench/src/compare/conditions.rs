@@ -61,17 +61,14 @@ impl Conditions {
 
     pub(super) fn of_bench(bench: &Bench) -> Conditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
-        let failed =
-            bench.checks.iter().find(|it| !it.is_met).map(|it| it.summary.trim_end_matches('.'));
+        let failed = bench.checks.iter().find(|it| !it.is_met);
+        let failed = failed.map_or("", |it| it.summary.trim_end_matches('.'));
         let failures = |it: &Step| {
             (it.name(), (it.troubles.failed + it.troubles.shed) as f64 / it.due.max(1) as f64)
         };
         Conditions {
             network_mode: Some(network_mode(&bench.run)),
-            failure: bench
-                .ruling
-                .is_violated
-                .then(|| format!("a benchmark failed ({})", failed.unwrap_or_default())),
+            failure: bench.ruling.is_violated.then(|| format!("a benchmark failed ({failed})")),
             is_generator_busy: bench.steps.iter().any(Step::is_generator_busy),
             failures: bench.steps.iter().map(failures).collect(),
             undecided: bench.ruling.undecided.clone(),
@@ -170,23 +167,18 @@ pub(super) fn other_load(before: &[Conditions], after: &[Conditions]) -> Option<
     let (old, new) = only_old.or_else(|| old.first().zip(new.difference(&old).next()))?;
     let key = old.keys().chain(new.keys()).find(|key| old.get(*key) != new.get(*key))?;
     let [old, new] = [old, new].map(|it| it.get(key).map_or("none", String::as_str));
-    Some(
-        Reason::OtherLoad
-            .because(format!("the baseline had another load: `{key}` was {old}, and is now {new}")),
-    )
+    let detail = format!("the baseline had another load: `{key}` was {old}, and is now {new}");
+    Some(Reason::OtherLoad.because(detail))
 }
 
 fn other_machine(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
     let (old, new) = before.iter().cartesian_product(after).find_map(|(old, new)| {
         let pairs = [(&old.machine, &new.machine), (&old.network_mode, &new.network_mode)];
-        pairs
-            .into_iter()
-            .find_map(|(old, new)| old.as_ref().zip(new.as_ref()).filter(|(old, new)| old != new))
+        let mut known = pairs.into_iter().filter_map(|(old, new)| old.as_ref().zip(new.as_ref()));
+        known.find(|(old, new)| old != new)
     })?;
-    Some(
-        Reason::OtherMachine
-            .because(format!("the baseline ran on {old}, and the new side on {new}")),
-    )
+    let detail = format!("the baseline ran on {old}, and the new side on {new}");
+    Some(Reason::OtherMachine.because(detail))
 }
 
 /// Returns the first gap of each reason and node, with the number of runs that have it, and a generator that was the
@@ -211,10 +203,8 @@ fn own_gaps(side: &[Conditions], name: &str) -> Vec<Undecided> {
 fn late_workload(summary: &Summary) -> Option<Undecided> {
     summary.workloads.iter().find_map(|(name, workload)| {
         let load = workload.load.filter(|it| it.late * 3 > it.due)?;
-        Some(
-            Reason::LateGenerator
-                .because(format!("{name} sent {} of {} operations late", load.late, load.due)),
-        )
+        let detail = format!("{name} sent {} of {} operations late", load.late, load.due);
+        Some(Reason::LateGenerator.because(detail))
     })
 }
 

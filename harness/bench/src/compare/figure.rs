@@ -33,12 +33,6 @@ pub enum Quantity {
 }
 
 impl Quantity {
-    /// Whether more of it is better.
-    pub(crate) fn should_be_high(self) -> bool {
-        !self.is_latency()
-    }
-
-    /// Whether this is a latency.
     pub(crate) fn is_latency(self) -> bool {
         matches!(self, Quantity::Median | Quantity::P99)
     }
@@ -80,9 +74,8 @@ pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<Co
         let is_late =
             delays == DelayAccounting::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
         for (name, function) in functions() {
-            for (quantity, value) in
-                percentiles(function.service_us.filter(|_| is_late).or(function.latency_us))
-            {
+            let latency = function.service_us.filter(|_| is_late).or(function.latency_us);
+            for (quantity, value) in percentiles(latency) {
                 add(&format!("{workload}.{name}"), quantity, value as f64);
             }
         }
@@ -96,35 +89,30 @@ pub(super) fn of_steps(steps: &[Step], delays: DelayAccounting) -> BTreeMap<Comp
         DelayAccounting::Included => step.throughput().max(NONE),
         DelayAccounting::Removed => step.undelayed_throughput(step.throughput()).max(NONE),
     };
-    let highest = Step::sustained(steps).map(throughput).fold(NONE, f64::max);
-    // Without a step that was too much, the highest rate is only what was asked for.
-    let highest = (!steps.iter().all(Step::is_sustained)).then_some(highest);
-    let mut figures = vec![("highest sustained".to_owned(), Quantity::Throughput, highest)];
+    let mut figures = BTreeMap::new();
+    let mut add = |of, quantity, value| figures.insert(ComparedMetric { of, quantity }, value);
+    // Unless some step saturated the server, the highest rate is only the requested one.
+    if !steps.iter().all(Step::is_sustained) {
+        let highest = Step::sustained(steps).map(throughput).fold(NONE, f64::max);
+        add("highest sustained".to_owned(), Quantity::Throughput, highest);
+    }
+    let latencies = [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)];
     for step in steps {
-        figures.push((step.name(), Quantity::Throughput, Some(throughput(step))));
+        add(step.name(), Quantity::Throughput, throughput(step));
         let answered = (step.latency_us.count as f64).max(NONE) * 100.0 / step.due.max(1) as f64;
-        figures.push((step.name(), Quantity::Answered, Some(answered)));
+        add(step.name(), Quantity::Answered, answered);
         for (kind, latency) in &step.operations {
-            for (quantity, percentile) in
-                [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)]
-            {
-                let share = if delays == DelayAccounting::Removed {
-                    step.undelayed_share(percentile)
-                } else {
-                    1.0
+            for (quantity, percentile) in latencies {
+                let Some(us) = latency.at(percentile) else { continue };
+                let share = match delays {
+                    DelayAccounting::Included => 1.0,
+                    DelayAccounting::Removed => step.undelayed_share(percentile),
                 };
-                figures.push((
-                    format!("{} {kind}", step.name()),
-                    quantity,
-                    latency.at(percentile).map(|us| us as f64 * share),
-                ));
+                add(format!("{} {kind}", step.name()), quantity, us as f64 * share);
             }
         }
     }
     figures
-        .into_iter()
-        .filter_map(|(of, quantity, value)| Some((ComparedMetric { of, quantity }, value?)))
-        .collect()
 }
 
 /// Whether latencies of a workload count from when operations were due.

@@ -72,7 +72,7 @@ pub struct FigureChange {
 }
 
 /// The result of a comparison.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
@@ -96,11 +96,13 @@ impl Comparison {
         for latest in [before, after].map(|side| side.join("latest")) {
             ensure!(!sweeps::is_page(&latest), "name one sweep, such as {}", latest.display());
         }
-        match [before, after].map(sweeps::is_page) {
-            [true, true] => return sweeps::compare([before, after]),
-            [one, other] => {
-                ensure!(one == other, "a sweep can only be compared with another sweep");
-            }
+        let is_sweep = sweeps::is_page(before);
+        ensure!(
+            is_sweep == sweeps::is_page(after),
+            "a sweep can only be compared with another sweep"
+        );
+        if is_sweep {
+            return sweeps::compare([before, after]);
         }
         let (mut before, mut after) = (ComparisonSide::read(before)?, ComparisonSide::read(after)?);
         // So that one run can be compared with all others of its suite.
@@ -124,8 +126,8 @@ impl Comparison {
     fn at(before: &ComparisonSide, after: &ComparisonSide, pairs: bool, alpha: f64) -> Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
-        let broken = before.runs.iter().chain(&after.runs).flat_map(|run| run.broken.clone());
-        let broken = broken.collect::<BTreeSet<PropertyName>>();
+        let all_runs = || before.runs.iter().chain(&after.runs);
+        let broken: BTreeSet<PropertyName> = all_runs().flat_map(|it| it.broken.clone()).collect();
         let level = alpha / broken.len().max(1) as f64;
         let promises = broken.into_iter().map(|promise| {
             let broken = [before.broke(&promise), after.broke(&promise)];
@@ -148,12 +150,7 @@ impl Comparison {
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];
         let lacks_latencies = all[0] != all[1];
-        let mut missing_figures = before
-            .runs
-            .iter()
-            .chain(&after.runs)
-            .flat_map(expected_figures)
-            .collect::<BTreeSet<_>>();
+        let mut missing_figures: BTreeSet<_> = all_runs().flat_map(expected_figures).collect();
         missing_figures.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
         let mut common = Vec::new();
         missing_figures.retain(|it| {
@@ -169,34 +166,23 @@ impl Comparison {
             FigureChange { figure: figure.clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
-        Comparison {
-            runs,
-            gaps: Vec::new(),
-            waived: Vec::new(),
-            lacks_latencies,
-            unmatched_cells: 0,
-            promises,
-            figures,
-            missing_figures,
-        }
+        let empty = Comparison::default();
+        Comparison { runs, lacks_latencies, promises, figures, missing_figures, ..empty }
     }
 
     /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Difference {
         let promises = self.promises.iter().map(|it| it.change);
-        promises
-            .chain(self.figures.iter().map(|it| it.change))
-            .fold(Difference::None, Difference::max)
+        let figures = self.figures.iter().map(|it| it.change);
+        promises.chain(figures).fold(Difference::None, Difference::max)
     }
 }
 
 /// Returns the figures of `run`, and for each median the p99 that belongs to it.
 fn expected_figures(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
     let medians = run.figures.keys().filter(|it| it.quantity == Quantity::Median);
-    run.figures
-        .keys()
-        .cloned()
-        .chain(medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 }))
+    let p99s = medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 });
+    run.figures.keys().cloned().chain(p99s)
 }
 
 /// If some rounds have a run on each side, leaves only these and returns true. A round lacks a run if that was
@@ -221,7 +207,7 @@ fn pair(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
 fn change_of_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     match (ratio.is_higher(), ratio.is_lower()) {
         (false, false) => Difference::None,
-        (is_higher, _) if is_higher == figure.quantity.should_be_high() => Difference::Better,
+        (is_higher, _) if is_higher != figure.quantity.is_latency() => Difference::Better,
         _ => Difference::Worse,
     }
 }

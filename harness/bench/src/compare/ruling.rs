@@ -30,54 +30,40 @@ impl Comparison {
     ) -> Comparison {
         let mut comparison = Comparison::of(before, after, pairs);
         let [old, new] = [before, after].map(ComparisonSide::conditions);
-        comparison.gaps = conditions::gaps(&old, &new, pairs);
-        comparison.gaps.extend(conditions::more_failures(&old, &new).into_iter().map(|it| {
-            it.map_or_else(
-                |gap| gap,
-                |check| Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
-            )
+        let mut gaps = conditions::gaps(&old, &new, pairs);
+        gaps.extend(conditions::more_failures(&old, &new).into_iter().map(|it| match it {
+            Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
+            Err(gap) => gap,
         }));
-        comparison.waived = conditions::waived(&old, &new);
         let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), pairs);
-        if (comparison.with_change(Difference::Worse).count() > 0)
-            != (undelayed.with_change(Difference::Worse).count() > 0)
-        {
-            let worse = names(
-                comparison
-                    .with_change(Difference::Worse)
-                    .chain(undelayed.with_change(Difference::Worse)),
-            );
-            comparison.gaps.push(Reason::LateGenerator.because(format!(
-                "the generator's delays decide whether these are worse: {worse}"
-            )));
+        if comparison.is_slower() != undelayed.is_slower() {
+            let both = [&comparison, &undelayed].into_iter();
+            let worse = names(both.flat_map(|it| it.with_change(Difference::Worse)));
+            let detail = format!("the generator's delays decide whether these are worse: {worse}");
+            gaps.push(Reason::LateGenerator.because(detail));
         }
         if comparison.lacks_runs() {
-            comparison
-                .gaps
-                .push(Reason::TooFewRuns.because("speed needs at least three runs on each side"));
+            gaps.push(Reason::TooFewRuns.because("speed needs at least three runs on each side"));
         }
-        if !comparison.lacks_latencies
-            && !comparison.figures.iter().any(|it| it.figure.quantity.is_latency())
-        {
-            comparison.gaps.push(Reason::TooFewOperations.because(
+        let has_latency = comparison.figures.iter().any(|it| it.figure.quantity.is_latency());
+        if !comparison.lacks_latencies && !has_latency {
+            gaps.push(Reason::TooFewOperations.because(
                 "no latency was compared, because a median needs 20 operations in each run",
             ));
         }
-        for figure in comparison
-            .figures
-            .iter_mut()
-            .filter(|it| it.change == Difference::None && it.may_be_much_worse())
-        {
-            figure.change = Difference::Unclear;
+        for figure in &mut comparison.figures {
+            if figure.change == Difference::None && figure.may_be_much_worse() {
+                figure.change = Difference::Unclear;
+            }
         }
-        comparison
+        Comparison { gaps, waived: conditions::waived(&old, &new), ..comparison }
     }
 
     /// Returns the result. A slower second side is a violation only if the sides are comparable.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
         let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
-        let is_slower = self.with_change(Difference::Worse).count() > 0
+        let is_slower = self.is_slower()
             && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
         let is_violated =
             is_slower || self.promises.iter().any(|it| it.change == Difference::Worse);
@@ -90,24 +76,22 @@ impl Comparison {
         self.figures.iter().filter(move |it| it.change == change).map(|it| &it.figure)
     }
 
+    fn is_slower(&self) -> bool {
+        self.with_change(Difference::Worse).next().is_some()
+    }
+
     fn lacks_runs(&self) -> bool {
         self.figures.iter().any(|it| it.ratio.is_none())
     }
 
     /// Returns a gap for the properties, and one for the figures, that look worse but may be so by chance.
     fn unclear(&self) -> impl Iterator<Item = Undecided> {
-        let properties = self
-            .promises
-            .iter()
-            .filter(|it| it.change == Difference::Unclear)
-            .map(|it| &it.promise)
-            .join(", ");
+        let properties = self.promises.iter().filter(|it| it.change == Difference::Unclear);
+        let properties = properties.map(|it| &it.promise).join(", ");
+        let figures = names(self.with_change(Difference::Unclear));
         let details = [
             ("violated more often, which may be chance", properties),
-            (
-                "much worse, but the runs vary too much",
-                names(self.with_change(Difference::Unclear)),
-            ),
+            ("much worse, but the runs vary too much", figures),
         ];
         let details = details.into_iter().filter(|(_, names)| !names.is_empty());
         details.map(|(how, names)| Reason::Inconclusive.because(format!("{names}: {how}")))

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use batch::read;
 use checker::{Finding, Verdict};
+use itertools::Itertools as _;
 use plan::Plan;
 use results::bench::{Bench, Gate, Step};
 use results::{RunDirectory, RunInfo, Summary};
@@ -78,10 +79,9 @@ impl BenchRound {
 
     /// Returns the conditions of the `rounds` of a gate.
     pub fn gated(rounds: &[BenchRound]) -> Vec<Conditions> {
-        rounds
-            .iter()
-            .map(|it| it.conditions().with_rates(it.bench.steps.iter().map(Step::name)))
-            .collect()
+        let conditions =
+            |it: &BenchRound| it.conditions().with_rates(it.bench.steps.iter().map(Step::name));
+        rounds.iter().map(conditions).collect()
     }
 }
 
@@ -97,16 +97,13 @@ impl ComparisonSide {
                 suites.insert(info.suite);
             }
         }
-        if runs.is_empty() {
-            bail!("{} has no finished run", path.display());
-        }
-        if suites.len() > 1 {
-            let suites = suites.into_iter().collect::<Vec<_>>().join(", ");
-            bail!(
-                "{} has runs of several suites ({suites}): name the directory of one",
-                path.display()
-            );
-        }
+        ensure!(!runs.is_empty(), "{} has no finished run", path.display());
+        ensure!(
+            suites.len() <= 1,
+            "{} has runs of several suites ({}): name the directory of one",
+            path.display(),
+            suites.iter().join(", ")
+        );
         Ok(ComparisonSide { runs })
     }
 
@@ -116,13 +113,9 @@ impl ComparisonSide {
 
     /// Returns this side without the delays of the load generator.
     pub(super) fn undelayed(&self) -> ComparisonSide {
-        ComparisonSide {
-            runs: self
-                .runs
-                .iter()
-                .map(|run| ComparedRun { figures: run.undelayed.clone(), ..run.clone() })
-                .collect(),
-        }
+        let undelayed =
+            |run: &ComparedRun| ComparedRun { figures: run.undelayed.clone(), ..run.clone() };
+        ComparisonSide { runs: self.runs.iter().map(undelayed).collect() }
     }
 
     /// Returns the names of all workloads.
@@ -175,11 +168,11 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let findings: Vec<Finding> = read(&files.findings())?;
     let workloads =
         summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
-    let is_unknown = summary.verdict == Verdict::Unknown;
+
     let plan = decoding::read_text(files.plan()).ok().and_then(|it| Plan::parse("plan", &it).ok());
     let run = ComparedRun {
         directory,
-        is_unknown,
+        is_unknown: summary.verdict == Verdict::Unknown,
         broken: broken(&findings),
         figures: figures(&summary, DelayAccounting::Included),
         undelayed: figures(&summary, DelayAccounting::Removed),

@@ -62,10 +62,8 @@ fn gaps(
     sides: &[[ComparisonSide; 2]],
 ) -> Vec<Undecided> {
     let other_load = pairs.iter().zip(sides).find_map(|((name, _), [old, new])| {
-        Some(
-            conditions::other_load(&old.conditions(), &new.conditions())?
-                .preceded_by(&format!("{name}: ")),
-        )
+        let gap = conditions::other_load(&old.conditions(), &new.conditions())?;
+        Some(gap.preceded_by(&format!("{name}: ")))
     });
     let unfinished = sweeps.into_iter().find(|it| it.missing_runs > 0);
     let unfinished = unfinished.map(|it| {
@@ -74,15 +72,12 @@ fn gaps(
     let is_unknown = |it: &PropertyVerdict| it.verdict == Verdict::Unknown;
     let one_sided = pairs.iter().find_map(|(name, [old, new])| {
         let differs = |it: &&PropertyVerdict| {
-            old.properties
-                .iter()
-                .any(|old| old.name == it.name && is_unknown(old) != is_unknown(it))
+            let mut same_name = old.properties.iter().filter(|old| old.name == it.name);
+            same_name.any(|old| is_unknown(old) != is_unknown(it))
         };
         let property = &new.properties.iter().find(differs)?.name;
-        Some(
-            Reason::Inconclusive
-                .because(format!("{name}: {property} is unknown in only one sweep")),
-        )
+        let detail = format!("{name}: {property} is unknown in only one sweep");
+        Some(Reason::Inconclusive.because(detail))
     });
     [other_load, unfinished, one_sided].into_iter().flatten().collect()
 }

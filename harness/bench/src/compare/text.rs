@@ -16,9 +16,8 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
         let examples =
             comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
         text.push('\n');
-        for (line, example) in
-            align_columns("", &rows, 1..3).lines().zip([String::new()].into_iter().chain(examples))
-        {
+        let examples = [String::new()].into_iter().chain(examples);
+        for (line, example) in align_columns("", &rows, 1..3).lines().zip(examples) {
             text.extend([line, "\n", &example]);
         }
     }
@@ -55,9 +54,8 @@ pub fn summary(comparison: &Comparison) -> String {
     [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
-fn property_row(
-    PropertyChange { promise, broken, runs, change, .. }: &PropertyChange,
-) -> [String; 4] {
+fn property_row(property: &PropertyChange) -> [String; 4] {
+    let PropertyChange { promise, broken, runs, change, .. } = property;
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
     let change = match change {
         Difference::None => "",

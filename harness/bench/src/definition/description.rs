@@ -27,23 +27,17 @@ impl Benchmark {
             BenchProtocol::Siblings(_) => "; each write first reads its context",
             _ => "",
         };
-        let described = [
+        let steps = format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64());
+        let parts = [
             ("connections", format!("{connections}, with at most {pipeline} in flight on each")),
             ("load", format!("{mix} on {records} records of {values}, {distribution}{contexts}")),
-            (
-                "steps",
-                format!("{duration:?} after {}s of warm-up{arrivals}", warm_up.as_secs_f64()),
-            ),
+            ("steps", steps),
+            ("timeout", format!("{:?}", self.timeout)),
         ];
-        let timeout = ("timeout", format!("{:?}", self.timeout));
         let spike = self.spike.map(|it| {
             ("spike", format!("{}/s from {:?} to {:?}", it.rate, it.span().start, it.span().end))
         });
-        let all = described
-            .into_iter()
-            .chain([timeout])
-            .chain(spike)
-            .chain(faults(self).map(|it| ("faults", it)));
+        let all = parts.into_iter().chain(spike).chain(faults(self).map(|it| ("faults", it)));
         all.map(|(name, text)| (name.to_owned(), text)).collect()
     }
 }

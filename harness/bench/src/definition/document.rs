@@ -1,5 +1,6 @@
 //! The file of a benchmark, and how it is combined with the options and the defaults.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use checker::Waiver;
@@ -84,46 +85,31 @@ impl Document {
         validate_cluster(&suite)?;
         suite.timeouts.validate()?;
         if suite.cluster.own_target().login.is_some() {
-            return Err(ValidationError::at(
-                steps!["cluster", "target", "login"],
-                "is not supported in a benchmark",
-            ));
+            let path = steps!["cluster", "target", "login"];
+            return Err(ValidationError::at(path, "is not supported in a benchmark"));
         }
-        let speaks = suite.cluster.target().info.protocol.clone().ok_or_else(|| {
-            ValidationError::at(
-                steps!["cluster", "target"],
-                "a benchmark needs a built-in or subprocess client",
-            )
-        })?;
-        let no_keys = || {
-            ValidationError::at(steps!["cluster", "target"], "has no keys with values to measure")
-        };
+        let unsupported = |why: &str| ValidationError::at(steps!["cluster", "target"], why);
+        let speaks = suite.cluster.target().info.protocol.clone();
+        let speaks = speaks
+            .ok_or_else(|| unsupported("a benchmark needs a built-in or subprocess client"))?;
         let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
         let file = self.bench.clone();
         let mix = asked.mix.or(file.mix).unwrap_or_default();
         let spike = asked.spike.or(file.spike);
-        let protocol = BenchProtocol::of(&speaks).ok_or_else(no_keys)?;
+        let protocol = BenchProtocol::of(&speaks)
+            .ok_or_else(|| unsupported("has no keys with values to measure"))?;
         let takes_many = !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
-        let kept = file
-            .thresholds
-            .iter()
-            .filter(|it| !asked.thresholds.iter().any(|new| new.replaces(it)));
+        let connections = if spike.is_some() && takes_many { Spike::CONNECTIONS } else { 32 };
+        let keyspace = asked.keyspace.clone().or(file.keyspace);
+        let distribution = asked.distribution.or(file.distribution);
+        let is_overridden = |old: &Threshold| asked.thresholds.iter().any(|new| new.replaces(old));
+        let kept = file.thresholds.iter().filter(|it| !is_overridden(it));
         let mut benchmark = Benchmark {
-            keyspace: asked
-                .keyspace
-                .clone()
-                .or(file.keyspace)
-                .unwrap_or(usable.map_or("bench", |it| it.0).to_owned()),
-            distribution: asked
-                .distribution
-                .or(file.distribution)
-                .unwrap_or(mix.usual_distribution()),
+            keyspace: keyspace.unwrap_or(usable.map_or("bench", |it| it.0).to_owned()),
+            distribution: distribution.unwrap_or(mix.usual_distribution()),
             records: asked.records.or(file.records).unwrap_or(10_000),
             value_bytes: asked.value_bytes.or(file.value_bytes).unwrap_or_default(),
-            connections: asked
-                .connections
-                .or(file.connections)
-                .unwrap_or(if spike.is_some() && takes_many { Spike::CONNECTIONS } else { 32 }),
+            connections: asked.connections.or(file.connections).unwrap_or(connections),
             pipeline: asked.pipeline.or(file.pipeline).unwrap_or(1),
             rates: asked.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
             arrivals: asked.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
@@ -197,7 +183,7 @@ impl Document {
             explore_workloads: Vec::new(),
             suite: self.suite.clone(),
             about: self.about.clone(),
-            variables: std::collections::BTreeMap::new(),
+            variables: BTreeMap::new(),
             found_by: None,
             known_failures: Vec::new(),
             waive: self.waive.clone(),

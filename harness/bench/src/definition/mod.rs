@@ -22,6 +22,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow};
 use checker::{Reason, Undecided};
+use plan::references;
 use plan::suite::{
     DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, known_keyspace, steps,
 };
@@ -79,8 +80,8 @@ impl Benchmark {
 
     /// Parses and validates `text`, whose load `asked` overrides. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
-        plan::references::register(Some(name), text);
-        let text = &*plan::references::resolve(text, yaml::BYTES_MAX);
+        references::register(Some(name), text);
+        let text = &*references::resolve(text, yaml::BYTES_MAX);
         let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
             Document::of_suite(Suite::parse(name, text)?, text, asked.faults)
         } else {
@@ -135,9 +136,8 @@ impl Benchmark {
 
     /// Whether it stores records.
     pub fn has_writes(&self) -> bool {
-        Kind::SUPPORTED
-            .iter()
-            .any(|&kind| !matches!(kind, Kind::Read | Kind::Scan) && self.mix.has(kind))
+        let is_write = |kind| !matches!(kind, Kind::Read | Kind::Scan);
+        Kind::SUPPORTED.iter().any(|&kind| is_write(kind) && self.mix.has(kind))
     }
 
     fn validate_periods(&self, asked: &Options) -> Result<(), ValidationError> {
@@ -183,32 +183,21 @@ impl Benchmark {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
         let is_simple = matches!(self.protocol, BenchProtocol::Registers(_));
-        let refusals = [
-            (self.rates.is_empty(), "rates", "names no rate"),
-            (
-                is_simple && self.pipeline > 1,
-                "pipeline",
-                "the clients of this target send one request at a time",
-            ),
-            (
-                is_simple && self.mix.has(Kind::Scan),
-                "mix",
-                "the clients of this target cannot scan",
-            ),
-            (
-                self.mix.has(Kind::CompareAndSet)
-                    && (is_simple || matches!(self.protocol, BenchProtocol::Postgres)),
-                "mix",
-                "`cas` needs the bundled store, Redis or etcd",
-            ),
-            (
-                is_simple && self.value_bytes != ValueBytes::default(),
-                "value-bytes",
-                "the clients of this target write numbers",
-            ),
-        ];
-        let refusal = refusals.into_iter().find(|(applies, ..)| *applies);
-        refusal.map_or(Ok(()), |(_, key, why)| Err(ValidationError::at(steps!["bench", key], why)))
+        let lacks_cas = is_simple || matches!(self.protocol, BenchProtocol::Postgres);
+        let (key, why) = if self.rates.is_empty() {
+            ("rates", "names no rate")
+        } else if is_simple && self.pipeline > 1 {
+            ("pipeline", "the clients of this target send one request at a time")
+        } else if is_simple && self.mix.has(Kind::Scan) {
+            ("mix", "the clients of this target cannot scan")
+        } else if lacks_cas && self.mix.has(Kind::CompareAndSet) {
+            ("mix", "`cas` needs the bundled store, Redis or etcd")
+        } else if is_simple && self.value_bytes != ValueBytes::default() {
+            ("value-bytes", "the clients of this target write numbers")
+        } else {
+            return Ok(());
+        };
+        Err(ValidationError::at(steps!["bench", key], why))
     }
 }
 
@@ -230,8 +219,6 @@ fn within<T: Copy + Ord + std::fmt::Debug>(
     if (least..=most).contains(&value) {
         return Ok(());
     }
-    Err(ValidationError::at(
-        steps!["bench", key],
-        format!("must be {least:?} to {most:?}, not {value:?}"),
-    ))
+    let message = format!("must be {least:?} to {most:?}, not {value:?}");
+    Err(ValidationError::at(steps!["bench", key], message))
 }

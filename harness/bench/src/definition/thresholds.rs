@@ -52,11 +52,8 @@ impl Threshold {
         let (period, figure) = split_period(name);
         let time = || duration(text).map_err(|why| format!("{name}: {why}"));
         let percentile = Percentile::ALL.into_iter().find(|it| it.to_string() == figure);
-        let limit = match (
-            figure,
-            text.strip_suffix('%').map(|number| number.trim().parse()),
-            text.parse(),
-        ) {
+        let percent = text.strip_suffix('%').map(|number| number.trim().parse());
+        let limit = match (figure, percent, text.parse()) {
             _ if let Some(percentile) = percentile => Limit::Latency(percentile, time()?),
             ("recovery", ..) if period.is_none() => Limit::Recovery(time()?),
             ("errors", Some(Ok(percent @ 0.0..=100.0)), _) => Limit::Errors(percent),
@@ -203,18 +200,15 @@ fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> Outcome 
 fn errors(sample: &Sample, limit: f64) -> Outcome {
     let (unsuccessful, due) = (sample.unsuccessful, sample.due());
     let is_met = (due > 0).then_some(unsuccessful as f64 * 100.0 <= limit * due as f64);
-    (
-        is_met.ok_or(Reason::TooFewOperations),
-        format!("{unsuccessful} of {due} operations failed or were shed; the limit is {limit}%"),
-    )
+    let measured =
+        format!("{unsuccessful} of {due} operations failed or were shed; the limit is {limit}%");
+    (is_met.ok_or(Reason::TooFewOperations), measured)
 }
 
 fn throughput(rate: Option<f64>, least: u32) -> Outcome {
     let Some(rate) = rate else {
-        return (
-            Err(Reason::TooFewOperations),
-            "the period is empty, so it has no throughput".to_owned(),
-        );
+        let detail = "the period is empty, so it has no throughput";
+        return (Err(Reason::TooFewOperations), detail.to_owned());
     };
     let is_met = rate >= f64::from(least) * (1.0 - TOLERANCE);
     (Ok(is_met), format!("throughput is {rate:.0}/s; the minimum is {least}/s, within 0.5%"))
@@ -229,10 +223,8 @@ fn recovery(disturbances: &[Disturbance], limit: Duration) -> Outcome {
     let severity =
         |it: &&Disturbance| (is_met(it) == Some(false), is_met(it).is_none(), it.recovery_ms);
     let Some(worst) = disturbances.iter().max_by_key(severity) else {
-        return (
-            Err(Reason::RecoveryNotMeasured),
-            "no fault began, so there is no recovery".to_owned(),
-        );
+        let detail = "no fault began, so there is no recovery";
+        return (Err(Reason::RecoveryNotMeasured), detail.to_owned());
     };
     let name = &worst.name;
     let measured = match (worst.recovery_ms.map(|ms| ms as f64 / 1e3), is_met(worst)) {

@@ -11,14 +11,6 @@ pub struct BenchChecks {
 }
 
 impl BenchChecks {
-    /// Adds a check, or why it could not be decided.
-    pub(crate) fn add(&mut self, check: Result<Check, Undecided>) {
-        match check {
-            Ok(check) => self.checks.push(check),
-            Err(why) => self.gaps.push(why.into()),
-        }
-    }
-
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
     }
@@ -27,7 +19,10 @@ impl BenchChecks {
 impl Extend<Result<Check, Undecided>> for BenchChecks {
     fn extend<I: IntoIterator<Item = Result<Check, Undecided>>>(&mut self, checks: I) {
         for check in checks {
-            self.add(check);
+            match check {
+                Ok(check) => self.checks.push(check),
+                Err(gap) => self.gaps.push(gap.into()),
+            }
         }
     }
 }

@@ -77,15 +77,8 @@ impl Connection {
         let opened = protocol.clone().connect(server.known_address().await?, benchmark.timeout);
         let state = State::Open(timeout(CONNECT_TIMEOUT, opened).await??);
         let free = (0..depth).map(|ticket| (ticket, Instant::now())).collect();
-        Ok(Connection {
-            protocol,
-            node,
-            server,
-            timeout: benchmark.timeout,
-            state,
-            slots: vec![None; depth],
-            free,
-        })
+        let (timeout, slots) = (benchmark.timeout, vec![None; depth]);
+        Ok(Connection { protocol, node, server, timeout, state, slots, free })
     }
 
     pub(super) fn is_idle(&self) -> bool {

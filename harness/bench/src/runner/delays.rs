@@ -33,13 +33,8 @@ impl GeneratorDelays {
     ) -> GeneratorDelays {
         // An operation may wait that long for a connection, and then for its reply.
         let horizon = 3 * timeout;
-        GeneratorDelays {
-            measured,
-            next_tick: now + TICK,
-            recent: VecDeque::new(),
-            horizon,
-            total: Duration::ZERO,
-        }
+        let (next_tick, total) = (now + TICK, Duration::ZERO);
+        GeneratorDelays { measured, next_tick, recent: VecDeque::new(), horizon, total }
     }
 
     /// Notes that the generator does `now` what was `expected` earlier. Returns whether that is late.

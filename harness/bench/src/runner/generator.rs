@@ -45,18 +45,14 @@ impl Generator {
         prepared.await.with_context(|| format!("failed to prepare {}", servers[0].name()))?;
         let servers = servers.iter().enumerate().cycle().take(benchmark.connections as usize);
         let opened = servers.map(async |(node, server)| {
-            Connection::open(benchmark, node, server.clone())
-                .await
-                .with_context(|| format!("failed to connect to {}", server.name()))
+            let connection = Connection::open(benchmark, node, server.clone()).await;
+            connection.with_context(|| format!("failed to connect to {}", server.name()))
         });
+        let values = seed.stream("bench/values");
         Ok(Generator {
             connections: try_join_all(opened).await?,
             first: 0,
-            records: Records::new(
-                &benchmark.keyspace,
-                benchmark.value_bytes,
-                seed.stream("bench/values"),
-            ),
+            records: Records::new(&benchmark.keyspace, benchmark.value_bytes, values),
             timer: PreciseTimer::new().context("failed to create a timer")?,
             next_tick: Instant::now(),
         })
@@ -101,9 +97,8 @@ impl Generator {
             return Poll::Ready(Ok(()));
         }
         let due = demand.next_due().filter(|_| self.connections.iter().any(Connection::has_room));
-        ready!(
-            self.timer.poll_until(context, due.map_or(self.next_tick, |it| it.min(self.next_tick)))
-        )?;
+        let wake_at = due.map_or(self.next_tick, |it| it.min(self.next_tick));
+        ready!(self.timer.poll_until(context, wake_at))?;
         // Returning lets the runtime see which sockets have become ready.
         context.waker().wake_by_ref();
         Poll::Pending

@@ -90,12 +90,9 @@ impl BenchSession {
         };
         let clients = run::await_service(plan, &mut cluster).await?;
         let members = plan.suite.member_names().into_iter();
-        let servers = Servers {
-            nodes: members
-                .filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)))
-                .collect(),
-            avoids_replicas: self.benchmark.speaks.needs_primary(),
-        };
+        let nodes = members.filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)));
+        let avoids_replicas = self.benchmark.speaks.needs_primary();
+        let servers = Servers { nodes: nodes.collect(), avoids_replicas };
         if let Some(journal) = &journal {
             let run = FaultRun { plan, directory, journal, clients: &clients };
             return Box::pin(run.measure(cluster, self, servers)).await;
@@ -105,13 +102,13 @@ impl BenchSession {
             // No fault explains it, and the figures include the outage.
             if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
                 let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
-                conclusion.add(Err(Reason::NodeRestarted.because(detail).on(name)));
+                conclusion.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
         }
         let mut crashes = cluster.crashes()?;
         cluster.stop_with_assertions().await?;
         crashes.extend(cluster.crashes()?);
-        cluster.take_unclean_shutdowns().into_iter().for_each(|it| conclusion.add(Err(it)));
+        conclusion.extend(cluster.take_unclean_shutdowns().into_iter().map(Err));
         let mut fail = |summary| conclusion.checks.push(Check::failed(summary));
         for crash in crashes {
             fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));
@@ -189,9 +186,8 @@ impl BenchSession {
         if !measurement.stalls.is_empty() {
             let limit = self.probing_limit();
             (self.report)(&format!("        waiting up to {limit:?} for a stalled node to answer"));
-            generator
-                .drive(&mut StallProbes::new(&mut measurement.stalls, Instant::now() + limit))
-                .await?;
+            let mut probes = StallProbes::new(&mut measurement.stalls, Instant::now() + limit);
+            generator.drive(&mut probes).await?;
         }
         let mut recording = measurement.finish(Instant::now());
         let is_missed = self
@@ -201,11 +197,8 @@ impl BenchSession {
         ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
         let step = Step::of(&recording);
         let saturated = if step.saturated { ", saturated" } else { "" };
-        (self.report)(&format!(
-            "step    {}: {:.0} ok/s{saturated}",
-            step.name(),
-            step.ok_per_second
-        ));
+        let line = format!("step    {}: {:.0} ok/s{saturated}", step.name(), step.ok_per_second);
+        (self.report)(&line);
         Ok(recording)
     }
 
@@ -268,10 +261,7 @@ impl BenchSession {
         let has_reads = reads.into_iter().any(|it| self.benchmark.mix.has(it));
         let unread = (!has_reads)
             .then(|| "whether writes are stored, because the mix has no reads".to_owned());
-        steps
-            .iter()
-            .flat_map(|it| evidence::not_checked(&self.benchmark, it))
-            .unique()
-            .chain(unread)
+        let omissions = steps.iter().flat_map(|it| evidence::not_checked(&self.benchmark, it));
+        omissions.unique().chain(unread)
     }
 }

@@ -51,10 +51,8 @@ impl Servers {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {
             let roles = nodes.iter().map(async |(_, address)| {
-                matches!(
-                    timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await,
-                    Ok(Ok(true))
-                )
+                let is_replica = timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await;
+                matches!(is_replica, Ok(Ok(true)))
             });
             let mut roles = join_all(roles).await.into_iter();
             nodes.retain(|_| roles.next() == Some(false));
@@ -86,12 +84,10 @@ impl Server {
     pub(super) async fn known_address(&self) -> io::Result<SocketAddr> {
         match self {
             Server::Node { address, .. } => Ok(*address),
-            Server::Primary(primary) => primary
-                .found
-                .lock()
-                .await
-                .1
-                .ok_or_else(|| io::Error::other("no node is the primary")),
+            Server::Primary(primary) => {
+                let (_, address) = *primary.found.lock().await;
+                address.ok_or_else(|| io::Error::other("no node is the primary"))
+            }
         }
     }
 

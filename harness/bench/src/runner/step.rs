@@ -77,12 +77,13 @@ impl<'s> Measurement<'s> {
         let over_time =
             |rate: u32| spike.map_or(Rate::Constant(rate.into()), |it| it.over(rate, warm_up));
         let start = Instant::now();
+        let measured = start + warm_up..start + warm_up + duration;
         let with_periods = rate.filter(|_| session.benchmark.has_periods());
         Measurement {
             session,
             operations,
             start,
-            measured: start + warm_up..start + warm_up + duration,
+            measured: measured.clone(),
             schedule: rate
                 .map(|it| (ArrivalTimes { rate: over_time(it), part: 1.0, random }, start)),
             interval,
@@ -91,11 +92,7 @@ impl<'s> Measurement<'s> {
             stalls: Stalls::new(start),
             last_answers: vec![(start + warm_up, 0); nodes.len()],
             queue: QueueGrowth::new(duration),
-            delays: GeneratorDelays::new(
-                start,
-                start + warm_up..start + warm_up + duration,
-                session.benchmark.timeout,
-            ),
+            delays: GeneratorDelays::new(start, measured, session.benchmark.timeout),
             periods: with_periods.map(|rate| Periods::new(session, rate, start + warm_up, faults)),
             recording: Recording {
                 asked_per_second: rate,
@@ -149,10 +146,8 @@ impl<'s> Measurement<'s> {
     #[inline]
     fn interval_of(&self, due: Instant) -> Option<usize> {
         let since = due.checked_duration_since(self.measured.start)?;
-        Some(
-            (since.div_duration_f64(self.interval) as usize)
-                .min(self.recording.intervals.len() - 1),
-        )
+        let index = since.div_duration_f64(self.interval) as usize;
+        Some(index.min(self.recording.intervals.len() - 1))
     }
 
     #[inline]

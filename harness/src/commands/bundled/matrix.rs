@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use checker::Verdict;
 use clap::Args;
+use results::UPGRADE_HELP;
 use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::Failure;
@@ -61,15 +62,12 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
 /// Returns the table, and the numbers of the selected cells.
 fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     let matrix = read(arguments).map_err(Failure::usage)?;
-    require_known(&arguments.row, &names(&matrix.configurations), "row")?;
-    let names = names(&matrix.faults);
-    let columns = &arguments.column;
-    require_known(columns, &names, "column")?;
-    let among =
-        |requested: &[String], name: &String| requested.is_empty() || requested.contains(name);
-    let is_asked =
-        |cell: &Cell| among(&arguments.row, &cell.configuration) && among(columns, &cell.fault);
-    let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
+    let MatrixArguments { row: rows, column: columns, .. } = arguments;
+    require_known(rows, &matrix.configurations, "row")?;
+    require_known(columns, &matrix.faults, "column")?;
+    let selects = |names: &[String], name: &String| names.is_empty() || names.contains(name);
+    let is_selected = |it: &Cell| selects(rows, &it.configuration) && selects(columns, &it.fault);
+    let numbers = (0..matrix.cells.len()).filter(|&it| is_selected(&matrix.cells[it])).collect();
     Ok((matrix, numbers))
 }
 
@@ -78,7 +76,7 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
     numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
     if numbers.is_empty() {
-        return Err(Failure::usage(anyhow::anyhow!(
+        return Err(Failure::usage(anyhow!(
             "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
         )));
     }
@@ -120,22 +118,16 @@ fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     Table::parse(&name, &text)?.compose_predicted()
 }
 
-fn names(headings: &[Heading]) -> Vec<&str> {
-    headings.iter().map(|heading| heading.name.as_str()).collect()
-}
-
-/// Returns an error for the first name in `asked` that is not in `known`.
-fn require_known(requested: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
-    match requested.iter().find(|name| !known.contains(&name.as_str())) {
-        None => Ok(()),
-        Some(name) => {
-            let known = known.join(", ");
-            Err(Failure::usage(anyhow::anyhow!(
-                "there is no {kind} `{name}`; available: {known}\nhelp: {}",
-                results::UPGRADE_HELP
-            )))
-        }
-    }
+/// Returns an error for the first of the `requested` names that is not among the `headings`.
+fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Result<(), Failure> {
+    let known: Vec<&str> = headings.iter().map(|it| it.name.as_str()).collect();
+    let Some(name) = requested.iter().find(|it| !known.contains(&it.as_str())) else {
+        return Ok(());
+    };
+    let known = known.join(", ");
+    Err(Failure::usage(anyhow!(
+        "there is no {kind} `{name}`; available: {known}\nhelp: {UPGRADE_HELP}"
+    )))
 }
 
 /// Prints the suites of `cells` as separate YAML documents.

@@ -49,16 +49,15 @@ impl DynamoTable {
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
-        let replicas = if has_keyspaces {
+        let (n, by_datacentre) = if has_keyspaces {
             let own = suite.cluster.keyspaces.values().next().map(|it| it.n);
             let n = n.map(usize::from).or(own).unwrap_or(REPLICAS.into());
-            let each = datacentres.values().map(|it| it.len().min(n)).collect_vec();
-            if each.len() > 1 { each } else { vec![n] }
+            (n, datacentres.values().map(|it| it.len().min(n)).collect_vec())
         } else {
             let n = set_replicas(&mut suite, n.map(usize::from))?;
-            let each = spread_replicas(&datacentres, n).into_values().collect_vec();
-            if each.len() > 1 { each } else { vec![n] }
+            (n, spread_replicas(&datacentres, n).into_values().collect_vec())
         };
+        let replicas = if by_datacentre.len() > 1 { by_datacentre } else { vec![n] };
         let n: usize = replicas.iter().sum();
         ensure!(nodes >= n, "--nodes is at least N, which is {n}");
         ensure!((2..=REPLICAS_MAX).contains(&n), "N must be from 2 to {REPLICAS_MAX}, not {n}");
@@ -86,13 +85,10 @@ impl DynamoTable {
             suite.cluster.nodes = nodes.into();
         } else if !subject.is_suite {
             // Other servers start slowly, and with N nodes theory gives exact shares.
-            suite.cluster.nodes = usize::from(if !suite.cluster.target().info.is_lightweight {
-                n | 1
-            } else if n < 5 {
-                5
-            } else {
-                7
-            });
+            let is_lightweight = suite.cluster.target().info.is_lightweight;
+            let lightweight_nodes = if n < 5 { 5 } else { 7 };
+            suite.cluster.nodes =
+                usize::from(if is_lightweight { lightweight_nodes } else { n | 1 });
         }
         Ok(())
     }

@@ -137,9 +137,8 @@ impl Experiments<'_> {
         for (name, levels) in [("--r", r), ("--w", w)] {
             for level in self.selected(levels) {
                 ensure!(level.of(n.into()).is_some(), "{name} is at most N, which is {n}");
-                if let Some(why) =
-                    self.quorums.refuse(level, n.into()).filter(|_| !self.has_keyspaces())
-                {
+                let refusal = self.quorums.refuse(level, n.into());
+                if let Some(why) = refusal.filter(|_| !self.has_keyspaces()) {
                     bail!("{name} {why}");
                 }
             }

@@ -38,10 +38,8 @@ struct Row {
 
 impl Experiments<'_> {
     pub(super) fn grid(&self, setup: &Setup) -> Result<Grid> {
-        let mut grid = Grid {
-            detection: self.quorums.failure_detection.unwrap_or_default(),
-            ..Grid::default()
-        };
+        let detection = self.quorums.failure_detection.unwrap_or_default();
+        let mut grid = Grid { detection, ..Grid::default() };
         let mut clusters: Vec<(String, Suite)> = Vec::new();
         for row in self.rows(&setup.keyspaces) {
             let first = row.keyspaces[0];
@@ -196,10 +194,8 @@ impl Experiments<'_> {
         let n = self.cluster.replicas.iter().max();
         let settings = keyspaces.iter().map(|it| {
             let [r, w] = it.levels();
-            (
-                it.name(),
-                json!({ "policy": it.policy(), "n": n, "r": r, "w": w, "quorum": it.quorum() }),
-            )
+            let (policy, quorum) = (it.policy(), it.quorum());
+            (it.name(), json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum }))
         });
         suite.cluster.keyspaces = serde_json::from_value(settings.collect())?;
         suite.cluster.timeout = self.timeout(fault);

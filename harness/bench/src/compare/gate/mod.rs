@@ -50,17 +50,12 @@ impl GateRounds<'_> {
             && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
         let limits = self.limits(tolerances);
         let confidence = 1.0 - CHANCE / limits.len() as f64;
-        let mut metrics = limits
-            .iter()
-            .map(|it| self.figures(*it, confidence, DelayAccounting::Included))
-            .collect_vec();
+        let measure = |limit: &Limit| self.figures(*limit, confidence, DelayAccounting::Included);
+        let mut metrics = limits.iter().map(measure).collect_vec();
         if is_compared {
-            conclusion.extend(
-                limits
-                    .iter()
-                    .zip(&mut metrics)
-                    .flat_map(|(limit, figures)| self.decide(*limit, figures, confidence, waivers)),
-            );
+            for (limit, figures) in limits.iter().zip(&mut metrics) {
+                conclusion.extend(self.decide(*limit, figures, confidence, waivers));
+            }
             conclusion.extend(conditions::more_failures(&old, &new));
         }
         let scope = self.candidate.iter().flat_map(|it| &it.bench.ruling.not_checked).unique();
@@ -77,9 +72,8 @@ impl GateRounds<'_> {
 
     fn limits(&self, tolerances: &[Tolerance]) -> Vec<Limit> {
         let limits = self.steps().iter().enumerate().flat_map(|(step, figures)| {
-            Tolerance::of_step(tolerances, figures)
-                .into_iter()
-                .map(move |(metric, percent)| Limit { step, metric, percent })
+            let metrics = Tolerance::of_step(tolerances, figures).into_iter();
+            metrics.map(move |(metric, percent)| Limit { step, metric, percent })
         });
         limits.collect()
     }
@@ -90,12 +84,8 @@ impl GateRounds<'_> {
         let index = failed.unwrap_or_default();
         let checks =
             self.candidate[index].bench.checks.iter().filter(|it| it.is_met == failed.is_none());
-        checks
-            .map(|it| Check {
-                summary: format!("Round {}: {}", index + 1, it.summary),
-                ..it.clone()
-            })
-            .collect()
+        let with_round = |it: &Check| format!("Round {}: {}", index + 1, it.summary);
+        checks.map(|it| Check { summary: with_round(it), ..it.clone() }).collect()
     }
 
     fn figures(
@@ -108,10 +98,8 @@ impl GateRounds<'_> {
         let values = |rounds: &[BenchRound]| {
             let steps =
                 rounds.iter().map(|it| it.bench.steps.get(step).filter(|it| it.name() == name));
-            steps
-                .map(|it| metric.value(it?, delays))
-                .collect::<Option<Vec<f64>>>()
-                .unwrap_or_default()
+            let values: Option<Vec<f64>> = steps.map(|it| metric.value(it?, delays)).collect();
+            values.unwrap_or_default()
         };
         let mut figures = GateMetric::default();
         figures.name = format!("{name} {}", metric.name());
@@ -120,11 +108,8 @@ impl GateRounds<'_> {
         figures.baseline = values(self.baseline);
         figures.candidate = values(self.candidate);
         let GateMetric { baseline, candidate, .. } = &figures;
-        let compare = if self.are_pairs && baseline.len() == candidate.len() {
-            Ratio::of_pairs
-        } else {
-            Ratio::of_sides
-        };
+        let are_pairs = self.are_pairs && baseline.len() == candidate.len();
+        let compare = if are_pairs { Ratio::of_pairs } else { Ratio::of_sides };
         figures.ratio =
             compare(baseline, candidate, confidence).map(|it| [it.low, it.value, it.high]);
         figures
@@ -148,14 +133,11 @@ impl GateRounds<'_> {
         let Some(is_within) = metric.is_within(ratio, percent) else {
             let rounds = self.candidate.len().min(self.baseline.len());
             figures.rounds_needed = metric.rounds_needed(ratio, percent, rounds, confidence);
-            return vec![
-                Reason::Inconclusive.unknown(format!("{change} {}", inconclusive(figures))),
-            ];
+            let detail = format!("{change} {}", inconclusive(figures));
+            return vec![Reason::Inconclusive.unknown(detail)];
         };
-        let result = format!(
-            "{change} is {} the tolerance of {percent}%",
-            if is_within { "within" } else { "beyond" }
-        );
+        let relation = if is_within { "within" } else { "beyond" };
+        let result = format!("{change} is {relation} the tolerance of {percent}%");
         let undelayed = self.figures(limit, confidence, DelayAccounting::Removed);
         let is_sound =
             ratio_of(&undelayed).is_none_or(|it| metric.is_within(it, percent) == Some(is_within));

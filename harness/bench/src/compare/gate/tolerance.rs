@@ -56,10 +56,9 @@ impl Tolerance {
         };
         let general = all.iter().filter(|it| it.metric.is_none());
         let general = general.flat_map(|it| usual.iter().map(|metric| (*metric, it.percent)));
+        let named = all.iter().filter_map(|it| Some((it.metric?, it.percent)));
         let mut metrics: Vec<(Metric, f64)> = Vec::new();
-        for (metric, percent) in
-            general.chain(all.iter().filter_map(|it| Some((it.metric?, it.percent))))
-        {
+        for (metric, percent) in general.chain(named) {
             metrics.retain(|it| it.0 != metric);
             metrics.push((metric, percent));
         }
