@@ -4,12 +4,12 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The chance of a wrong conclusion that is tolerated.
-const RISK: f64 = 0.05;
+const ALPHA: f64 = 0.05;
 
 /// How often a bug has shown.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct BugRate {
-    shown: u32,
+    failures: u32,
     runs: u32,
 }
 
@@ -17,9 +17,9 @@ impl FromStr for BugRate {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<BugRate, &'static str> {
-        let (shown, runs) = text.split_once('/').unwrap_or_default();
-        match (shown.trim().parse(), runs.trim().parse()) {
-            (Ok(shown @ 1..), Ok(runs)) if shown <= runs => Ok(BugRate { shown, runs }),
+        let (failures, runs) = text.split_once('/').unwrap_or_default();
+        match (failures.trim().parse(), runs.trim().parse()) {
+            (Ok(failures @ 1..), Ok(runs)) if failures <= runs => Ok(BugRate { failures, runs }),
             _ => Err("expected the runs that showed the bug and all runs, such as 1/14"),
         }
     }
@@ -35,24 +35,24 @@ impl fmt::Display for ConsecutivePasses {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let count = self.count;
         let passes = format!("{count} {}", checker::pluralize("valid run", count as u64));
-        let Some(BugRate { shown, runs }) = self.rate else {
-            let bound = ((1.0 - RISK.powf(1.0 / count as f64)) * 100.0).ceil();
+        let Some(BugRate { failures, runs }) = self.rate else {
+            let bound = ((1.0 - ALPHA.powf(1.0 / count as f64)) * 100.0).ceil();
             return write!(
                 f,
                 "With {passes}, a bug that shows in under {bound} % of runs may remain (95 % confidence). \
                  If you know how often it showed, add --rate, as in --rate 1/14."
             );
         };
-        let miss = 1.0 - f64::from(shown) / f64::from(runs);
-        let luck = miss.powf(count as f64);
+        let pass_rate = 1.0 - f64::from(failures) / f64::from(runs);
+        let p_value = pass_rate.powf(count as f64);
         let chance =
-            if luck < 0.01 { "under 1".to_owned() } else { format!("{:.0}", luck * 100.0) };
+            if p_value < 0.01 { "under 1".to_owned() } else { format!("{:.0}", p_value * 100.0) };
         write!(
             f,
-            "A bug that shows in {shown} of {runs} runs gives {passes} by luck {chance} % of the time."
+            "A bug that shows in {failures} of {runs} runs gives {passes} by luck {chance} % of the time."
         )?;
-        if luck > RISK {
-            write!(f, " It takes {} to bring that down to 5 %.", RISK.log(miss).ceil())?;
+        if p_value > ALPHA {
+            write!(f, " It takes {} to bring that down to 5 %.", ALPHA.log(pass_rate).ceil())?;
         }
         Ok(())
     }

@@ -51,7 +51,7 @@ impl RunOutcome {
 
     /// Returns the anomalies found by the checker `name`.
     pub fn anomalies_of(&self, name: &str) -> &[Anomaly] {
-        let objects = |it: &&Finding| it.checker == name && it.verdict() == Verdict::Invalid;
-        self.findings.iter().find(objects).map_or(&[], |finding| &finding.anomalies)
+        let is_violated = |it: &&Finding| it.checker == name && it.verdict() == Verdict::Invalid;
+        self.findings.iter().find(is_violated).map_or(&[], |finding| &finding.anomalies)
     }
 }

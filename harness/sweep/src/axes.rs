@@ -57,8 +57,8 @@ impl Axes {
     /// Returns a table with a row for each combination. Of several N, each gets the R and W that it allows.
     pub fn table(&self) -> Result<Table> {
         let rows = match &self.target {
-            Some(target) => self.of_target(target)?,
-            None => self.of_store()?,
+            Some(target) => self.target_rows(target)?,
+            None => self.store_rows()?,
         };
         let row = |(name, row): (String, Value)| {
             Ok((name, serde_yaml::from_str::<Row>(&row.to_string())?))
@@ -67,14 +67,15 @@ impl Axes {
         rows.map(Table::of).context("failed to combine the settings")
     }
 
-    fn of_store(&self) -> Result<Vec<(String, Value)>> {
-        let most = self.n.iter().copied().max().unwrap_or(1);
+    fn store_rows(&self) -> Result<Vec<(String, Value)>> {
+        let max_n = self.n.iter().copied().max().unwrap_or(1);
         for (name, levels) in [("--r", &self.r), ("--w", &self.w)] {
-            ensure!(levels.iter().all(|it| *it <= most), "{name} is at most N, which is {most}");
+            ensure!(levels.iter().all(|it| *it <= max_n), "{name} is at most N, which is {max_n}");
         }
-        let [r, w] = [&self.r, &self.w]
-            .map(|asked| if asked.is_empty() { (1..=most).collect() } else { asked.clone() });
-        let (nodes, rate) = (self.nodes.unwrap_or(most.max(5)), self.rate.unwrap_or(RATE));
+        let [r, w] = [&self.r, &self.w].map(|requested| {
+            if requested.is_empty() { (1..=max_n).collect() } else { requested.clone() }
+        });
+        let (nodes, rate) = (self.nodes.unwrap_or(max_n.max(5)), self.rate.unwrap_or(RATE));
         let all = iproduct!(&self.policy, &self.sync, &self.quorum, &self.n, &r, &w);
         let all = all.filter(|&(policy, _, quorum, n, r, w)| {
             let is_majority = quorum.is_default() && [*r, *w] == [n / 2 + 1; 2];
@@ -105,10 +106,11 @@ impl Axes {
         Ok(rows)
     }
 
-    fn of_target(&self, target: &str) -> Result<Vec<(String, Value)>> {
+    fn target_rows(&self, target: &str) -> Result<Vec<(String, Value)>> {
         // Redis Cluster needs three primaries, each with a replica.
-        let fewest = if target == "redis-cluster" { 6 } else { 3 };
-        let (nodes, rate) = (self.nodes.unwrap_or(fewest), self.rate.unwrap_or(RATE_OF_TARGETS));
+        let default_nodes = if target == "redis-cluster" { 6 } else { 3 };
+        let (nodes, rate) =
+            (self.nodes.unwrap_or(default_nodes), self.rate.unwrap_or(RATE_OF_TARGETS));
         let mut clients: Vec<Value> = self.client.iter().map(|client| json!(client)).collect();
         if clients.is_empty() {
             // The usual clients of a ready-made target have its name.
@@ -117,9 +119,9 @@ impl Axes {
         let rows = clients.into_iter().map(|client| {
             let name = client.as_str().unwrap_or(target).to_owned();
             ensure!(name.starts_with(target), "--client {name} is not a client of {target}");
-            let speaks = named::<Protocol>(&name).unwrap_or_default();
-            let kind = if speaks == Protocol::Nats { "set" } else { "register" };
-            let placement = if speaks.needs_primary() { "any" } else { "per-node" };
+            let protocol = named::<Protocol>(&name).unwrap_or_default();
+            let kind = if protocol == Protocol::Nats { "set" } else { "register" };
+            let placement = if protocol.needs_primary() { "any" } else { "per-node" };
             let row = json!({
                 "about": format!("{nodes} nodes of {target}, {rate} operations per second."),
                 "cluster": { "nodes": nodes, "target": { "like": target, "client": client } },

@@ -77,7 +77,7 @@ impl Faults {
 }
 
 impl Fault {
-    pub(super) const USUAL: [Fault; 4] =
+    pub(super) const DEFAULTS: [Fault; 4] =
         [Fault::Partition, Fault::Delay, Fault::Kill, Fault::Pause];
 
     /// Returns name and column for rows with these `targets`.
@@ -95,15 +95,15 @@ impl Fault {
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
         // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
-        let strikes_leader =
+        let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
                 && targets.iter().all(|it| it.supports(Capability::Leader));
-        let (nodes, whom) =
-            if strikes_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
+        let (nodes, leader_note) =
+            if targets_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
         let fault =
             self.spec().map(|spec| format!("{{ {spec} {nodes} at: 0s, lasting: {ms}ms }} }}"));
         let text = format!(
-            "{{ about: '{about}, for {lasting:?}.{whom}', faults: [{}], \
+            "{{ about: '{about}, for {lasting:?}.{leader_note}', faults: [{}], \
              phases: {{ warm-up: {warm_up}ms, faults: {ms}ms, recovery: {recovery}ms, quiesce: 30s }} }}",
             fault.unwrap_or_default()
         );

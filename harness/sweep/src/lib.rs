@@ -66,51 +66,53 @@ impl SweepRunner {
     /// made: those before a failure or a signal are not lost.
     pub fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
         let started = jiff::Timestamp::now();
-        let begun = Instant::now();
+        let start = Instant::now();
         let mut tallies = grid.cells.iter().map(CellTally::new).collect_vec();
         let mut samples = BTreeMap::<(usize, &str), Samples>::new();
         let tasks = iproduct!(self.seeds.iter(), 0..grid.cells.len());
-        let all = tasks.size_hint().0;
+        let total = tasks.size_hint().0;
         let mut runs = 0;
         let directories: Result<Vec<_>> =
             grid.cells.iter().map(|cell| cell.write_suite(&self.home.join("cells"))).collect();
-        let ended = directories.and_then(|directories| {
-            let work =
-                |&(seed, at): &(u64, usize)| self.run(&grid.cells[at], seed, &directories[at]);
-            self.executor.for_each(tasks, work, |(seed, at), (outcome, history)| {
+        let result = directories.and_then(|directories| {
+            let work = |&(seed, index): &(u64, usize)| {
+                self.run(&grid.cells[index], seed, &directories[index])
+            };
+            self.executor.for_each(tasks, work, |(seed, index), (outcome, history)| {
                 runs += 1;
-                let cell = &grid.cells[at];
-                let left = minutes(begun.elapsed().mul_f64((all - runs) as f64 / runs as f64));
-                let result = tallies[at].describe(&outcome);
-                report(&format!("{runs}/{all}  {}, seed {seed}: {result}{left}", cell.title()));
-                tallies[at].add(seed, &outcome);
+                let cell = &grid.cells[index];
+                let left =
+                    format_time_left(start.elapsed().mul_f64((total - runs) as f64 / runs as f64));
+                let result = tallies[index].describe(&outcome);
+                report(&format!("{runs}/{total}  {}, seed {seed}: {result}{left}", cell.title()));
+                tallies[index].add(seed, &outcome);
                 let keyspaces = cell.suite.workloads.iter().map(|it| it.workload.keyspace());
                 for keyspace in keyspaces.unique() {
                     let empty = || {
                         Samples::new(&cell.suite.cluster.datacentres, grid.detection)
                             .after(cell.warm_up)
                     };
-                    samples.entry((at, keyspace)).or_insert_with(empty).add(&history, keyspace);
+                    samples.entry((index, keyspace)).or_insert_with(empty).add(&history, keyspace);
                 }
                 Ok(())
             })
         });
         let cells = samples
             .iter()
-            .map(|(&(at, keyspace), it)| tallies[at].summarize(keyspace, it, &self.home));
+            .map(|(&(index, keyspace), it)| tallies[index].summarize(keyspace, it, &self.home));
         let sweep = Sweep {
             format: Sweep::FORMAT,
             repeat: self.repeat.clone(),
             started,
-            duration_ms: begun.elapsed().as_millis() as u64,
+            duration_ms: start.elapsed().as_millis() as u64,
             jobs: self.executor.peak_jobs(),
             runs,
-            missing_runs: all - runs,
+            missing_runs: total - runs,
             configurations: grid.configurations.clone(),
             faults: grid.faults.clone(),
             cells: cells.collect(),
         };
-        (Measurements { sweep, samples: samples.into_values().collect() }, ended)
+        (Measurements { sweep, samples: samples.into_values().collect() }, result)
     }
 
     /// Makes one run. Its history is read here, so that reading does not disturb the next run.
@@ -126,7 +128,7 @@ impl SweepRunner {
     }
 }
 
-fn minutes(left: Duration) -> String {
+fn format_time_left(left: Duration) -> String {
     match left.as_secs() / 60 {
         0 => String::new(),
         minutes => format!("; {minutes} min left"),

@@ -61,7 +61,9 @@ impl Table {
     /// Returns a cell for each row under each of the table's own columns and of `faults`.
     pub fn compose(&self, faults: &Faults) -> Result<Grid> {
         if self.rows.is_empty() {
-            return Err(self.located(ValidationError::at(steps!["rows"], "names no configuration")));
+            return Err(
+                self.locate_error(ValidationError::at(steps!["rows"], "names no configuration"))
+            );
         }
         let has_predictions = self.predictions.is_some() || !self.properties.is_empty();
         let predicted = if has_predictions { self.compose_predicted()?.cells } else { Vec::new() };
@@ -69,7 +71,8 @@ impl Table {
         let mut grid = Grid::default();
         for (row, column) in self.rows.iter().cartesian_product(&columns) {
             let name = grid.next_name(row.0, column.0);
-            let cell = add_cell(&mut grid, name, row, column).map_err(|it| self.located(it))?;
+            let cell =
+                add_cell(&mut grid, name, row, column).map_err(|it| self.locate_error(it))?;
             let same =
                 predicted.iter().find(|it| (&it.configuration, &it.fault) == (row.0, column.0));
             cell.predictions = same.map_or_default(|it| it.predictions.clone());
@@ -79,34 +82,35 @@ impl Table {
 
     /// Returns the cells that the key `table` lists, in its order.
     pub fn compose_predicted(&self) -> Result<Grid> {
-        self.predicted_cells().map_err(|it| self.located(it))
+        self.predicted_cells().map_err(|it| self.locate_error(it))
     }
 
     fn predicted_cells(&self) -> Result<Grid, ValidationError> {
         let lines = self.predictions.as_deref().unwrap_or_default();
-        let Some(head) = lines.first().filter(|head| head.len() > 1) else {
+        let Some(header) = lines.first().filter(|header| header.len() > 1) else {
             let message = "must begin with a header that names at least one column";
             return Err(ValidationError::at(steps!["table"], message));
         };
         let mut grid = Grid::default();
         for (number, line) in lines.iter().enumerate().skip(1) {
-            if line.len() != head.len() {
+            if line.len() != header.len() {
                 let message =
-                    format!("has {} cells, but the header has {}", line.len(), head.len());
+                    format!("has {} cells, but the header has {}", line.len(), header.len());
                 return Err(ValidationError::at(steps!["table", number], message));
             }
-            let row = named(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
+            let row = look_up(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
             for (place, text) in line.iter().enumerate().skip(1) {
-                let column = named(&self.columns, "columns", head[place].as_deref(), [0, place])?;
-                let mistake =
+                let column =
+                    look_up(&self.columns, "columns", header[place].as_deref(), [0, place])?;
+                let cell_error =
                     |message: String| ValidationError::at(steps!["table", number, place], message);
                 let name = format!("{}-{}", row.0, column.0);
                 if grid.cells.iter().any(|cell| cell.suite.suite == name) {
-                    return Err(mistake(format!("`{name}` appears twice")));
+                    return Err(cell_error(format!("`{name}` appears twice")));
                 }
                 let cell = add_cell(&mut grid, name, row, column)?;
                 cell.predictions =
-                    self.parse_cell(text.as_deref(), &cell.suite).map_err(mistake)?;
+                    self.parse_cell(text.as_deref(), &cell.suite).map_err(cell_error)?;
                 let violated = cell.predictions.iter().find(|it| !it.holds());
                 cell.suite.found_by = violated.and_then(|it| it.checkers.first().cloned());
             }
@@ -124,7 +128,7 @@ impl Table {
         // A mistake in a target is reported when its suite is validated.
         let targets =
             self.rows.values().filter_map(|row| row.cluster.try_target().ok()).collect_vec();
-        let defaults: &[Fault] = if self.columns.is_empty() { &Fault::USUAL } else { &[] };
+        let defaults: &[Fault] = if self.columns.is_empty() { &Fault::DEFAULTS } else { &[] };
         let mut columns = self.columns.clone();
         for (name, column) in faults.columns(defaults, &targets)? {
             columns.entry(name).or_insert(column);
@@ -132,16 +136,16 @@ impl Table {
         Ok(columns)
     }
 
-    fn located(&self, mistake: ValidationError) -> anyhow::Error {
+    fn locate_error(&self, error: ValidationError) -> anyhow::Error {
         match &self.source {
-            Some((name, text)) => SuiteError::meaning(name, text, mistake).into(),
-            None => anyhow!("the options give no valid suite: {}", mistake.message),
+            Some((name, text)) => SuiteError::meaning(name, text, error).into(),
+            None => anyhow!("the options give no valid suite: {}", error.message),
         }
     }
 }
 
 /// Looks up `name`, which is at this line and column of the predictions.
-fn named<'t, T>(
+fn look_up<'t, T>(
     all: &'t IndexMap<String, T>,
     kind: &str,
     name: Option<&str>,
@@ -185,13 +189,13 @@ fn add_cell<'g>(
         swarm: column.swarm,
         faults: column.faults.clone(),
     };
-    validate(&suite).map_err(|mistake| match mistake.path.first() {
+    validate(&suite).map_err(|error| match error.path.first() {
         Some(PathSegment::Key(key))
             if ["cluster", "workloads", "timeouts"].contains(&key.as_str()) =>
         {
-            mistake.below(configuration).below("rows")
+            error.below(configuration).below("rows")
         }
-        _ => mistake.below(fault).below("columns"),
+        _ => error.below(fault).below("columns"),
     })?;
     let cell =
         grid.push(&heading(configuration, &row.about), &heading(fault, &column.about), suite);

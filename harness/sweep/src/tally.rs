@@ -52,11 +52,13 @@ impl<'c> CellTally<'c> {
     /// Returns the verdict of `checkers` on one keyspace, or on all. The other runs make up for one that only the test
     /// or the machine left unknown.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
-        let counts = |run: &&CellRun| {
+        let is_counted = |run: &&CellRun| {
             let mut gaps = run.findings_for(keyspace, checkers).flat_map(|it| &it.undecided);
             run.verdict(keyspace, checkers) != Verdict::Unknown || gaps.any(Undecided::may_be_a_bug)
         };
-        Verdict::worst(self.runs.values().filter(counts).map(|run| run.verdict(keyspace, checkers)))
+        Verdict::worst(
+            self.runs.values().filter(is_counted).map(|run| run.verdict(keyspace, checkers)),
+        )
     }
 
     /// Returns the results of `keyspace`. Links are relative to `home`, so that it can be moved. *Requires* a run.
@@ -65,7 +67,7 @@ impl<'c> CellTally<'c> {
             run.directory.strip_prefix(home).unwrap_or(&run.directory).display().to_string()
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
-        let findings = self.runs.values().flat_map(|run| run.about(Some(keyspace)));
+        let findings = self.runs.values().flat_map(|run| run.findings_about(Some(keyspace)));
         let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
         let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
@@ -153,7 +155,7 @@ fn is_listed(finding: &Finding) -> bool {
 
 impl CellRun {
     /// Returns the findings about the whole run, and about one keyspace or all.
-    fn about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
+    fn findings_about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
         let findings = self.findings.iter();
         findings.filter(move |it| {
             keyspace.zip(it.keyspace.as_deref()).is_none_or(|(one, other)| one == other)
@@ -170,12 +172,13 @@ impl CellRun {
         keyspace: Option<&str>,
         checkers: &[String],
     ) -> impl Iterator<Item = &Finding> {
-        self.about(keyspace).filter(|it| checkers.contains(&it.checker) || !is_property(it))
+        self.findings_about(keyspace)
+            .filter(|it| checkers.contains(&it.checker) || !is_property(it))
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.about(Some(keyspace)).map(Finding::verdict));
-        (verdict, self.about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
+        let verdict = Verdict::worst(self.findings_about(Some(keyspace)).map(Finding::verdict));
+        (verdict, self.findings_about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
     }
 }
 

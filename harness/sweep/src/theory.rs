@@ -77,28 +77,28 @@ impl Case {
         if self.fault == Fault::Partition && self.serves_both_sides() {
             return Breaks("one side of the partition reads while the other writes".into());
         }
-        match self.loss() {
+        match self.write_loss() {
             // A read shows the loss only if it comes before the next write of its key.
             Some(Breaks(why) | MayBreak(why)) => MayBreak(why),
-            _ => self.gap().map_or(Holds, |why| MayBreak(why.into())),
+            _ => self.overlap_gap().map_or(Holds, |why| MayBreak(why.into())),
         }
     }
 
     fn lost_writes(&self) -> Expected {
-        let is_outranked = self.policy == Policy::Register && self.gap().is_some();
+        let is_outranked = self.policy == Policy::Register && self.overlap_gap().is_some();
         let outranked =
             MayBreak("a write that reads a stale version loses to an older write".into());
-        self.loss().unwrap_or(if is_outranked { outranked } else { Holds })
+        self.write_loss().unwrap_or(if is_outranked { outranked } else { Holds })
     }
 
     /// Returns why a read quorum can miss a write quorum.
-    fn gap(&self) -> Option<&'static str> {
+    fn overlap_gap(&self) -> Option<&'static str> {
         let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
         (self.quorum.miss() > 0.0).then_some("R + W ≤ N").or(sloppy)
     }
 
     /// Returns how the fault itself loses acknowledged writes.
-    fn loss(&self) -> Option<Expected> {
+    fn write_loss(&self) -> Option<Expected> {
         match self.fault {
             Fault::PowerLoss if self.sync == Sync::Never => {
                 Some(Breaks("writes are not synced".into()))

@@ -16,13 +16,13 @@ const SMOOTHING: f64 = 0.07;
 /// The share of its time that the machine must have been idle, unless the caller asks for another.
 pub(super) const IDLE_MIN: f64 = 0.25;
 /// The most runs for each processor. It limits memory, and holds where `/proc/stat` shows the host of a container.
-const RUNS_PER_PROCESSOR: usize = 4;
+const RUNS_PER_CPU: usize = 4;
 
 pub(super) struct Capacity {
     /// The number of runs at once that the user has asked for.
     jobs: Option<usize>,
     idle_min: f64,
-    measured: Instant,
+    measured_at: Instant,
     ticks: Ticks,
     usage: Usage,
 }
@@ -58,7 +58,7 @@ impl Capacity {
         Capacity {
             jobs,
             idle_min,
-            measured: Instant::now(),
+            measured_at: Instant::now(),
             ticks: Ticks::now(),
             usage: Usage::assumed(cpus()),
         }
@@ -69,13 +69,13 @@ impl Capacity {
         match self.jobs {
             Some(jobs) => running < jobs,
             None if running == 0 => true,
-            None if self.measured.elapsed() < WINDOW => false,
+            None if self.measured_at.elapsed() < WINDOW => false,
             None => {
-                self.measured = Instant::now();
+                self.measured_at = Instant::now();
                 let before = std::mem::replace(&mut self.ticks, Ticks::now());
                 let idle = self.ticks.idle_since(before);
                 self.usage.add(running, 1.0 - idle);
-                running < cpus() * RUNS_PER_PROCESSOR
+                running < cpus() * RUNS_PER_CPU
                     && idle.min(self.usage.predicted_idle(running + 1)) > self.idle_min
             }
         }

@@ -115,9 +115,9 @@ impl Executor {
         work: impl Fn(&T) -> Result<R> + Sync,
         on_result: impl FnMut(T, R) -> Result<()>,
     ) -> Result<()> {
-        let (begun, total) = (Instant::now(), tasks.size_hint().0);
+        let (started, total) = (Instant::now(), tasks.size_hint().0);
         let result = self.for_each_with_status(tasks, work, on_result, |ended, running| {
-            let seconds = begun.elapsed().as_secs();
+            let seconds = started.elapsed().as_secs();
             status_line::update(LOG_INTERVAL, || {
                 format!("{seconds} s  {ended} of {total} done, {running} running")
             });
@@ -185,15 +185,15 @@ impl Executor {
 
     /// Runs `job` in a process, and waits until that has ended or was stopped.
     pub fn run(&self, job: &Job) -> Result<ProcessOutput> {
-        let exit = job.run(&self.options, self.measures_load, || {
+        let output = job.run(&self.options, self.measures_load, || {
             let (cause, since) = self.stopped()?;
             Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
         })?;
-        if let Some((summary, findings)) = &exit.results {
+        if let Some((summary, findings)) = &output.results {
             let mut scope = self.scope.lock().unwrap_or_else(PoisonError::into_inner);
             scope.merge(&Scope::of(summary, findings));
         }
-        Ok(exit)
+        Ok(output)
     }
 
     /// Runs `plan` to its verdict, with `directory` as its run directory.

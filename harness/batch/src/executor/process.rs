@@ -79,7 +79,7 @@ impl Job {
         measures_load: bool,
         poll_stop: impl Fn() -> Option<(Cancelled, bool)>,
     ) -> Result<ProcessOutput> {
-        let (begun, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
+        let (started, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
         let mut load = measures_load.then(|| ServerLoad::below(child.id()));
         let exit = loop {
             if let Some(load) = &mut load {
@@ -101,15 +101,16 @@ impl Job {
             self.wait_for_descendants();
         }
         let had_light_load = load.is_some_and(|it| it.is_light());
-        Ok(ProcessOutput { had_light_load, ..self.read_exit(exit, stop, begun.elapsed()) })
+        Ok(ProcessOutput { had_light_load, ..self.read_output(exit, stop, started.elapsed()) })
     }
 
     fn spawn(&self, options: &[String]) -> Result<Child> {
         let program = self.program.clone().map_or_else(std::env::current_exe, Ok);
         let program = program.context("failed to find the schism binary")?;
-        let output = fs::create_dir_all(&self.directory).and_then(|()| File::create(self.output()));
         let output =
-            output.with_context(|| format!("failed to create {}", self.output().display()))?;
+            fs::create_dir_all(&self.directory).and_then(|()| File::create(self.output_path()));
+        let output =
+            output.with_context(|| format!("failed to create {}", self.output_path().display()))?;
         // The lock lasts as long as any process has this file as its output.
         let _ = output.try_lock();
         let mut command = Command::new(&program);
@@ -125,30 +126,30 @@ impl Job {
         command.spawn().with_context(|| format!("failed to start {}", program.display()))
     }
 
-    fn output(&self) -> PathBuf {
+    fn output_path(&self) -> PathBuf {
         self.directory.join(Run::OUTPUT)
     }
 
     /// Waits until the harness inside the run's namespaces has ended too, so that the directory can be removed.
     fn wait_for_descendants(&self) {
         let is_locked = |file: File| matches!(file.try_lock(), Err(TryLockError::WouldBlock));
-        let begun = Instant::now();
-        while File::open(self.output()).is_ok_and(is_locked)
-            && begun.elapsed() < DESCENDANTS_TIMEOUT
+        let started = Instant::now();
+        while File::open(self.output_path()).is_ok_and(is_locked)
+            && started.elapsed() < DESCENDANTS_TIMEOUT
         {
             std::thread::sleep(POLL_INTERVAL);
         }
     }
 
-    fn read_exit(
+    fn read_output(
         &self,
         exit: ExitStatus,
         stop: Option<Cancelled>,
         took: Duration,
     ) -> ProcessOutput {
         let mut suites = fs::read_dir(&self.directory).into_iter().flatten().flatten();
-        let below = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
-        let directory = below.unwrap_or_else(|| self.directory.clone());
+        let latest = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
+        let directory = latest.unwrap_or_else(|| self.directory.clone());
         let results = read_results(&directory);
         let report = match &results {
             Some((summary, _)) => Some((summary.verdict, summary.run.interrupted)),
@@ -158,7 +159,7 @@ impl Job {
         };
         let status = status(exit.code(), report, stop.is_some());
         // A run may flood its output, so only the end is read.
-        let error = last_error(&logs::tail(&self.output(), 1 << 20).unwrap_or_default(), exit);
+        let error = last_error(&logs::tail(&self.output_path(), 1 << 20).unwrap_or_default(), exit);
         ProcessOutput {
             status,
             took,
@@ -222,11 +223,11 @@ pub fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
     Some((read(&run.summary()).ok()?, read(&run.findings()).ok()?))
 }
 
-/// Decides the status of a run. `judged` is the verdict in its files, and whether it is only on a beginning.
+/// Decides the status of a run. `reported` is the verdict in its files, and whether it is only on a beginning.
 ///
 /// Either the exit code or the files are enough to show a violation. Any other verdict needs both.
-fn status(code: Option<i32>, judged: Option<(Verdict, bool)>, is_stopped: bool) -> Status {
-    match (code, judged) {
+fn status(code: Option<i32>, reported: Option<(Verdict, bool)>, is_stopped: bool) -> Status {
+    match (code, reported) {
         (Some(1), _) | (_, Some((Verdict::Invalid, _))) => Status::Invalid,
         (Some(0), Some((Verdict::Valid, false))) => Status::Valid,
         (Some(2), Some((Verdict::Unknown, false))) => Status::Unknown,
@@ -249,7 +250,7 @@ mod tests {
     #[test]
     fn only_a_run_that_ended_by_itself_is_valid_but_any_can_be_invalid() {
         let (valid, invalid) = (Verdict::Valid, Verdict::Invalid);
-        for (code, judged, is_stopped, expected) in [
+        for (code, reported, is_stopped, expected) in [
             (Some(0), Some((valid, false)), true, Status::Valid),
             (Some(0), None, false, Status::Error),
             (Some(2), Some((Verdict::Unknown, false)), false, Status::Unknown),
@@ -260,7 +261,7 @@ mod tests {
             (None, Some((invalid, true)), true, Status::Invalid),
             (Some(1), None, false, Status::Invalid),
         ] {
-            assert_eq!(status(code, judged, is_stopped), expected, "{code:?} {judged:?}");
+            assert_eq!(status(code, reported, is_stopped), expected, "{code:?} {reported:?}");
         }
     }
 }

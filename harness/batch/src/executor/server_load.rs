@@ -20,8 +20,8 @@ const WRITES_MAX: f64 = 20e6;
 
 /// The load of one run.
 pub(super) struct ServerLoad {
-    run: u32,
-    sampled: Instant,
+    run_pid: u32,
+    sampled_at: Instant,
     usage: BTreeMap<i32, Usage>,
     /// Whether every window was light. `None` until a server was seen.
     is_light: Option<bool>,
@@ -35,17 +35,18 @@ struct Usage {
 }
 
 impl ServerLoad {
-    pub(super) fn below(run: u32) -> ServerLoad {
-        ServerLoad { run, sampled: Instant::now(), usage: BTreeMap::new(), is_light: None }
+    pub(super) fn below(run_pid: u32) -> ServerLoad {
+        ServerLoad { run_pid, sampled_at: Instant::now(), usage: BTreeMap::new(), is_light: None }
     }
 
     /// Ends the current window, if it is due.
     pub(super) fn sample(&mut self) {
-        if self.sampled.elapsed() < WINDOW {
+        if self.sampled_at.elapsed() < WINDOW {
             return;
         }
-        let seconds = std::mem::replace(&mut self.sampled, Instant::now()).elapsed().as_secs_f64();
-        let before = std::mem::replace(&mut self.usage, servers(self.run.cast_signed()));
+        let seconds =
+            std::mem::replace(&mut self.sampled_at, Instant::now()).elapsed().as_secs_f64();
+        let before = std::mem::replace(&mut self.usage, servers(self.run_pid.cast_signed()));
         if self.usage.is_empty() {
             return;
         }
@@ -66,15 +67,15 @@ impl ServerLoad {
     }
 }
 
-fn servers(run: i32) -> BTreeMap<i32, Usage> {
+fn servers(run_pid: i32) -> BTreeMap<i32, Usage> {
     let arguments = |pid| Process::new(pid).and_then(|it| it.cmdline()).ok();
-    let harness = arguments(run);
+    let harness = arguments(run_pid);
     let usage = |process: &Stat| Usage {
         cpu_ms: cpu_time(process).as_millis() as u64,
         written_bytes: Process::new(process.pid)
             .and_then(|it| it.io())
             .map_or(0, |it| it.write_bytes),
     };
-    let servers = descendants(run).into_iter().filter(|it| arguments(it.pid) != harness);
+    let servers = descendants(run_pid).into_iter().filter(|it| arguments(it.pid) != harness);
     servers.map(|it| (it.pid, usage(&it))).collect()
 }

@@ -88,11 +88,11 @@ pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
                 && !has(path, BatchRecord::FILE)
         };
         // The files of nodes may be many, and belong to other users.
-        let is_of_nodes = path.ends_with("nodes")
+        let is_node_files = path.ends_with("nodes")
             && path.parent().is_some_and(|it| has(it, "plan.yaml") || has(it, Bench::FILE));
         path.is_dir()
             && !is_run()
-            && !is_of_nodes
+            && !is_node_files
             && path.canonicalize().is_ok_and(|it| seen.insert(it))
     };
     let mut found = Vec::new();

@@ -58,13 +58,13 @@ pub enum InvocationEnd {
 
 impl Invocation {
     pub(super) fn start(arguments: String) -> Invocation {
-        let here = std::env::current_dir().unwrap_or_default();
+        let current_dir = std::env::current_dir().unwrap_or_default();
         let in_repository =
-            std::env::var_os("GITHUB_WORKSPACE").and_then(|it| here.strip_prefix(it).ok());
+            std::env::var_os("GITHUB_WORKSPACE").and_then(|it| current_dir.strip_prefix(it).ok());
         Invocation {
             started: Timestamp::now(),
             arguments,
-            working_directory: in_repository.unwrap_or(&here).display().to_string(),
+            working_directory: in_repository.unwrap_or(&current_dir).display().to_string(),
             selection: None,
             directory: None,
             exploration: None,
@@ -79,22 +79,26 @@ impl Invocation {
     }
 
     pub(super) fn shard(&self) -> Shard {
-        let explored = self.exploration.as_ref().map(|it| it.shard);
-        self.selection.as_ref().map(|it| it.shard).or(explored).unwrap_or(Shard::WHOLE)
+        let of_exploration = self.exploration.as_ref().map(|it| it.shard);
+        self.selection.as_ref().map(|it| it.shard).or(of_exploration).unwrap_or(Shard::WHOLE)
     }
 
-    /// Returns the cases that count beside the `united` explorations. The runs of other calls must not outweigh those
+    /// Returns the cases that count beside the `explorations` explorations. The runs of other calls must not outweigh those
     /// of one that could decide nothing.
-    pub(super) fn own_cases(&self, united: &[MergedExploration]) -> impl Iterator<Item = &Run> {
-        let is_united = self.is_in(united);
+    pub(super) fn own_cases(
+        &self,
+        explorations: &[MergedExploration],
+    ) -> impl Iterator<Item = &Run> {
+        let is_merged = self.is_merged_into(explorations);
         let is_undecided =
             |run: &Run| self.ending == InvocationEnd::Complete && run.status == Status::Unknown;
-        self.runs.iter().filter(move |run| !self.is_batch() && (!is_united || is_undecided(run)))
+        self.runs.iter().filter(move |run| !self.is_batch() && (!is_merged || is_undecided(run)))
     }
 
     /// Whether it was interrupted, and one of `all` has later done the same to its end. Each has its own `--results`.
     pub(super) fn is_repeated_by(&self, all: &[Invocation]) -> bool {
-        let words = |call: &Invocation| shlex::split(&call.arguments).map(without_results);
+        let words =
+            |invocation: &Invocation| shlex::split(&invocation.arguments).map(without_results);
         let is_repetition = |it: &Invocation| {
             it.ending == InvocationEnd::Complete
                 && it.started > self.started
@@ -104,11 +108,11 @@ impl Invocation {
         self.ending == InvocationEnd::Interrupted && all.iter().any(is_repetition)
     }
 
-    /// Returns a problem if this is a shard that has ended, and its state is in none of the `united` explorations.
-    pub(super) fn missing_state(&self, united: &[MergedExploration]) -> Option<String> {
+    /// Returns a problem if this is a shard that has ended, and its state is in none of the `explorations` explorations.
+    pub(super) fn missing_state(&self, explorations: &[MergedExploration]) -> Option<String> {
         let is_shard = self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE);
         let has_state = is_shard && self.ending == InvocationEnd::Complete;
-        (has_state && !self.is_in(united))
+        (has_state && !self.is_merged_into(explorations))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
@@ -124,9 +128,11 @@ impl Invocation {
     /// Looks for the files of the runs in the `directory` in which their record is now.
     pub(super) fn locate_runs(&mut self, directory: Option<&Path>) {
         for run in &mut self.runs {
-            let moved = directory.and_then(|now| match &self.directory {
-                None => Some(run_directory(now, &run.suite, run.seed)),
-                Some(then) => Some(now.join(run.directory.as_ref()?.strip_prefix(then).ok()?)),
+            let moved = directory.and_then(|current| match &self.directory {
+                None => Some(run_directory(current, &run.suite, run.seed)),
+                Some(original) => {
+                    Some(current.join(run.directory.as_ref()?.strip_prefix(original).ok()?))
+                }
             });
             for (number, attempt) in (1..).zip(&mut run.retried) {
                 let moved = moved.as_ref().map(|it| attempt_directory(it, number));
@@ -136,17 +142,17 @@ impl Invocation {
         }
     }
 
-    /// Whether its runs are part of one of the `united` explorations.
-    pub(super) fn is_in(&self, united: &[MergedExploration]) -> bool {
+    /// Whether its runs are part of one of the `explorations` explorations.
+    pub(super) fn is_merged_into(&self, explorations: &[MergedExploration]) -> bool {
         let shard = self.exploration.as_ref();
-        shard.is_some_and(|own| united.iter().any(|it| it.calls.contains(&own.id)))
+        shard.is_some_and(|own| explorations.iter().any(|it| it.calls.contains(&own.id)))
     }
 
     /// Returns why results of this call are lacking, unless its runs show that, or a retry among `all` supplies them.
     pub(super) fn problem(
         &self,
         all: &[Invocation],
-        united: &[MergedExploration],
+        explorations: &[MergedExploration],
     ) -> Option<String> {
         use InvocationEnd::{
             Complete, FailFast, Failed, Interrupted, TimeLimit, Unfinished, WrongUsage,
@@ -165,7 +171,9 @@ impl Invocation {
             Complete | TimeLimit | FailFast => return None,
             Unfinished | Interrupted if self.is_batch() => return None,
             // An exploration saves its bugs after each run.
-            _ if self.is_in(united) && all.iter().any(completes_shard) => return None,
+            _ if self.is_merged_into(explorations) && all.iter().any(completes_shard) => {
+                return None;
+            }
             // It may have found a violation that it could not record, and a retry must not clear that.
             Unfinished => "has no result: it is still running, or it was killed.".to_owned(),
             _ if all.iter().any(is_retry) || self.is_repeated_by(all) => return None,
@@ -176,15 +184,16 @@ impl Invocation {
     }
 
     pub(super) fn is_copy_of(&self, other: &Invocation) -> bool {
-        let results =
-            |call: &Invocation| call.runs.iter().map(|run| run.status).collect::<Vec<_>>();
+        let statuses = |invocation: &Invocation| {
+            invocation.runs.iter().map(|run| run.status).collect::<Vec<_>>()
+        };
         (self.started, &self.arguments, &self.selection, &self.exploration, self.ending)
             == (other.started, &other.arguments, &other.selection, &other.exploration, other.ending)
-            && results(self) == results(other)
+            && statuses(self) == statuses(other)
     }
 
     /// Returns the number of runs whose directories are at hand.
-    pub(super) fn kept(&self) -> usize {
+    pub(super) fn kept_run_count(&self) -> usize {
         self.runs.iter().filter(|run| run.directory.is_some()).count()
     }
 }

@@ -122,8 +122,8 @@ impl Batch {
             |(_, run)| Ok(self.run(run)),
             |(index, _), run| {
                 let recorder = &mut **recorder.borrow_mut();
-                let is_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
-                host_errors = if is_error { host_errors + 1 } else { 0 };
+                let is_host_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
+                host_errors = if is_host_error { host_errors + 1 } else { 0 };
                 recorder.call.runs[index] = run;
                 let reviewed = review(&mut recorder.call.runs[index]);
                 self.finish_run(recorder, index).and(reviewed)?;
@@ -171,30 +171,36 @@ impl Batch {
         let directory = run_directory(&self.directory, suite, *seed);
         let mut retried = Vec::new();
         loop {
-            let exit =
+            let output =
                 Job::of_plan(&plan, &directory, repeat).and_then(|it| self.executor.run(&it));
             let may_retry = retried.len() < self.retries.into()
                 && self.executor.stopped().is_none()
-                && exit.as_ref().is_ok_and(|it| self.is_transient(suite, it));
+                && output.as_ref().is_ok_and(|it| self.is_transient(suite, it));
             let mut run = unfinished.clone();
-            conclude(&mut run, exit, self.keep);
-            if !may_retry || self.set_aside(&mut run, &directory, retried.len() + 1).is_err() {
+            fill_in_result(&mut run, output, self.keep);
+            if !may_retry || self.archive_attempt(&mut run, &directory, retried.len() + 1).is_err()
+            {
                 return Run { retried, ..run };
             }
             retried.push(Run { details: String::new(), ..run });
         }
     }
 
-    fn is_transient(&self, suite: &str, exit: &ProcessOutput) -> bool {
+    fn is_transient(&self, suite: &str, output: &ProcessOutput) -> bool {
         // The load on other machines is not measured.
-        let had_light_load = exit.had_light_load && !self.is_on_hosts(suite);
-        let results = exit.results.as_ref().filter(|_| exit.status == Status::Unknown);
+        let had_light_load = output.had_light_load && !self.is_on_hosts(suite);
+        let results = output.results.as_ref().filter(|_| output.status == Status::Unknown);
         results
             .is_some_and(|(it, findings)| retry::is_transient(findings, &it.faults, had_light_load))
     }
 
     /// Frees the `directory` of `run`, which is the attempt with this `number`.
-    fn set_aside(&self, run: &mut Run, directory: &Path, number: usize) -> std::io::Result<()> {
+    fn archive_attempt(
+        &self,
+        run: &mut Run,
+        directory: &Path,
+        number: usize,
+    ) -> std::io::Result<()> {
         let kept = attempt_directory(directory, number);
         if self.keep == KeepPolicy::None {
             fs::remove_dir_all(directory)
@@ -233,8 +239,8 @@ impl Batch {
 }
 
 /// Fills in `run` from what its process has left.
-fn conclude(run: &mut Run, exit: Result<ProcessOutput>, keep: KeepPolicy) {
-    let output = match exit {
+fn fill_in_result(run: &mut Run, output: Result<ProcessOutput>, keep: KeepPolicy) {
+    let output = match output {
         Ok(output) => output,
         Err(error) => {
             (run.status, run.message) = (Status::Error, format!("The harness {error:#}"));

@@ -60,22 +60,24 @@ impl BatchRecord {
         );
         let mut record: BatchRecord = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
-        for call in &mut record.calls {
-            call.validate()?;
-            call.locate_runs((!record.merged).then_some(directory));
+        for invocation in &mut record.calls {
+            invocation.validate()?;
+            invocation.locate_runs((!record.merged).then_some(directory));
         }
         Ok(record)
     }
 
     /// Adds the calls of `part`, by their start. A call that is there already counts once.
     pub fn join(&mut self, part: BatchRecord) {
-        for call in part.calls {
-            let first = self.calls.partition_point(|known| known.started < call.started);
-            let end = self.calls.partition_point(|known| known.started <= call.started);
-            match self.calls[first..end].iter_mut().find(|known| known.is_copy_of(&call)) {
-                Some(known) if known.kept() < call.kept() => *known = call,
+        for invocation in part.calls {
+            let first = self.calls.partition_point(|known| known.started < invocation.started);
+            let end = self.calls.partition_point(|known| known.started <= invocation.started);
+            match self.calls[first..end].iter_mut().find(|known| known.is_copy_of(&invocation)) {
+                Some(known) if known.kept_run_count() < invocation.kept_run_count() => {
+                    *known = invocation
+                }
                 Some(_) => {}
-                None => self.calls.insert(end, call),
+                None => self.calls.insert(end, invocation),
             }
         }
         self.unread.extend(part.unread);
@@ -84,11 +86,11 @@ impl BatchRecord {
     }
 
     /// Adds an exploration that was united from the files of some calls.
-    pub fn add_exploration(&mut self, mut united: MergedExploration) {
-        for case in &mut united.cases {
+    pub fn add_exploration(&mut self, mut exploration: MergedExploration) {
+        for case in &mut exploration.cases {
             case.command = Some("explore".to_owned());
         }
-        self.explorations.push(united);
+        self.explorations.push(exploration);
     }
 
     /// Encodes the record, after what its `report` shows.

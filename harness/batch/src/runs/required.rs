@@ -12,11 +12,12 @@ use super::selection::Shard;
 /// Fails `report` for each required failure that no run of `record` shows. If a run that is lacking or has failed
 /// could have shown it, there is only a note.
 pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report) {
-    let united = record.explorations.iter().flat_map(|it| &it.cases);
-    let mut failures = missing(record.calls.iter().flat_map(|it| &it.runs).chain(united));
+    let explored = record.explorations.iter().flat_map(|it| &it.cases);
+    let mut failures =
+        missing_failures(record.calls.iter().flat_map(|it| &it.runs).chain(explored));
     // Such a call has failed by itself, which a merge must not clear.
-    for call in record.calls.iter().filter(|it| is_whole_job(it)) {
-        failures.extend(missing(call.runs.iter()));
+    for invocation in record.calls.iter().filter(|it| is_whole_job(it)) {
+        failures.extend(missing_failures(invocation.runs.iter()));
     }
     let is_decided = report.shard.is_none()
         && matches!(report.conclusion, Conclusion::Valid | Conclusion::Passed);
@@ -34,15 +35,15 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
     }
 }
 
-/// Whether `call` leaves no run to another shard or to a retry.
-fn is_whole_job(call: &Invocation) -> bool {
-    call.shard() == Shard::WHOLE
-        && call.ending == InvocationEnd::Complete
-        && call.runs.iter().all(|it| it.status.is_success())
+/// Whether `invocation` leaves no run to another shard or to a retry.
+fn is_whole_job(invocation: &Invocation) -> bool {
+    invocation.shard() == Shard::WHOLE
+        && invocation.ending == InvocationEnd::Complete
+        && invocation.runs.iter().all(|it| it.status.is_success())
 }
 
 /// Returns the subject and the description of each required failure that none of `runs` shows.
-fn missing<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)> {
+fn missing_failures<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)> {
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
     for run in runs {
         if let Some(known) = &run.scope.known {

@@ -12,23 +12,23 @@ pub(super) fn is_transient(
     faults: &[FaultWindow],
     had_light_load: bool,
 ) -> bool {
-    let is_not_the_server = |reason| match reason {
+    let is_environmental = |reason| match reason {
         // A fault that was cancelled or failed may have waited for the server in vain, such as for a leader.
         Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|it| {
             it.begin.is_some()
                 && it.incomplete().is_none()
-                && (it.took_effect || has_only_missed(it, faults))
+                && (it.took_effect || missed_by_chance(it, faults))
         }),
         Reason::Starved | Reason::FinalReadsCutShort => had_light_load,
         _ => false,
     };
     Verdict::worst(findings.iter().map(Finding::verdict)) == Verdict::Unknown
-        && findings.iter().flat_map(Finding::reasons).all(is_not_the_server)
+        && findings.iter().flat_map(Finding::reasons).all(is_environmental)
 }
 
 /// Whether a `fault` without effect is no sign that the server had stopped sending or writing. A later one in the same
 /// place shows that it had not, and a command brings its own evidence.
-fn has_only_missed(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
+fn missed_by_chance(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
     let place = |it: &FaultWindow| (it.kind.clone(), it.nodes.clone(), it.description.clone());
     fault.kind == "command"
         || all

@@ -10,7 +10,7 @@ use results::{Counts, Percentile, Quantiles, Summary, WorkloadSummary};
 /// Reads of replicas after the clients have stopped, which are no load.
 const FINAL_READ: &str = "read-replica";
 /// Stands for no operation at all, because figures are compared by their logarithms.
-const NONE: f64 = 0.5;
+const COUNT_FLOOR: f64 = 0.5;
 
 /// What was measured. Names of workloads and functions come first, so that figures are sorted by them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +65,7 @@ pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<Co
         let mut counts = Counts::default();
         functions().for_each(|(_, function)| counts += function.operations);
         let all = (counts.total() + it.load.map_or(0, |load| load.due - load.sent)).max(1);
-        let ok = (counts.ok as f64).max(NONE);
+        let ok = (counts.ok as f64).max(COUNT_FLOOR);
         let mut add = |of: &str, quantity, value: f64| {
             figures.insert(ComparedMetric { of: of.to_owned(), quantity }, value);
         };
@@ -86,20 +86,21 @@ pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<Co
 /// Returns the figures of a benchmark: its highest sustained rate, and throughput, answers and latencies at each rate.
 pub(super) fn of_steps(steps: &[Step], delays: DelayAccounting) -> BTreeMap<ComparedMetric, f64> {
     let throughput = |step: &Step| match delays {
-        DelayAccounting::Included => step.throughput().max(NONE),
-        DelayAccounting::Removed => step.undelayed_throughput(step.throughput()).max(NONE),
+        DelayAccounting::Included => step.throughput().max(COUNT_FLOOR),
+        DelayAccounting::Removed => step.undelayed_throughput(step.throughput()).max(COUNT_FLOOR),
     };
     let mut figures = BTreeMap::new();
     let mut add = |of, quantity, value| figures.insert(ComparedMetric { of, quantity }, value);
     // Unless some step saturated the server, the highest rate is only the requested one.
     if !steps.iter().all(Step::is_sustained) {
-        let highest = Step::sustained(steps).map(throughput).fold(NONE, f64::max);
+        let highest = Step::sustained(steps).map(throughput).fold(COUNT_FLOOR, f64::max);
         add("highest sustained".to_owned(), Quantity::Throughput, highest);
     }
     let latencies = [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)];
     for step in steps {
         add(step.name(), Quantity::Throughput, throughput(step));
-        let answered = (step.latency_us.count as f64).max(NONE) * 100.0 / step.due.max(1) as f64;
+        let answered =
+            (step.latency_us.count as f64).max(COUNT_FLOOR) * 100.0 / step.due.max(1) as f64;
         add(step.name(), Quantity::Answered, answered);
         for (kind, latency) in &step.operations {
             for (quantity, percentile) in latencies {

@@ -33,9 +33,9 @@ pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
 
 /// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
-const CHANCE: f64 = 0.05;
+const ALPHA: f64 = 0.05;
 /// A promise that looks broken more often is worth more runs if this is the probability of chance, or less.
-const SUSPICIOUS: f64 = 0.2;
+const SUSPICIOUS_P_VALUE: f64 = 0.2;
 
 /// How two sides differ in one respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -94,11 +94,11 @@ impl Comparison {
     /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
     pub fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
         for latest in [before, after].map(|side| side.join("latest")) {
-            ensure!(!sweeps::is_page(&latest), "name one sweep, such as {}", latest.display());
+            ensure!(!sweeps::is_sweep(&latest), "name one sweep, such as {}", latest.display());
         }
-        let is_sweep = sweeps::is_page(before);
+        let is_sweep = sweeps::is_sweep(before);
         ensure!(
-            is_sweep == sweeps::is_page(after),
+            is_sweep == sweeps::is_sweep(after),
             "a sweep can only be compared with another sweep"
         );
         if is_sweep {
@@ -108,37 +108,47 @@ impl Comparison {
         // So that one run can be compared with all others of its suite.
         before.runs.retain(|run| after.runs.iter().all(|other| other.directory != run.directory));
         ensure!(!before.runs.is_empty(), "both sides are the same runs");
-        let pairs = pair(&mut before, &mut after);
+        let are_paired = retain_paired_runs(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let comparison = Comparison::checked(&before, &after, pairs);
+        let comparison = Comparison::with_gaps(&before, &after, are_paired);
         let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
     }
 
-    /// Compares two sides. `pairs` says that they have as many runs, which were made alternately.
-    pub(crate) fn of(before: &ComparisonSide, after: &ComparisonSide, pairs: bool) -> Comparison {
-        Comparison::at(before, after, pairs, CHANCE)
+    /// Compares two sides. `are_paired` says that they have as many runs, which were made alternately.
+    pub(crate) fn of(
+        before: &ComparisonSide,
+        after: &ComparisonSide,
+        are_paired: bool,
+    ) -> Comparison {
+        Comparison::with_alpha(before, after, are_paired, ALPHA)
     }
 
     /// Compares two sides so that equal ones differ with the probability `alpha`.
-    fn at(before: &ComparisonSide, after: &ComparisonSide, pairs: bool, alpha: f64) -> Comparison {
+    fn with_alpha(
+        before: &ComparisonSide,
+        after: &ComparisonSide,
+        are_paired: bool,
+        alpha: f64,
+    ) -> Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let all_runs = || before.runs.iter().chain(&after.runs);
-        let broken: BTreeSet<PropertyName> = all_runs().flat_map(|it| it.broken.clone()).collect();
+        let broken: BTreeSet<PropertyName> =
+            all_runs().flat_map(|it| it.violated.clone()).collect();
         let level = alpha / broken.len().max(1) as f64;
         let promises = broken.into_iter().map(|promise| {
-            let broken = [before.broke(&promise), after.broke(&promise)];
-            let broke = |run: &&ComparedRun| run.broken.contains(&promise);
-            let example = after.runs.iter().chain(&before.runs).find(broke);
+            let broken = [before.violation_count(&promise), after.violation_count(&promise)];
+            let is_violated = |run: &&ComparedRun| run.violated.contains(&promise);
+            let example = after.runs.iter().chain(&before.runs).find(is_violated);
             let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every unknown run hides a violation.
             let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
-            let change = match change_of_promise(broken, runs, level) {
+            let change = match compare_violations(broken, runs, level) {
                 Difference::Better
-                    if change_of_promise(at_worst, runs, level) != Difference::Better =>
+                    if compare_violations(at_worst, runs, level) != Difference::Better =>
                 {
                     Difference::None
                 }
@@ -146,9 +156,9 @@ impl Comparison {
             };
             PropertyChange { promise, broken, runs, example, change }
         });
-        let loops =
+        let workloads_of =
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
-        let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];
+        let all: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
         let lacks_latencies = all[0] != all[1];
         let mut missing_figures: BTreeSet<_> = all_runs().flat_map(expected_figures).collect();
         missing_figures.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
@@ -159,9 +169,9 @@ impl Comparison {
         });
         let confidence = 1.0 - alpha / common.len().max(1) as f64;
         let figures = common.iter().map(|(figure, before, after)| {
-            let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
+            let compare = if are_paired { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
-            let change = ratio.map_or(Difference::None, |ratio| change_of_figure(figure, ratio));
+            let change = ratio.map_or(Difference::None, |ratio| compare_figure(figure, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
             FigureChange { figure: figure.clone(), medians, ratio, change }
         });
@@ -187,7 +197,7 @@ fn expected_figures(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
 
 /// If some rounds have a run on each side, leaves only these and returns true. A round lacks a run if that was
 /// interrupted.
-fn pair(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
+fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
     let rounds = |side: &ComparisonSide| -> BTreeSet<(PathBuf, u64)> {
         let rounds = side.runs.iter().filter_map(AlternatingRuns::round);
         rounds.map(|(above, round)| (above.to_owned(), round)).collect()
@@ -204,7 +214,7 @@ fn pair(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
     !both.is_empty()
 }
 
-fn change_of_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
+fn compare_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     match (ratio.is_higher(), ratio.is_lower()) {
         (false, false) => Difference::None,
         (is_higher, _) if is_higher != figure.quantity.is_latency() => Difference::Better,
@@ -214,18 +224,18 @@ fn change_of_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
 
 /// Compares how many runs broke a promise, of all `runs` on each side. `level` is the probability of chance below
 /// which a difference counts as one.
-fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
+fn compare_violations(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
     let all = |of: [usize; 2]| (of[0] + of[1]) as u64;
     // The probability that as many or more of the runs that broke it are on this side.
-    let by_chance = |side: usize| {
+    let p_value = |side: usize| {
         let Some(fewer) = broken[side].checked_sub(1) else { return 1.0 };
         let drawn = Hypergeometric::new(all(runs), all(broken), runs[side] as u64);
         drawn.map_or(1.0, |drawn| drawn.sf(fewer as u64))
     };
-    match [by_chance(0), by_chance(1)] {
+    match [p_value(0), p_value(1)] {
         [_, after] if after <= level => Difference::Worse,
         [before, _] if before <= level => Difference::Better,
-        [_, after] if after <= SUSPICIOUS || broken[0] == 0 => Difference::Unclear,
+        [_, after] if after <= SUSPICIOUS_P_VALUE || broken[0] == 0 => Difference::Unclear,
         _ => Difference::None,
     }
 }

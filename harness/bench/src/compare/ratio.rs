@@ -11,7 +11,7 @@ use statrs::distribution::{ContinuousCDF, StudentsT};
 /// A smaller difference is none that a user would notice, and rounding alone can cause it.
 const NEGLIGIBLE: f64 = 0.01;
 /// The least relative error of a mean. Rounded values can be equal by chance, and would seem to have none.
-const LEAST_ERROR: f64 = 0.002;
+const STANDARD_ERROR_MIN: f64 = 0.002;
 /// With fewer runs on a side, the interval is too wide to say anything.
 pub const FEWEST_RUNS: usize = 3;
 
@@ -52,10 +52,10 @@ impl Ratio {
         let (before, after) = (Moments::of(&logarithms(before))?, Moments::of(&logarithms(after))?);
         let variance = before.variance + after.variance;
         let part = |side: &Moments| side.variance.powi(2) / (side.count - 1.0);
-        let freedom = variance.powi(2) / (part(&before) + part(&after));
+        let dof = variance.powi(2) / (part(&before) + part(&after));
         // Without any spread, the interval is a point, whatever the degrees of freedom.
-        let freedom = if freedom.is_finite() { freedom } else { 1.0 };
-        Some(Ratio::around(after.mean - before.mean, variance.sqrt(), freedom, confidence))
+        let dof = if dof.is_finite() { dof } else { 1.0 };
+        Some(Ratio::around(after.mean - before.mean, variance.sqrt(), dof, confidence))
     }
 
     /// Whether all of the interval is above one, by more than a negligible difference.
@@ -68,15 +68,15 @@ impl Ratio {
         self.high < 1.0 && self.value < 1.0 - NEGLIGIBLE
     }
 
-    fn around(mean: f64, error: f64, freedom: f64, confidence: f64) -> Ratio {
-        let reach = quantile(freedom, confidence) * error.max(LEAST_ERROR);
-        Ratio { value: mean.exp(), low: (mean - reach).exp(), high: (mean + reach).exp() }
+    fn around(mean: f64, error: f64, dof: f64, confidence: f64) -> Ratio {
+        let half_width = quantile(dof, confidence) * error.max(STANDARD_ERROR_MIN);
+        Ratio { value: mean.exp(), low: (mean - half_width).exp(), high: (mean + half_width).exp() }
     }
 }
 
 /// Returns how many standard errors a two-sided interval reaches.
-pub(super) fn quantile(freedom: f64, confidence: f64) -> f64 {
-    let student = StudentsT::new(0.0, 1.0, freedom).expect("there is a degree of freedom");
+pub(super) fn quantile(dof: f64, confidence: f64) -> f64 {
+    let student = StudentsT::new(0.0, 1.0, dof).expect("there is a degree of freedom");
     student.inverse_cdf(f64::midpoint(1.0, confidence))
 }
 
@@ -101,10 +101,10 @@ mod tests {
         // Logarithms of the ratios: 0.1, 0.2, 0.3. Their mean has the error 0.1 / √3, and t(0.975; 2) = 4.303.
         let after = [0.1_f64, 0.2, 0.3].map(f64::exp);
         let ratio = Ratio::of_pairs(&[1.0; 3], &after, 0.95).unwrap();
-        let reach = 4.3027 * 0.1 / 3_f64.sqrt();
+        let half_width = 4.3027 * 0.1 / 3_f64.sqrt();
         assert!((ratio.value.ln() - 0.2).abs() < 1e-9);
-        assert!((ratio.high.ln() - 0.2 - reach).abs() < 1e-4, "{ratio:?}");
-        assert!((ratio.low.ln() - 0.2 + reach).abs() < 1e-4, "{ratio:?}");
+        assert!((ratio.high.ln() - 0.2 - half_width).abs() < 1e-4, "{ratio:?}");
+        assert!((ratio.low.ln() - 0.2 + half_width).abs() < 1e-4, "{ratio:?}");
         assert_eq!(Ratio::of_pairs(&[1.0; 2], &[2.0; 2], 0.95), None);
         assert_eq!(Ratio::of_sides(&[1.0; 3], &[2.0; 2], 0.95), None);
     }

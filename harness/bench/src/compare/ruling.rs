@@ -23,19 +23,19 @@ impl FigureChange {
 
 impl Comparison {
     /// Compares two sides, and finds what makes their measurements unsound.
-    pub(super) fn checked(
+    pub(super) fn with_gaps(
         before: &ComparisonSide,
         after: &ComparisonSide,
-        pairs: bool,
+        are_paired: bool,
     ) -> Comparison {
-        let mut comparison = Comparison::of(before, after, pairs);
+        let mut comparison = Comparison::of(before, after, are_paired);
         let [old, new] = [before, after].map(ComparisonSide::conditions);
-        let mut gaps = conditions::gaps(&old, &new, pairs);
+        let mut gaps = conditions::gaps(&old, &new, are_paired);
         gaps.extend(conditions::more_failures(&old, &new).into_iter().map(|it| match it {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
             Err(gap) => gap,
         }));
-        let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), pairs);
+        let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), are_paired);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
             let worse = names(both.flat_map(|it| it.with_change(Difference::Worse)));

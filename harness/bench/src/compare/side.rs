@@ -27,7 +27,7 @@ pub(crate) type PropertyName = String;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
-    pub(crate) broken: BTreeSet<PropertyName>,
+    pub(crate) violated: BTreeSet<PropertyName>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
     pub(crate) figures: BTreeMap<ComparedMetric, f64>,
@@ -123,9 +123,9 @@ impl ComparisonSide {
         self.runs.iter().flat_map(|run| run.workloads.keys().map(String::as_str)).collect()
     }
 
-    /// Returns the number of runs that broke `promise`.
-    pub(super) fn broke(&self, promise: &PropertyName) -> usize {
-        self.runs.iter().filter(|run| run.broken.contains(promise)).count()
+    /// Returns the number of runs that broke `property`.
+    pub(super) fn violation_count(&self, property: &PropertyName) -> usize {
+        self.runs.iter().filter(|run| run.violated.contains(property)).count()
     }
 
     /// Returns the values of `figure`, or `None` if a run lacks it.
@@ -173,7 +173,7 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let run = ComparedRun {
         directory,
         is_unknown: summary.verdict == Verdict::Unknown,
-        broken: broken(&findings),
+        violated: violated_properties(&findings),
         figures: figures(&summary, DelayAccounting::Included),
         undelayed: figures(&summary, DelayAccounting::Removed),
         conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
@@ -188,7 +188,7 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let BenchRound { directory, bench, .. } = round;
     let run = ComparedRun {
         directory,
-        broken: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
+        violated: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
         is_unknown: bench.ruling.verdict() == Verdict::Unknown,
         figures: of_steps(&bench.steps, DelayAccounting::Included),
         undelayed: of_steps(&bench.steps, DelayAccounting::Removed),
@@ -209,9 +209,9 @@ pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> R
     read(path)
 }
 
-fn broken(findings: &[Finding]) -> BTreeSet<PropertyName> {
-    let broken = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
-    let named = broken.map(|finding| match &finding.keyspace {
+fn violated_properties(findings: &[Finding]) -> BTreeSet<PropertyName> {
+    let violated = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
+    let named = violated.map(|finding| match &finding.keyspace {
         Some(keyspace) => format!("{} ({keyspace})", finding.checker),
         None => finding.checker.clone(),
     });

@@ -12,19 +12,19 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 
 use super::side::read_versioned;
 use super::{
-    CHANCE, ComparedMetric, ComparedRun, Comparison, ComparisonSide, Difference, PropertyChange,
-    change_of_promise, conditions,
+    ALPHA, ComparedMetric, ComparedRun, Comparison, ComparisonSide, Difference, PropertyChange,
+    compare_violations, conditions,
 };
 
 /// Whether `directory` is that of a sweep.
-pub(super) fn is_page(directory: &Path) -> bool {
+pub(super) fn is_sweep(directory: &Path) -> bool {
     directory.join(Sweep::FILE).is_file()
 }
 
 /// Compares the sweeps in two directories. Of single cells only what differs is listed.
-pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
+pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     let [before, after] =
-        homes.map(|it| read_versioned::<Sweep>(&it.join(Sweep::FILE), Sweep::FORMAT));
+        roots.map(|it| read_versioned::<Sweep>(&it.join(Sweep::FILE), Sweep::FORMAT));
     let (before, after) = (before?, after?);
     let place = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
     let pairs = after.cells.iter().filter_map(|new| {
@@ -35,18 +35,23 @@ pub(super) fn compare(homes: [&Path; 2]) -> Result<Comparison> {
     ensure!(!pairs.is_empty(), "the sweeps have no configuration and fault in common");
     let mut sides = Vec::new();
     for (_, [old, new]) in &pairs {
-        sides.push([side(homes[0], old)?, side(homes[1], new)?]);
+        sides.push([side(roots[0], old)?, side(roots[1], new)?]);
     }
-    let mut all = Comparison::at(&means(&sides, 0), &means(&sides, 1), false, CHANCE / 2.0);
+    let mut all = Comparison::with_alpha(
+        &geometric_means(&sides, 0),
+        &geometric_means(&sides, 1),
+        false,
+        ALPHA / 2.0,
+    );
     all.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
     all.gaps = gaps([&before, &after], &pairs, &sides);
     let [old, new] =
         [0, 1].map(|side| sides.iter().flat_map(|it| it[side].conditions()).collect::<Vec<_>>());
     all.waived = conditions::waived(&old, &new);
-    let chance = CHANCE / 2.0 / pairs.len() as f64;
+    let alpha = ALPHA / 2.0 / pairs.len() as f64;
     for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
-        all.promises.extend(promises(name, *cells, homes, chance));
-        let figures = Comparison::at(old, new, false, chance).figures.into_iter();
+        all.promises.extend(property_changes(name, *cells, roots, alpha));
+        let figures = Comparison::with_alpha(old, new, false, alpha).figures.into_iter();
         all.figures.extend(figures.filter(|it| it.change != Difference::None).map(|mut it| {
             it.figure.of = format!("{name}: {}", it.figure.of);
             it
@@ -96,7 +101,7 @@ fn side(home: &Path, cell: &Cell) -> Result<ComparisonSide> {
 }
 
 /// Returns a run for each seed of one sweep, with the geometric mean of each figure over the cells that always have it.
-fn means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSide {
+fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSide {
     let seeds = cells.iter().map(|sides| sides[sweep].runs.len()).min().unwrap_or(0);
     let runs = (0..seeds).map(|seed| {
         let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
@@ -108,30 +113,36 @@ fn means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSide {
                 logarithms.entry(figure).or_default().push(value.ln());
             }
         }
-        let means = logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
-            let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
-            (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
-        });
-        ComparedRun { figures: means.collect(), ..ComparedRun::default() }
+        let geometric_means =
+            logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
+                let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
+                (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
+            });
+        ComparedRun { figures: geometric_means.collect(), ..ComparedRun::default() }
     });
     ComparisonSide { runs: runs.collect() }
 }
 
 /// Returns the promises of a cell whose verdict was gained or lost, or that are broken clearly more or less often.
-fn promises(name: &str, cells: [&Cell; 2], homes: [&Path; 2], chance: f64) -> Vec<PropertyChange> {
+fn property_changes(
+    name: &str,
+    cells: [&Cell; 2],
+    roots: [&Path; 2],
+    alpha: f64,
+) -> Vec<PropertyChange> {
     let mut both = BTreeMap::<&str, [Option<&PropertyVerdict>; 2]>::new();
     for (side, cell) in cells.iter().enumerate() {
         cell.properties.iter().for_each(|it| both.entry(&it.name).or_default()[side] = Some(it));
     }
-    let (runs, chance) = (cells.map(|cell| cell.runs.len()), chance / both.len() as f64);
-    let changes = both.into_iter().filter_map(|(checker, promises)| {
-        let broken = promises.map(|it| it.map_or(0, |it| it.broken_runs));
-        let is_guaranteed = promises.map(|it| it.is_some_and(PropertyVerdict::is_guaranteed));
+    let (runs, alpha) = (cells.map(|cell| cell.runs.len()), alpha / both.len() as f64);
+    let changes = both.into_iter().filter_map(|(checker, verdicts)| {
+        let broken = verdicts.map(|it| it.map_or(0, |it| it.broken_runs));
+        let is_guaranteed = verdicts.map(|it| it.is_some_and(PropertyVerdict::is_guaranteed));
         let side = usize::from(broken[1] > 0);
         Some(PropertyChange {
-            change: change(broken, runs, is_guaranteed.contains(&true), chance)?,
+            change: change(broken, runs, is_guaranteed.contains(&true), alpha)?,
             promise: format!("{name}: {checker}"),
-            example: homes[side].join(&cells[side].worst_run),
+            example: roots[side].join(&cells[side].worst_run),
             broken,
             runs,
         })
@@ -145,9 +156,9 @@ fn change(
     broken: [usize; 2],
     runs: [usize; 2],
     is_guaranteed: bool,
-    chance: f64,
+    alpha: f64,
 ) -> Option<Difference> {
-    match (change_of_promise(broken, runs, chance), broken.into()) {
+    match (compare_violations(broken, runs, alpha), broken.into()) {
         (clear @ (Difference::Worse | Difference::Better), _) => Some(clear),
         (_, (0, 1..)) if is_guaranteed => Some(Difference::Worse),
         (_, (1.., 0)) if is_guaranteed => Some(Difference::Better),

@@ -60,7 +60,7 @@ fn a_tenth_slower_is_found_though_the_machine_drifts_as_much() {
 
 #[test]
 fn a_broken_promise_is_worse_only_if_chance_would_hardly_spare_the_other_side() {
-    let change = |broken, runs| change_of_promise(broken, runs, CHANCE);
+    let change = |broken, runs| compare_violations(broken, runs, ALPHA);
     assert_eq!(change([0, 10], [10, 10]), Difference::Worse);
     assert_eq!(change([10, 0], [10, 10]), Difference::Better);
     assert_eq!(change([0, 1], [1, 1]), Difference::Unclear);
@@ -73,7 +73,7 @@ fn a_broken_promise_is_worse_only_if_chance_would_hardly_spare_the_other_side() 
 #[test]
 fn unknown_runs_are_no_evidence_for_a_side() {
     let invalid =
-        ComparedRun { broken: ["lost-writes".to_owned()].into(), ..ComparedRun::default() };
+        ComparedRun { violated: ["lost-writes".to_owned()].into(), ..ComparedRun::default() };
     let before = ComparisonSide { runs: vec![invalid; 5] };
     let change = |unknown| {
         let runs = (0..5)
@@ -103,7 +103,7 @@ fn rule(
     waived: Option<Reason>,
 ) -> (Verdict, Vec<Reason>) {
     let waivers = Vec::from_iter(waived.map(|it| format!("{it}=a test").parse().unwrap()));
-    let ruling = Comparison::checked(before, after, false).ruling(&waivers);
+    let ruling = Comparison::with_gaps(before, after, false).ruling(&waivers);
     (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).collect())
 }
 

@@ -10,9 +10,9 @@ use super::{Comparison, Difference, FigureChange, PropertyChange, Quantity};
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
     let mut text = format!("{}\n", headline(comparison, ruling));
     if !comparison.promises.is_empty() {
-        let head = ["violated property", "before", "after", ""].map(str::to_owned);
+        let header = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [head].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
+            [header].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
         let examples =
             comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
         text.push('\n');
@@ -22,10 +22,10 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
         }
     }
     if !comparison.figures.is_empty() {
-        let head =
+        let header =
             ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [head].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
+            [header].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
         text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)

@@ -79,8 +79,8 @@ impl Document {
         self.faults.clear();
     }
 
-    /// Takes each setting from `asked`, else from the file, else its default.
-    pub(super) fn resolve(&self, asked: &Options) -> Result<Benchmark, ValidationError> {
+    /// Takes each setting from `options`, else from the file, else its default.
+    pub(super) fn resolve(&self, options: &Options) -> Result<Benchmark, ValidationError> {
         let suite = self.suite();
         validate_cluster(&suite)?;
         suite.timeouts.validate()?;
@@ -92,31 +92,33 @@ impl Document {
         let speaks = suite.cluster.target().info.protocol.clone();
         let speaks = speaks
             .ok_or_else(|| unsupported("a benchmark needs a built-in or subprocess client"))?;
-        let usable = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
+        let default_keyspace = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
         let file = self.bench.clone();
-        let mix = asked.mix.or(file.mix).unwrap_or_default();
-        let spike = asked.spike.or(file.spike);
+        let mix = options.mix.or(file.mix).unwrap_or_default();
+        let spike = options.spike.or(file.spike);
         let protocol = BenchProtocol::of(&speaks)
             .ok_or_else(|| unsupported("has no keys with values to measure"))?;
-        let takes_many = !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
-        let connections = if spike.is_some() && takes_many { Spike::CONNECTIONS } else { 32 };
-        let keyspace = asked.keyspace.clone().or(file.keyspace);
-        let distribution = asked.distribution.or(file.distribution);
-        let is_overridden = |old: &Threshold| asked.thresholds.iter().any(|new| new.replaces(old));
+        let allows_many =
+            !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
+        let connections = if spike.is_some() && allows_many { Spike::CONNECTIONS } else { 32 };
+        let keyspace = options.keyspace.clone().or(file.keyspace);
+        let distribution = options.distribution.or(file.distribution);
+        let is_overridden =
+            |old: &Threshold| options.thresholds.iter().any(|new| new.replaces(old));
         let kept = file.thresholds.iter().filter(|it| !is_overridden(it));
         let mut benchmark = Benchmark {
-            keyspace: keyspace.unwrap_or(usable.map_or("bench", |it| it.0).to_owned()),
+            keyspace: keyspace.unwrap_or(default_keyspace.map_or("bench", |it| it.0).to_owned()),
             distribution: distribution.unwrap_or(mix.usual_distribution()),
-            records: asked.records.or(file.records).unwrap_or(10_000),
-            value_bytes: asked.value_bytes.or(file.value_bytes).unwrap_or_default(),
-            connections: asked.connections.or(file.connections).unwrap_or(connections),
-            pipeline: asked.pipeline.or(file.pipeline).unwrap_or(1),
-            rates: asked.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
-            arrivals: asked.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
-            warm_up: asked.warm_up.or(file.warm_up).unwrap_or(Duration::from_secs(1)),
-            duration: asked.duration.or(file.duration).unwrap_or(self.default_duration(spike)),
-            timeout: asked.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
-            thresholds: kept.chain(&asked.thresholds).copied().collect(),
+            records: options.records.or(file.records).unwrap_or(10_000),
+            value_bytes: options.value_bytes.or(file.value_bytes).unwrap_or_default(),
+            connections: options.connections.or(file.connections).unwrap_or(connections),
+            pipeline: options.pipeline.or(file.pipeline).unwrap_or(1),
+            rates: options.rates.clone().or(file.rates).unwrap_or(vec![Pace::Ramp]),
+            arrivals: options.arrivals.or(file.arrivals).unwrap_or(Intervals::Constant),
+            warm_up: options.warm_up.or(file.warm_up).unwrap_or(Duration::from_secs(1)),
+            duration: options.duration.or(file.duration).unwrap_or(self.default_duration(spike)),
+            timeout: options.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
+            thresholds: kept.chain(&options.thresholds).copied().collect(),
             omits_faults: self.omits_faults,
             unused: self.unused_keys.clone(),
             suite,
@@ -125,9 +127,9 @@ impl Document {
             mix,
             spike,
         };
-        benchmark.validate(asked.is_external)?;
+        benchmark.validate(options.is_external)?;
         self.add_faults(&mut benchmark)?;
-        benchmark.validate_periods(asked)?;
+        benchmark.validate_periods(options)?;
         if let Some(spike) = spike {
             let recovery =
                 Threshold::recovery(benchmark.duration.saturating_sub(spike.span().end) / 2);
@@ -135,7 +137,7 @@ impl Document {
                 benchmark.thresholds.push(recovery);
             }
         }
-        benchmark.unused.extend(self.unused_settings(&benchmark, asked).map(str::to_owned));
+        benchmark.unused.extend(self.unused_settings(&benchmark, options).map(str::to_owned));
         benchmark.suite.cluster.scale = None;
         Ok(benchmark)
     }
@@ -165,11 +167,11 @@ impl Document {
     fn unused_settings(
         &self,
         benchmark: &Benchmark,
-        asked: &Options,
+        options: &Options,
     ) -> impl Iterator<Item = &'static str> + use<> {
         let is_closed = benchmark.rates.iter().all(|it| *it == Pace::ClosedLoop);
         let settings = [
-            (asked.is_external, "cluster (except for the kind of server)"),
+            (options.is_external, "cluster (except for the kind of server)"),
             (self.cluster.scale.is_some(), "cluster.scale"),
             (self.phases.is_some() && self.faults.is_empty(), "phases"),
             (is_closed && benchmark.arrivals == Intervals::Poisson, "arrivals"),

@@ -43,7 +43,7 @@ pub(crate) use self::thresholds::split_period;
 /// The generator visits every connection in each of its turns.
 const CONNECTIONS_MAX: u32 = 1000;
 const PIPELINE_MAX: u32 = 1000;
-const SHORTEST: Duration = Duration::from_millis(1);
+const DURATION_MIN: Duration = Duration::from_millis(1);
 
 /// A valid benchmark. [`Options`] says what the fields mean.
 #[derive(Clone)]
@@ -78,31 +78,35 @@ impl Benchmark {
         has_key(text, "bench") && !has_key(text, "workloads")
     }
 
-    /// Parses and validates `text`, whose load `asked` overrides. `name` is the file name shown in errors.
-    pub fn parse(name: &str, text: &str, asked: &Options) -> Result<Benchmark> {
+    /// Parses and validates `text`, whose load `options` overrides. `name` is the file name shown in errors.
+    pub fn parse(name: &str, text: &str, options: &Options) -> Result<Benchmark> {
         references::register(Some(name), text);
         let text = &*references::resolve(text, yaml::BYTES_MAX);
         let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
-            Document::of_suite(Suite::parse(name, text)?, text, asked.faults)
+            Document::of_suite(Suite::parse(name, text)?, text, options.faults)
         } else {
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
-        if asked.no_faults {
+        if options.no_faults {
             document.remove_faults();
         }
-        let mut benchmark = document.resolve(asked).map_err(|mistake| {
+        let mut benchmark = document.resolve(options).map_err(|error| {
             let is_in_file = has_key(text, "bench")
-                && document.resolve(&Options::default()).is_err_and(|it| it.path == mistake.path);
-            match &mistake.path[..] {
+                && document.resolve(&Options::default()).is_err_and(|it| it.path == error.path);
+            match &error.path[..] {
                 [PathSegment::Key(section), PathSegment::Key(option)]
                     if section == "bench" && !is_in_file =>
                 {
-                    anyhow!("--{option}: {}", mistake.message)
+                    anyhow!("--{option}: {}", error.message)
                 }
-                _ => SuiteError::meaning(name, text, mistake).into(),
+                _ => SuiteError::meaning(name, text, error).into(),
             }
         })?;
-        asked.replication.apply(&mut benchmark.suite, &benchmark.keyspace, asked.is_external)?;
+        options.replication.apply(
+            &mut benchmark.suite,
+            &benchmark.keyspace,
+            options.is_external,
+        )?;
         let keyspace = benchmark.suite.cluster.keyspaces.get(&benchmark.keyspace);
         if benchmark.suite.cluster.supports(Capability::Placement)
             && keyspace.is_some_and(has_siblings)
@@ -140,27 +144,27 @@ impl Benchmark {
         Kind::SUPPORTED.iter().any(|&kind| is_write(kind) && self.mix.has(kind))
     }
 
-    fn validate_periods(&self, asked: &Options) -> Result<(), ValidationError> {
+    fn validate_periods(&self, options: &Options) -> Result<(), ValidationError> {
         let refuse = |key: &str, why: &str| Err(ValidationError::at(steps!["bench", key], why));
         let has_faults = !self.suite.faults.is_empty();
-        let has_verdict = asked.is_gate || self.spike.is_some() || !self.thresholds.is_empty();
+        let has_verdict = options.is_gate || self.spike.is_some() || !self.thresholds.is_empty();
         match (&self.rates[..], self.spike) {
-            _ if asked.faults && !has_faults => refuse("faults", "the file has no faults"),
-            _ if self.omits_faults && has_verdict && !asked.no_faults && !asked.is_external => {
+            _ if options.faults && !has_faults => refuse("faults", "the file has no faults"),
+            _ if self.omits_faults && has_verdict && !options.no_faults && !options.is_external => {
                 refuse(
                     "faults",
                     "the suite has faults, on which a threshold or a gate depends: add --faults to inject them, or \
                  --no-faults to leave them out",
                 )
             }
-            _ if asked.is_external && has_faults => {
+            _ if options.is_external && has_faults => {
                 refuse("address", "faults need a cluster that the benchmark starts")
             }
             _ if !self.has_periods() && self.thresholds.iter().any(Threshold::needs_periods) => {
                 refuse("thresholds", "periods and `recovery` need faults or a spike")
             }
             (&[Pace::Rate(rate)], Some(spike))
-                if let Some(why) = spike.mistake(rate, self.duration) =>
+                if let Some(why) = spike.validation_error(rate, self.duration) =>
             {
                 refuse("spike", &why)
             }
@@ -173,26 +177,26 @@ impl Benchmark {
     }
 
     fn validate(&self, is_external: bool) -> Result<(), ValidationError> {
-        within("records", self.records, 1, u32::MAX)?;
-        within("connections", self.connections, 1, CONNECTIONS_MAX)?;
-        within("pipeline", self.pipeline, 1, PIPELINE_MAX)?;
-        within("warm-up", self.warm_up, Duration::ZERO, DURATION_MAX)?;
-        within("duration", self.duration, SHORTEST, DURATION_MAX)?;
-        within("timeout", self.timeout, SHORTEST, DURATION_MAX)?;
+        require_within("records", self.records, 1, u32::MAX)?;
+        require_within("connections", self.connections, 1, CONNECTIONS_MAX)?;
+        require_within("pipeline", self.pipeline, 1, PIPELINE_MAX)?;
+        require_within("warm-up", self.warm_up, Duration::ZERO, DURATION_MAX)?;
+        require_within("duration", self.duration, DURATION_MIN, DURATION_MAX)?;
+        require_within("timeout", self.timeout, DURATION_MIN, DURATION_MAX)?;
         if !is_external && self.suite.cluster.supports(Capability::Placement) {
             known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
-        let is_simple = matches!(self.protocol, BenchProtocol::Registers(_));
-        let lacks_cas = is_simple || matches!(self.protocol, BenchProtocol::Postgres);
+        let uses_registers = matches!(self.protocol, BenchProtocol::Registers(_));
+        let lacks_cas = uses_registers || matches!(self.protocol, BenchProtocol::Postgres);
         let (key, why) = if self.rates.is_empty() {
             ("rates", "names no rate")
-        } else if is_simple && self.pipeline > 1 {
+        } else if uses_registers && self.pipeline > 1 {
             ("pipeline", "the clients of this target send one request at a time")
-        } else if is_simple && self.mix.has(Kind::Scan) {
+        } else if uses_registers && self.mix.has(Kind::Scan) {
             ("mix", "the clients of this target cannot scan")
         } else if lacks_cas && self.mix.has(Kind::CompareAndSet) {
             ("mix", "`cas` needs the bundled store, Redis or etcd")
-        } else if is_simple && self.value_bytes != ValueBytes::default() {
+        } else if uses_registers && self.value_bytes != ValueBytes::default() {
             ("value-bytes", "the clients of this target write numbers")
         } else {
             return Ok(());
@@ -210,7 +214,7 @@ fn has_siblings(keyspace: &Keyspace) -> bool {
     keyspace.policy == Policy::Siblings
 }
 
-fn within<T: Copy + Ord + std::fmt::Debug>(
+fn require_within<T: Copy + Ord + std::fmt::Debug>(
     key: &str,
     value: T,
     least: T,

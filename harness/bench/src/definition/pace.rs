@@ -7,10 +7,10 @@ use plan::suite::HIGHEST_OPEN;
 use plan::words::parsed;
 use serde::{Deserialize, Deserializer};
 
-const HIGHEST: u32 = HIGHEST_OPEN as u32;
+const RATE_MAX: u32 = HIGHEST_OPEN as u32;
 /// The first rate of a ramp, and the lowest to which it falls if that is too high.
-const FIRST: u32 = 1000;
-const LOWEST: u32 = 30;
+const FIRST_RATE: u32 = 1000;
+const RAMP_RATE_MIN: u32 = 30;
 /// A ramp ends when it knows the highest rate to one part in so many.
 const PRECISION: u32 = 8;
 
@@ -46,9 +46,9 @@ impl Ramp {
         }
         let bounds = (self.highest_passed(), self.lowest_failed());
         let untried = match bounds {
-            (None, None) => Some(FIRST),
-            (Some(low), None) => (low < HIGHEST).then(|| HIGHEST.min(low * 2)),
-            (None, Some(high)) => Some(high / 2).filter(|rate| *rate >= LOWEST),
+            (None, None) => Some(FIRST_RATE),
+            (Some(low), None) => (low < RATE_MAX).then(|| RATE_MAX.min(low * 2)),
+            (None, Some(high)) => Some(high / 2).filter(|rate| *rate >= RAMP_RATE_MIN),
             (Some(low), Some(high)) => (high - low > high / PRECISION).then(|| low.midpoint(high)),
         };
         let is_single = |rate: &u32| self.by_rate[rate].passed + self.by_rate[rate].failed == 1;
@@ -87,9 +87,9 @@ impl FromStr for Pace {
         match (text.trim(), text.trim().parse()) {
             ("closed-loop", _) => Ok(Pace::ClosedLoop),
             ("ramp", _) => Ok(Pace::Ramp),
-            (_, Ok(rate @ 1..=HIGHEST)) => Ok(Pace::Rate(rate)),
+            (_, Ok(rate @ 1..=RATE_MAX)) => Ok(Pace::Rate(rate)),
             _ => Err(format!(
-                "a rate is 1 to {HIGHEST} operations per second, `closed-loop` or `ramp`"
+                "a rate is 1 to {RATE_MAX} operations per second, `closed-loop` or `ramp`"
             )),
         }
     }
@@ -114,9 +114,9 @@ mod tests {
                 steps += 1;
                 assert!(steps <= 16, "{capacity}: {ramp:?}");
             }
-            let near = capacity.min(HIGHEST) * 7 / 8..=capacity;
+            let near = capacity.min(RATE_MAX) * 7 / 8..=capacity;
             let is_found =
-                ramp.highest_passed().map_or(capacity <= LOWEST, |it| near.contains(&it));
+                ramp.highest_passed().map_or(capacity <= RAMP_RATE_MIN, |it| near.contains(&it));
             assert!(is_found, "{capacity}: {ramp:?}");
         }
     }

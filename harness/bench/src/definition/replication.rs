@@ -50,7 +50,7 @@ impl Replication {
         *keyspace = self.overriding(keyspace);
         let settings = keyspace.to_string();
         validate_cluster(suite)
-            .map_err(|mistake| anyhow!("cannot benchmark {settings}: {}", mistake.message))
+            .map_err(|error| anyhow!("cannot benchmark {settings}: {}", error.message))
     }
 
     fn overriding(&self, original: &Keyspace) -> Keyspace {

@@ -53,7 +53,7 @@ impl Spike {
     }
 
     /// Returns the rate over a whole step, which has the rate `base` otherwise.
-    pub(crate) fn over(&self, base: u32, warm_up: Duration) -> Rate {
+    pub(crate) fn rate_schedule(&self, base: u32, warm_up: Duration) -> Rate {
         const STEP: Duration = Duration::from_nanos(1);
         let Range { start, end } = self.span();
         let points =
@@ -62,7 +62,7 @@ impl Spike {
     }
 
     /// Returns why it does not fit a step with this rate and duration.
-    pub(super) fn mistake(&self, base: u32, duration: Duration) -> Option<String> {
+    pub(super) fn validation_error(&self, base: u32, duration: Duration) -> Option<String> {
         if self.rate <= base || f64::from(self.rate) > HIGHEST_OPEN {
             return Some(format!(
                 "its `rate` must be above the step's {base}/s, and at most {HIGHEST_OPEN}/s"

@@ -34,7 +34,7 @@ enum Limit {
 }
 
 /// Whether a limit is met, or why that is not known, and what was measured.
-type Outcome = (Result<bool, Reason>, String);
+type LimitResult = (Result<bool, Reason>, String);
 
 /// Splits a name such as `during.p99` into its period and its figure.
 pub(crate) fn split_period(name: &str) -> (Option<Period>, &str) {
@@ -152,7 +152,7 @@ impl Threshold {
     }
 
     fn may_be_missed_by_generator(self, recording: &Recording, step: &Step) -> bool {
-        let is_missed = |outcome: Outcome| outcome.0 == Ok(false);
+        let is_missed = |outcome: LimitResult| outcome.0 == Ok(false);
         let is_busy = step.is_generator_busy();
         let mut sample = recording.undelayed_sample(self.period);
         match self.limit {
@@ -178,7 +178,7 @@ impl Threshold {
     }
 }
 
-fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> Outcome {
+fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> LimitResult {
     let (due, needed) = (sample.due(), percentile.samples_needed());
     // So many slow operations that even the fewest samples needed would miss the limit decide it, too.
     let enough = due.max(needed);
@@ -187,8 +187,8 @@ fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> Outcome 
     let is_met = rank == 0 || value.is_some_and(|value| value <= limit);
     let value = match value {
         _ if is_met && due < needed => {
-            let lack = format!("{percentile} needs {needed} operations, and there were {due}");
-            return (Err(Reason::TooFewOperations), lack);
+            let detail = format!("{percentile} needs {needed} operations, and there were {due}");
+            return (Err(Reason::TooFewOperations), detail);
         }
         Some(value) if due < needed => format!("at least {value:?}"),
         Some(value) => format!("{value:?}"),
@@ -197,7 +197,7 @@ fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> Outcome 
     (Ok(is_met), format!("{percentile} is {value}; the limit is {limit:?}"))
 }
 
-fn errors(sample: &Sample, limit: f64) -> Outcome {
+fn errors(sample: &Sample, limit: f64) -> LimitResult {
     let (unsuccessful, due) = (sample.unsuccessful, sample.due());
     let is_met = (due > 0).then_some(unsuccessful as f64 * 100.0 <= limit * due as f64);
     let measured =
@@ -205,7 +205,7 @@ fn errors(sample: &Sample, limit: f64) -> Outcome {
     (is_met.ok_or(Reason::TooFewOperations), measured)
 }
 
-fn throughput(rate: Option<f64>, least: u32) -> Outcome {
+fn throughput(rate: Option<f64>, least: u32) -> LimitResult {
     let Some(rate) = rate else {
         let detail = "the period is empty, so it has no throughput";
         return (Err(Reason::TooFewOperations), detail.to_owned());
@@ -215,7 +215,7 @@ fn throughput(rate: Option<f64>, least: u32) -> Outcome {
 }
 
 /// Returns the outcome for the disturbance with the worst recovery.
-fn recovery(disturbances: &[Disturbance], limit: Duration) -> Outcome {
+fn recovery(disturbances: &[Disturbance], limit: Duration) -> LimitResult {
     let is_met = |it: &Disturbance| match it.recovery_ms {
         Some(ms) if Duration::from_millis(ms) > limit => Some(false),
         _ => it.recovered.then_some(true),

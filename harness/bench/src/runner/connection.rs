@@ -94,19 +94,19 @@ impl Connection {
     pub(super) fn visit(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl OperationSource,
+        source: &mut impl OperationSource,
         records: &mut Records,
         now: &mut Instant,
     ) -> bool {
-        self.receive(context, demand, records, now);
-        if self.has_idled(*now) && demand.next_due().is_some_and(|due| due <= *now) {
+        self.receive(context, source, records, now);
+        if self.has_idled(*now) && source.next_due().is_some_and(|due| due <= *now) {
             self.replace_if_closed(context, *now);
         }
         self.reconnect(context, *now);
         let State::Open(pipeline) = &mut self.state else { return false };
         let room = self.free.len();
         while let Some(&(ticket, since)) = self.free.last()
-            && let Some(flight) = demand.take(self.node, *now, since)
+            && let Some(flight) = source.take(self.node, *now, since)
         {
             pipeline.send(ticket, flight.operation.request, records);
             self.slots[ticket] = Some(flight);
@@ -115,7 +115,7 @@ impl Connection {
         let left = self.free.len();
         if left < room {
             // This poll sends the requests. If it also frees a slot, that needs another turn.
-            self.receive(context, demand, records, now);
+            self.receive(context, source, records, now);
             if self.free.len() > left {
                 context.waker().wake_by_ref();
             }
@@ -127,7 +127,7 @@ impl Connection {
     fn receive(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl OperationSource,
+        source: &mut impl OperationSource,
         records: &mut Records,
         now: &mut Instant,
     ) {
@@ -138,7 +138,7 @@ impl Connection {
             *now = Instant::now();
             let (ticket, response) = match polled {
                 Ok(answer) => answer,
-                Err(error) => return self.close(demand, &error.to_string(), *now),
+                Err(error) => return self.close(source, &error.to_string(), *now),
             };
             let flight = self.slots[ticket].take().expect("a response has the ticket of a request");
             if let Some(operation) = flight.operation.rest().filter(|_| response == Response::Done)
@@ -147,7 +147,7 @@ impl Connection {
                 self.slots[ticket] = Some(InFlight { operation, ..flight });
             } else {
                 self.free.push((ticket, *now));
-                demand.complete(flight, response, *now);
+                source.complete(flight, response, *now);
             }
         }
     }
@@ -156,17 +156,17 @@ impl Connection {
     pub(super) fn tick(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl OperationSource,
+        source: &mut impl OperationSource,
         now: Instant,
     ) {
         if self.slots.iter().flatten().any(|flight| now - flight.sent > self.timeout) {
-            self.close(demand, &format!("no reply within {:?}", self.timeout), now);
+            self.close(source, &format!("no reply within {:?}", self.timeout), now);
         } else if self.has_idled(now) {
             self.replace_if_closed(context, now);
         }
         self.reconnect(context, now);
         if matches!(self.state, State::Connecting { since, .. } if now - since > UNREACHABLE_MIN) {
-            demand.note_unreachable(self.node, now);
+            source.note_unreachable(self.node, now);
         }
     }
 
@@ -185,11 +185,11 @@ impl Connection {
     }
 
     /// Fails all operations in flight, and begins to connect again.
-    fn close(&mut self, demand: &mut impl OperationSource, why: &str, now: Instant) {
+    fn close(&mut self, source: &mut impl OperationSource, why: &str, now: Instant) {
         for (ticket, slot) in self.slots.iter_mut().enumerate() {
             let Some(flight) = slot.take() else { continue };
             self.free.push((ticket, now));
-            demand.abandon(flight, why, now);
+            source.abandon(flight, why, now);
         }
         self.connect_after(RECONNECT_PAUSE, now);
     }

@@ -62,7 +62,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     let is_limited = |period| limits_errors(benchmark, period);
     let must_recover = benchmark.thresholds.iter().any(Threshold::limits_recovery);
     let missing = recording.troubles.missing;
-    let what = if timeline.fails_before() && !is_limited(Period::Before) {
+    let detail = if timeline.fails_before() && !is_limited(Period::Before) {
         "over 1% of the operations failed or were shed before the first fault or spike".to_owned()
     } else if timeline.fails_at_end() && !is_limited(Period::After) && !must_recover {
         "over 1% of the operations still failed or were shed at the end, after the last fault"
@@ -74,7 +74,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     };
     let error =
         recording.troubles.first_error.as_ref().map(|it| format!(" (the first error: {it})"));
-    Some(Reason::FailedOperations.because(what + &error.unwrap_or_default()))
+    Some(Reason::FailedOperations.because(detail + &error.unwrap_or_default()))
 }
 
 /// Reports a kind of operation that always failed or mismatched, however rare it is in the mix.
@@ -103,8 +103,8 @@ fn missing_load(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Op
     let growth = recording.lag().filter(|_| {
         step.saturated && !benchmark.thresholds.iter().any(Threshold::limits_throughput)
     })?;
-    let is_own = step.is_generator_busy() || recording.generator_delay >= growth;
-    let reason = if is_own { Reason::LateGenerator } else { Reason::RateNotReached };
+    let is_generator_limit = step.is_generator_busy() || recording.generator_delay >= growth;
+    let reason = if is_generator_limit { Reason::LateGenerator } else { Reason::RateNotReached };
     Some(reason.because(format!(
         "the rate was not reached, and the wait of operations grew by {growth:.1?}"
     )))

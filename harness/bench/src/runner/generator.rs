@@ -70,33 +70,33 @@ impl Generator {
         shares.collect()
     }
 
-    /// Carries out operations until `demand` is over and none is in flight.
-    pub(super) async fn drive(&mut self, demand: &mut impl OperationSource) -> io::Result<()> {
+    /// Carries out operations until `source` is over and none is in flight.
+    pub(super) async fn drive(&mut self, source: &mut impl OperationSource) -> io::Result<()> {
         // Tokio's budget would end each turn after some connections, and starve the others.
-        tokio::task::coop::unconstrained(poll_fn(|context| self.turn(context, demand))).await
+        tokio::task::coop::unconstrained(poll_fn(|context| self.turn(context, source))).await
     }
 
     fn turn(
         &mut self,
         context: &mut Context<'_>,
-        demand: &mut impl OperationSource,
+        source: &mut impl OperationSource,
     ) -> Poll<io::Result<()>> {
         let mut now = Instant::now();
         let (first, count) = (self.first, self.connections.len());
         for at in (first..count).chain(0..first) {
-            if self.connections[at].visit(context, demand, &mut self.records, &mut now) {
+            if self.connections[at].visit(context, source, &mut self.records, &mut now) {
                 self.first = (at + 1) % count;
             }
         }
         if now >= self.next_tick {
             self.next_tick = now + TICK;
-            self.connections.iter_mut().for_each(|it| it.tick(context, demand, now));
-            demand.tick(now);
+            self.connections.iter_mut().for_each(|it| it.tick(context, source, now));
+            source.tick(now);
         }
-        if demand.is_over(now) && self.connections.iter().all(Connection::is_idle) {
+        if source.is_over(now) && self.connections.iter().all(Connection::is_idle) {
             return Poll::Ready(Ok(()));
         }
-        let due = demand.next_due().filter(|_| self.connections.iter().any(Connection::has_room));
+        let due = source.next_due().filter(|_| self.connections.iter().any(Connection::has_room));
         let wake_at = due.map_or(self.next_tick, |it| it.min(self.next_tick));
         ready!(self.timer.poll_until(context, wake_at))?;
         // Returning lets the runtime see which sockets have become ready.

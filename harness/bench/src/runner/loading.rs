@@ -9,12 +9,12 @@ use workloads::bench::{Operations, Response};
 use super::connection::{InFlight, OperationSource};
 
 /// Loading is given up after so many timeouts without a stored record.
-const TIMEOUTS: u32 = 3;
+const TIMEOUTS_MAX: u32 = 3;
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
 pub(super) struct Loading<'o> {
     operations: &'o mut Operations,
-    patience: Duration,
+    progress_timeout: Duration,
     last_stored: Instant,
     last_error: String,
     report: fn(&str),
@@ -27,9 +27,17 @@ impl Loading<'_> {
         timeout: Duration,
         report: fn(&str),
     ) -> Loading<'_> {
-        let (now, patience) = (Instant::now(), timeout.max(Duration::from_secs(1)) * TIMEOUTS);
+        let (now, progress_timeout) =
+            (Instant::now(), timeout.max(Duration::from_secs(1)) * TIMEOUTS_MAX);
         let last_error = "no connection".to_owned();
-        Loading { operations, patience, last_stored: now, last_error, report, next_report: now }
+        Loading {
+            operations,
+            progress_timeout,
+            last_stored: now,
+            last_error,
+            report,
+            next_report: now,
+        }
     }
 
     /// Returns an error unless all records are stored.
@@ -73,6 +81,6 @@ impl OperationSource for Loading<'_> {
     }
 
     fn is_over(&self, now: Instant) -> bool {
-        self.operations.unloaded() == 0 || now - self.last_stored > self.patience
+        self.operations.unloaded() == 0 || now - self.last_stored > self.progress_timeout
     }
 }

@@ -144,20 +144,20 @@ impl BenchSession {
             ensure!(has_started, "the benchmark was interrupted");
             load.faults = Some(events);
         }
-        let (mut judged, mut generator_limit) = (Vec::new(), None);
+        let (mut steps, mut generator_limit) = (Vec::new(), None);
         for pace in &self.benchmark.rates {
-            judged.push(match pace {
+            steps.push(match pace {
                 Pace::Rate(rate) => self.step(&mut load, Some(*rate)).await?,
                 Pace::ClosedLoop => self.step(&mut load, None).await?,
                 Pace::Ramp => {
-                    let (highest, beyond) = self.ramp(&mut load).await?;
-                    let beyond = beyond.filter(|it| self.is_limited_by_generator(it));
-                    generator_limit = beyond.and_then(|it| it.asked_per_second);
+                    let (highest, next_higher) = self.ramp(&mut load).await?;
+                    let next_higher = next_higher.filter(|it| self.is_limited_by_generator(it));
+                    generator_limit = next_higher.and_then(|it| it.asked_per_second);
                     highest
                 }
             });
         }
-        Ok(self.conclude(&judged, generator_limit))
+        Ok(self.conclude(&steps, generator_limit))
     }
 
     /// Connects to the servers, and writes the records.

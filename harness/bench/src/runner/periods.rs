@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::BenchSession;
 use super::faults::FaultEvent;
-use super::step::processor_time;
+use super::step::thread_cpu_time;
 use crate::definition::Spike;
 
 pub(super) struct Periods {
@@ -76,14 +76,14 @@ impl Periods {
             let name = format!("spike to {}/s", spike.rate);
             (self.report)(&format!("        {name}"));
             self.timeline.begin(Timeline::SPIKE, name, spike.span().start);
-            self.spike = SpikeState::Active(spike, processor_time());
+            self.spike = SpikeState::Active(spike, thread_cpu_time());
         }
         if let SpikeState::Active(spike, at_begin) = self.spike
             && now >= self.start + spike.span().end
         {
             let span = spike.span();
             self.timeline.end(Timeline::SPIKE, span.end);
-            let busy = processor_time().saturating_sub(at_begin);
+            let busy = thread_cpu_time().saturating_sub(at_begin);
             self.spike =
                 SpikeState::Over(busy.div_duration_f64(span.end.saturating_sub(span.start)));
         }

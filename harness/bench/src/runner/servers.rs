@@ -107,12 +107,12 @@ impl Server {
 impl Primary {
     /// Returns the first node to answer that it is no replica.
     async fn search(&self) -> Option<SocketAddr> {
-        let questions = self.candidates.iter().map(|&address| {
+        let probes = self.candidates.iter().map(|&address| {
             let is_replica = self.protocol.is_replica(address);
             is_replica
                 .map(move |it| matches!(it, Ok(false)).then_some(address).ok_or(()))
                 .boxed_local()
         });
-        select_ok(questions).await.ok().map(|(address, _)| address)
+        select_ok(probes).await.ok().map(|(address, _)| address)
     }
 }

@@ -44,7 +44,7 @@ pub(super) struct Measurement<'s> {
     /// The times of an open loop, and when its next operation is due.
     schedule: Option<(ArrivalTimes, Instant)>,
     interval: Duration,
-    processor_at_start: Duration,
+    cpu_time_at_start: Duration,
     next_report: Instant,
     recording: Recording,
     pub(super) stalls: Stalls,
@@ -74,8 +74,9 @@ impl<'s> Measurement<'s> {
         let (kinds, intervals) = (Kind::names(), intervals.collect());
         let random =
             (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
-        let over_time =
-            |rate: u32| spike.map_or(Rate::Constant(rate.into()), |it| it.over(rate, warm_up));
+        let over_time = |rate: u32| {
+            spike.map_or(Rate::Constant(rate.into()), |it| it.rate_schedule(rate, warm_up))
+        };
         let start = Instant::now();
         let measured = start + warm_up..start + warm_up + duration;
         let with_periods = rate.filter(|_| session.benchmark.has_periods());
@@ -87,7 +88,7 @@ impl<'s> Measurement<'s> {
             schedule: rate
                 .map(|it| (ArrivalTimes { rate: over_time(it), part: 1.0, random }, start)),
             interval,
-            processor_at_start: processor_time(),
+            cpu_time_at_start: thread_cpu_time(),
             next_report: start + REPORT_EVERY,
             stalls: Stalls::new(start),
             last_answers: vec![(start + warm_up, 0); nodes.len()],
@@ -111,7 +112,7 @@ impl<'s> Measurement<'s> {
 
     /// Notes how busy the generator was, when the last operation has ended.
     pub(super) fn stop(&mut self) {
-        let busy = processor_time().saturating_sub(self.processor_at_start);
+        let busy = thread_cpu_time().saturating_sub(self.cpu_time_at_start);
         let in_spike = self.periods.as_ref().map_or(0.0, Periods::generator_busy);
         self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(in_spike);
     }
@@ -178,7 +179,7 @@ impl<'s> Measurement<'s> {
     }
 
     /// Takes the next time of an open loop, if it is at least `overdue` ago.
-    fn pop(&mut self, now: Instant, overdue: Duration) -> Option<Instant> {
+    fn pop_due(&mut self, now: Instant, overdue: Duration) -> Option<Instant> {
         let due = self.next_due().filter(|due| *due + overdue <= now)?;
         let (times, next) = self.schedule.as_mut()?;
         *next = self.start + times.after(due - self.start);
@@ -186,7 +187,7 @@ impl<'s> Measurement<'s> {
     }
 
     fn shed(&mut self, now: Instant) {
-        while let Some(due) = self.pop(now, self.session.benchmark.timeout) {
+        while let Some(due) = self.pop_due(now, self.session.benchmark.timeout) {
             if let Some(interval) = self.interval_of(due) {
                 self.add_to_period(due, Outcome::Unsuccessful, now);
                 self.recording.troubles.shed += 1;
@@ -200,7 +201,7 @@ impl OperationSource for Measurement<'_> {
     fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight> {
         let due = if self.schedule.is_some() {
             self.shed(now);
-            self.pop(now, Duration::ZERO)?
+            self.pop_due(now, Duration::ZERO)?
         } else {
             (now < self.measured.end).then_some(now)?
         };
@@ -292,6 +293,6 @@ impl OperationSource for Measurement<'_> {
 }
 
 /// Returns how long this thread has used a processor.
-pub(super) fn processor_time() -> Duration {
+pub(super) fn thread_cpu_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

@@ -10,7 +10,7 @@ use results::UPGRADE_HELP;
 use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::Failure;
-use sweep::matrix::{EMBEDDED, complaints, render, run_cells};
+use sweep::matrix::{EMBEDDED, describe_mismatches, render, run_cells};
 use sweep::{Cell, CellTally, Grid, Table};
 
 use crate::options::execution::conclude;
@@ -54,14 +54,14 @@ pub(crate) struct MatrixArguments {
 pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
     if arguments.print {
         let (matrix, numbers) = select(arguments)?;
-        return print(numbers.iter().map(|&number| &matrix.cells[number]));
+        return print_suites(numbers.iter().map(|&number| &matrix.cells[number]));
     }
     arguments.search.result.report("matrix", |reporter| test_cells(arguments, reporter))
 }
 
 /// Returns the table, and the numbers of the selected cells.
 fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
-    let matrix = read(arguments).map_err(Failure::usage)?;
+    let matrix = read_table(arguments).map_err(Failure::usage)?;
     let MatrixArguments { row: rows, column: columns, .. } = arguments;
     require_known(rows, &matrix.configurations, "row")?;
     require_known(columns, &matrix.faults, "column")?;
@@ -80,13 +80,13 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
             "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
         )));
     }
-    let begun = Instant::now();
+    let started = Instant::now();
     let search = arguments.search.start(reporter)?;
     let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
     for tally in tallies.values() {
         let cell = tally.cell;
         reporter.add(Run {
-            message: complaints(tally).join("\n"),
+            message: describe_mismatches(tally).join("\n"),
             duration_ms: tally.took.as_millis() as u64,
             directory: Some(search.runs.join(&cell.suite.suite)).filter(|it| it.exists()),
             ..reporter.case(&name, &cell.title(), tally.agreement())
@@ -104,12 +104,12 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     };
     let runs: u64 = tallies.values().map(CellTally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
-    let (cells, took) = (tallies.len(), begun.elapsed());
+    let (cells, took) = (tallies.len(), started.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));
     conclude(verdict, result)
 }
 
-fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
+fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     let Some(file) = &arguments.file else {
         return Table::parse("matrix.yaml", EMBEDDED)?.compose_predicted();
     };
@@ -131,7 +131,7 @@ fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Resu
 }
 
 /// Prints the suites of `cells` as separate YAML documents.
-fn print<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
+fn print_suites<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
     for (number, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);
         let text = text.context("failed to write a suite").map_err(Failure::harness)?;

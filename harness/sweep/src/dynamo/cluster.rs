@@ -38,13 +38,14 @@ impl DynamoTable {
         mut values: VariableValues,
     ) -> Result<SweepCluster> {
         let total: u8 = self.datacentres.iter().sum();
-        let asked = self.n.or((total > 0).then_some(total));
+        let requested = self.n.or((total > 0).then_some(total));
         let own = subject.variables()?.remove("n");
-        values.extend(asked.filter(|_| own.is_some()).map(|it| ("n".to_owned(), it.to_string())));
+        values
+            .extend(requested.filter(|_| own.is_some()).map(|it| ("n".to_owned(), it.to_string())));
         let mut suite = subject.parse(&values)?;
         let has_keyspaces = suite.cluster.supports(Capability::Placement);
         let own = own.and_then(|it| it.parse().ok());
-        let n = asked.or(own).or((!subject.is_suite).then_some(REPLICAS));
+        let n = requested.or(own).or((!subject.is_suite).then_some(REPLICAS));
         self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
@@ -95,8 +96,8 @@ impl DynamoTable {
 
     fn impair_links(&self, suite: &mut Suite) -> Result<()> {
         let cluster = &mut suite.cluster;
-        let usual = Impairment { delay: DELAY, tail: DELAY, ..Impairment::default() };
-        let lan = cluster.lan.get_or_insert(usual);
+        let default_lan = Impairment { delay: DELAY, tail: DELAY, ..Impairment::default() };
+        let lan = cluster.lan.get_or_insert(default_lan);
         lan.delay = self.delay.unwrap_or(lan.delay);
         lan.tail = self.tail.unwrap_or(lan.tail);
         lan.tail_shape = self.tail_shape.or(lan.tail_shape);
@@ -123,21 +124,21 @@ impl DynamoTable {
     }
 }
 
-/// Gives each key of another target `asked` replicas, and returns how many it has.
-fn set_replicas(suite: &mut Suite, asked: Option<usize>) -> Result<usize> {
+/// Gives each key of another target `requested` replicas, and returns how many it has.
+fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
     let own = suite.cluster.own_target();
     let base = own.like.as_deref().and_then(registry::built_in).map(ReadyMadeTarget::description);
     let templates = serde_json::to_string(&own.over(base.unwrap_or_default()))?;
     let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
-    if asked.is_some() && reference.is_match(&templates) {
-        let target = Description { replicas: asked, ..own };
+    if requested.is_some() && reference.is_match(&templates) {
+        let target = Description { replicas: requested, ..own };
         suite.cluster.target = Some(TargetSpec::Described(Box::new(target)));
     }
     let replicas = suite.cluster.target().replica_count(suite, "");
-    match asked {
-        Some(asked) if asked > suite.cluster.nodes => Ok(asked),
-        Some(asked) if asked != replicas => bail!(
-            "N is to be {asked}, but the target holds each key on {replicas} nodes. Pass `{{{{replicas}}}}` \
+    match requested {
+        Some(requested) if requested > suite.cluster.nodes => Ok(requested),
+        Some(requested) if requested != replicas => bail!(
+            "N is to be {requested}, but the target holds each key on {replicas} nodes. Pass `{{{{replicas}}}}` \
              to the servers, or use the variable `n` for them and as the target's `replicas`"
         ),
         _ => Ok(replicas),

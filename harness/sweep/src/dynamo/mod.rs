@@ -35,11 +35,11 @@ const RATE_OF_TARGETS: u32 = 16;
 const TOTAL_RATE_OF_TARGETS_MAX: u32 = 144;
 /// The store hedges a read after a hundredth of its timeout.
 const HEDGE_SHARE: u32 = 100;
-const LASTING: Duration = Duration::from_millis(3500);
+const FAULT_DURATION: Duration = Duration::from_millis(3500);
 /// How long a fault of another target goes on by default after its failure detection, and at least.
 const AFTER_DETECTION: Duration = Duration::from_secs(15);
 const AFTER_DETECTION_MIN: Duration = Duration::from_secs(1);
-const LASTING_MAX: Duration = Duration::from_mins(5);
+const FAULT_DURATION_MAX: Duration = Duration::from_mins(5);
 
 /// The options of the table.
 #[derive(Debug, Args)]
@@ -135,7 +135,7 @@ impl Experiments<'_> {
         let DynamoTable { r, w, fault, quorum, .. } = self.options;
         let n = self.cluster.n();
         for (name, levels) in [("--r", r), ("--w", w)] {
-            for level in self.selected(levels) {
+            for level in self.selected_levels(levels) {
                 ensure!(level.of(n.into()).is_some(), "{name} is at most N, which is {n}");
                 let refusal = self.quorums.refuse(level, n.into());
                 if let Some(why) = refusal.filter(|_| !self.has_keyspaces()) {
@@ -154,8 +154,8 @@ impl Experiments<'_> {
         let detection = self.quorums.failure_detection.filter(|_| !self.is_lightweight());
         let least = detection.unwrap_or_default() + AFTER_DETECTION_MIN;
         ensure!(
-            (least..=LASTING_MAX).contains(&self.lasting()),
-            "--lasting must outlast the target's failure detection: from {least:?} to {LASTING_MAX:?}"
+            (least..=FAULT_DURATION_MAX).contains(&self.fault_duration()),
+            "--lasting must outlast the target's failure detection: from {least:?} to {FAULT_DURATION_MAX:?}"
         );
         Ok(())
     }
@@ -193,20 +193,25 @@ impl Experiments<'_> {
 
     /// Returns the operations per second of each configuration.
     fn rate(&self) -> u32 {
-        let count = self.selected(&self.options.r).len() * self.selected(&self.options.w).len();
+        let count = self.selected_levels(&self.options.r).len()
+            * self.selected_levels(&self.options.w).len();
         let usual = if self.is_lightweight() { RATE } else { RATE_OF_TARGETS };
         let total = self.quorums.rate.unwrap_or(TOTAL_RATE_OF_TARGETS_MAX);
         self.options.rate.unwrap_or(usual.min(total / count.max(1) as u32).max(2))
     }
 
-    fn lasting(&self) -> Duration {
+    fn fault_duration(&self) -> Duration {
         // A lower rate needs longer for as many samples.
         let seconds =
             (AFTER_DETECTION.as_secs() * u64::from(RATE_OF_TARGETS)) / u64::from(self.rate());
         let after_detection = AFTER_DETECTION.max(Duration::from_secs(seconds));
         let of_target =
             self.quorums.failure_detection.unwrap_or_default().saturating_add(after_detection);
-        self.options.lasting.unwrap_or(if self.is_lightweight() { LASTING } else { of_target })
+        self.options.lasting.unwrap_or(if self.is_lightweight() {
+            FAULT_DURATION
+        } else {
+            of_target
+        })
     }
 
     /// Returns the timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
@@ -216,10 +221,10 @@ impl Experiments<'_> {
         lan * delays + self.cluster.wan_delay().unwrap_or_default() * 4
     }
 
-    /// Returns the levels that were `asked` for, or else the usual ones that the target has.
-    fn selected(&self, asked: &[Level]) -> Vec<Level> {
-        if !asked.is_empty() {
-            return asked.iter().copied().sorted().dedup().collect();
+    /// Returns the levels that were `requested` for, or else the usual ones that the target has.
+    fn selected_levels(&self, requested: &[Level]) -> Vec<Level> {
+        if !requested.is_empty() {
+            return requested.iter().copied().sorted().dedup().collect();
         }
         let n = usize::from(self.cluster.n());
         let has = |level: &Level| self.quorums.refuse(*level, n).is_none();
@@ -240,7 +245,8 @@ impl Experiments<'_> {
     }
 
     fn keyspaces(&self, setup: &Setup) -> Vec<Keyspace> {
-        let levels = iproduct!(self.selected(&self.options.r), self.selected(&self.options.w));
+        let levels =
+            iproduct!(self.selected_levels(&self.options.r), self.selected_levels(&self.options.w));
         let levels = levels.map(<[Level; 2]>::from).collect_vec();
         let rate = self.rate();
         let probe = |levels| self.keyspace(Experiment::Freshness, levels, false, rate);
@@ -248,7 +254,7 @@ impl Experiments<'_> {
         // The model needs the service times of R=W=1.
         let has_model =
             setup.datacentres.is_empty() && keyspaces.iter().any(|it| !setup.overlaps(*it));
-        let one = self.selected(&[]).into_iter().find(|it| it.of(setup.n.into()) == Some(1));
+        let one = self.selected_levels(&[]).into_iter().find(|it| it.of(setup.n.into()) == Some(1));
         if has_model && keyspaces.iter().all(|it| [it.r, it.w] != [1, 1]) {
             keyspaces.splice(..0, one.map(|it| probe([it; 2])));
         }

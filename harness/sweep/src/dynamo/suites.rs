@@ -57,7 +57,7 @@ impl Experiments<'_> {
             for (name, column) in self.columns(first, setup)? {
                 let fault = column.ready_made.expect("the column is ready-made");
                 let about = column.about.clone();
-                let mut suite = self.complete(suite.clone(), &row, column, setup)?;
+                let mut suite = self.build_suite(suite.clone(), &row, column, setup)?;
                 suite.suite = grid.next_name(&row.name, &name);
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
@@ -113,9 +113,9 @@ impl Experiments<'_> {
     fn columns(&self, keyspace: Keyspace, setup: &Setup) -> Result<Vec<(String, Column)>> {
         let factor = if self.is_lightweight() { PROBING_FACTOR } else { PROBING_FACTOR_OF_TARGETS };
         let (kinds, lasting) = match keyspace.experiment {
-            Experiment::Freshness => (vec![Fault::None], self.lasting() * factor),
-            Experiment::Availability => (self.options.fault.clone(), self.lasting()),
-            _ => (self.options.fault[..1].to_vec(), self.lasting()),
+            Experiment::Freshness => (vec![Fault::None], self.fault_duration() * factor),
+            Experiment::Availability => (self.options.fault.clone(), self.fault_duration()),
+            _ => (self.options.fault[..1].to_vec(), self.fault_duration()),
         };
         let faults = Faults { kinds, lasting: Some(lasting) };
         let mut columns = Vec::new();
@@ -152,7 +152,7 @@ impl Experiments<'_> {
     }
 
     /// Replaces the workloads, phases and faults of `suite`.
-    fn complete(
+    fn build_suite(
         &self,
         mut suite: Suite,
         row: &Row,

@@ -12,7 +12,7 @@ use batch::RunOutcome;
 use batch::seed_search::{NextRun, SearchProgress, SeedSearch};
 use checker::Verdict;
 
-pub use self::text::{complaints, render};
+pub use self::text::{describe_mismatches, render};
 use super::prediction::Prediction;
 use super::{CellTally, Grid};
 

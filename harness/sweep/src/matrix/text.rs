@@ -27,8 +27,8 @@ pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
             lines.push([row[0].1.configuration.clone()].into_iter().chain(cells).collect());
         }
     }
-    let complaints = tallies.values().flat_map(complaints).join("\n");
-    let text = format!("{}\n{LEGEND}\n\n{complaints}", results::align_columns("", &lines, 0..0));
+    let mismatches = tallies.values().flat_map(describe_mismatches).join("\n");
+    let text = format!("{}\n{LEGEND}\n\n{mismatches}", results::align_columns("", &lines, 0..0));
     text.trim_end().to_owned()
 }
 
@@ -52,8 +52,8 @@ fn mark(tally: &CellTally<'_>, prediction: &Prediction) -> String {
 }
 
 /// Returns a sentence for each prediction that was not confirmed.
-pub fn complaints(tally: &CellTally<'_>) -> Vec<String> {
-    let complain = |prediction: &Prediction| {
+pub fn describe_mismatches(tally: &CellTally<'_>) -> Vec<String> {
+    let describe = |prediction: &Prediction| {
         let result = match (tally.agreement_with(prediction), &prediction.expected) {
             (Verdict::Valid, _) => return None,
             (Verdict::Unknown, _) => "unknown in every run".to_owned(),
@@ -70,7 +70,7 @@ pub fn complaints(tally: &CellTally<'_>) -> Vec<String> {
         };
         Some(format!("{DISAGREES} {}: {property} was {result}", tally.cell.title()))
     };
-    tally.cell.predictions.iter().filter_map(complain).collect()
+    tally.cell.predictions.iter().filter_map(describe).collect()
 }
 
 fn first_violation(tally: &CellTally<'_>, prediction: &Prediction) -> Option<String> {

@@ -18,7 +18,7 @@ use results::bench::{Check, Gate, GateMetric, Step};
 use self::tolerance::Metric;
 pub use self::tolerance::{ROUNDS_MAX, Tolerance};
 use super::figure::DelayAccounting;
-use super::{BenchRound, CHANCE, Ratio, conditions};
+use super::{ALPHA, BenchRound, Ratio, conditions};
 use crate::runner::BenchChecks;
 
 /// The rounds of both sides.
@@ -49,7 +49,7 @@ impl GateRounds<'_> {
         let is_compared = !self.baseline.is_empty()
             && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
         let limits = self.limits(tolerances);
-        let confidence = 1.0 - CHANCE / limits.len() as f64;
+        let confidence = 1.0 - ALPHA / limits.len() as f64;
         let measure = |limit: &Limit| self.figures(*limit, confidence, DelayAccounting::Included);
         let mut metrics = limits.iter().map(measure).collect_vec();
         if is_compared {

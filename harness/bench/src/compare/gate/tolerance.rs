@@ -112,11 +112,11 @@ impl Metric {
         rounds: usize,
         confidence: f64,
     ) -> Option<usize> {
-        let reach =
+        let half_width =
             |rounds: usize| quantile(rounds as f64 - 1.0, confidence) / (rounds as f64).sqrt();
-        let spread = (ratio.high / ratio.value).ln() / reach(rounds);
+        let spread = (ratio.high / ratio.value).ln() / half_width(rounds);
         let margin = (ratio.value / self.limit(percent)).ln().abs();
-        (rounds + 1..=ROUNDS_MAX).find(|it| spread * reach(*it) * POWER <= margin)
+        (rounds + 1..=ROUNDS_MAX).find(|it| spread * half_width(*it) * POWER <= margin)
     }
 }
 

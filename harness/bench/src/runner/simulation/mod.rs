@@ -64,9 +64,9 @@ impl Simulation<'_> {
         self.start + MS * self.now_ms
     }
 
-    fn drive(&mut self, demand: &mut dyn OperationSource) {
+    fn drive(&mut self, source: &mut dyn OperationSource) {
         let mut connections: [Option<(InFlight, u32)>; CONNECTIONS] = [None; CONNECTIONS];
-        while !demand.is_over(self.now()) || connections.iter().any(Option::is_some) {
+        while !source.is_over(self.now()) || connections.iter().any(Option::is_some) {
             let Conditions { reply_time, fails, is_stopped, .. } = self.conditions;
             while is_stopped(self.now_ms) {
                 self.now_ms += 1;
@@ -82,18 +82,18 @@ impl Simulation<'_> {
                     } else {
                         Response::Done
                     };
-                    demand.complete(flight, response, now);
+                    source.complete(flight, response, now);
                 } else if let Some((flight, _)) =
                     connection.take_if(|it| now - it.0.sent > self.timeout)
                 {
-                    demand.abandon(flight, "no reply", now);
+                    source.abandon(flight, "no reply", now);
                 }
                 if connection.is_none() {
-                    let flight = demand.take(index % NODES, now, now);
+                    let flight = source.take(index % NODES, now, now);
                     *connection = flight.map(|it| (it, reply_time(it, self.now_ms)));
                 }
             }
-            demand.tick(now);
+            source.tick(now);
             self.now_ms += 1;
         }
     }
