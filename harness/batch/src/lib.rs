@@ -1,4 +1,6 @@
-//! The commands that make many runs. Each chooses plans and aggregates outcomes; [`executor`] runs them.
+//! Executes many runs, each in a process of its own, and records their results.
+//!
+//! [`executor`] serves every command that makes several runs. [`runs`] has batches, shards and their merged reports.
 
 pub mod executor;
 pub mod luck;
@@ -34,6 +36,7 @@ pub fn write_text(text: &str, path: &Path) -> Result<()> {
     write().with_context(|| format!("failed to write {}", path.display()))
 }
 
+/// Reads and validates the plan file at `path`.
 pub fn read_plan(path: &Path) -> Result<Plan> {
     let name = path.display().to_string();
     let text = decoding::read_text(path).with_context(|| format!("failed to read {name}"))?;

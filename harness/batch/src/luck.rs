@@ -1,9 +1,9 @@
-//! What replays without a failure prove about a bug that shows only in some runs.
+//! Estimates how likely it is that an intermittent bug remains after several valid replays.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// The chance of a wrong conclusion that is tolerated.
+/// The significance level: the accepted probability of a wrong conclusion.
 const ALPHA: f64 = 0.05;
 
 /// How often a bug has shown.
@@ -27,7 +27,9 @@ impl FromStr for BugRate {
 
 /// Valid runs in a row. It is displayed as what they prove, if the runs are independent.
 pub struct ConsecutivePasses {
+    /// The number of valid runs.
     pub count: usize,
+    /// How often the bug showed before, if the user knows.
     pub rate: Option<BugRate>,
 }
 

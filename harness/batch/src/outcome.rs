@@ -8,7 +8,7 @@ use itertools::Itertools as _;
 use results::Symptom;
 use results::known::KnownOutcome;
 
-/// The result of a run.
+/// The result of a run that has a verdict, for commands that choose their next runs by it.
 #[derive(Clone, Debug)]
 pub struct RunOutcome {
     /// Verdict of the run.

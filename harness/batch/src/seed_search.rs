@@ -13,11 +13,13 @@ use super::{RunOutcome, Seeds};
 
 /// The settings that all searches of a command share.
 pub struct SeedSearch {
+    /// The first seed, and how many runs test a property that should hold.
     pub seeds: Seeds,
     /// How long one suite is searched for an expected violation.
     pub timeout: Duration,
     /// Directory for runs. Only those of searches with an unexpected result are kept.
     pub runs: PathBuf,
+    /// Starts and stops the runs.
     pub executor: Executor,
 }
 
@@ -26,8 +28,10 @@ pub trait SearchProgress {
     /// Returns `None` when further runs are useless.
     fn next_run(&self, search: &SeedSearch) -> Option<NextRun>;
 
+    /// Adds the result of the run with `seed`.
     fn record(&mut self, seed: u64, outcome: &RunOutcome);
 
+    /// Whether the results match the expectation, so that their files can be removed.
     fn is_as_expected(&self) -> bool;
 
     /// Whether the result must be reported even if the search is stopped early.
@@ -36,8 +40,11 @@ pub trait SearchProgress {
     }
 }
 
+/// The run that a search needs next.
 pub struct NextRun {
+    /// The seed of its plan.
     pub seed: u64,
+    /// The name of its run directory, below that of the search.
     pub directory_name: String,
 }
 

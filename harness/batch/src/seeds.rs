@@ -9,11 +9,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Seeds {
+    /// The seed that is run first.
     pub first: u64,
     last: u64,
 }
 
 impl Seeds {
+    /// Returns the range that has only `seed`.
     pub fn only(seed: u64) -> Seeds {
         Seeds { first: seed, last: seed }
     }
@@ -23,10 +25,12 @@ impl Seeds {
         Seeds { first, last: first.wrapping_add(count - 1) }
     }
 
+    /// Returns the number of seeds, at most `u64::MAX`.
     pub fn count(self) -> u64 {
         self.last.wrapping_sub(self.first).saturating_add(1)
     }
 
+    /// Returns the seeds in order, from `first` on.
     pub fn iter(self) -> impl Iterator<Item = u64> + Clone {
         (0..self.count()).map(move |offset| self.first.wrapping_add(offset))
     }

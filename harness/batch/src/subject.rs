@@ -16,6 +16,7 @@ use serde_yaml::Value;
 use super::executor::Job;
 use super::{write_text, write_yaml};
 
+/// A suite, plan or benchmark, with the build and the options to run it with.
 #[derive(Clone)]
 pub struct RunSubject {
     /// The file, or the name of an embedded suite.
@@ -30,17 +31,22 @@ pub struct RunSubject {
 /// The parsed file.
 #[derive(Clone)]
 pub enum SubjectFile {
+    /// A suite, which each seed resolves to another plan.
     Suite(Suite),
+    /// A plan, which has its own seed.
     Plan(Plan),
     /// The cluster, and the whole file.
     Benchmark(Suite, Value),
 }
 
 impl RunSubject {
+    /// Returns the subject that `source` names, to run with the current build.
     pub fn new(source: &str, document: SubjectFile) -> RunSubject {
         RunSubject { source: source.into(), document, program: None, options: Vec::new() }
     }
 
+    /// Returns this subject with further command-line `options` for each run.
+    #[must_use]
     pub fn with_options(self, options: Vec<OsString>) -> RunSubject {
         RunSubject { options, ..self }
     }

@@ -94,7 +94,7 @@ impl Fault {
         let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
-        // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
+        // Most servers tolerate losing a follower, so a few seeds could miss every weakness.
         let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
                 && targets.iter().all(|it| it.supports(Capability::Leader));

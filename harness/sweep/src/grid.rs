@@ -21,8 +21,11 @@ const SLUG_MAX: usize = 60;
 /// Cells row by row, with their headings.
 #[derive(Debug, Default)]
 pub struct Grid {
+    /// The headings of the rows.
     pub configurations: Vec<Heading>,
+    /// The headings of the columns.
     pub faults: Vec<Heading>,
+    /// A cell for each row and column that is run.
     pub cells: Vec<Cell>,
     /// How long the servers take to notice a fault. Zero if that is not known.
     pub(crate) detection: Duration,
@@ -31,8 +34,11 @@ pub struct Grid {
 /// One configuration under one fault.
 #[derive(Debug)]
 pub struct Cell {
+    /// The name of its row.
     pub configuration: String,
+    /// The name of its column.
     pub fault: String,
+    /// The suite that combines both.
     pub suite: Suite,
     /// `None` for the user's own faults, to which the rules of [`theory`] do not apply.
     pub(super) ready_made: Option<Fault>,
@@ -114,7 +120,7 @@ pub(super) fn heading(name: &str, about: &str) -> Heading {
     Heading { name: name.to_owned(), about: about.to_owned() }
 }
 
-/// Returns what a directory's name and a link can have of `name`: `n3-r2-w2-strict`.
+/// Reduces `name` to characters that are safe in paths and links: `n3-r2-w2-strict`.
 fn slug(name: &str) -> String {
     let letters = name.chars().map(|it| if it == ' ' { '-' } else { it.to_ascii_lowercase() });
     letters.filter(|it| it.is_ascii_alphanumeric() || *it == '-').take(SLUG_MAX).collect()

@@ -1,13 +1,13 @@
 //! Runs several configurations under several faults with several seeds, for a page from which to choose one.
 //!
 //! ```text
-//! options or table file ─► Table ─┬─► Grid: a suite for each cell ─► Tally ─┬─► Sweep, with measurements
+//! options or table file ─► Table ─┬─► Grid: a suite for each cell ─► tally ─┬─► Sweep, with measurements
 //! suite and --vary ───────────────┘                                        └─► matrix of predictions
 //! ```
 //!
 //! All cells are run with one seed before any gets the next. So a machine that changes its speed affects all of them
-//! alike, and a sweep that is interrupted has as many cells as possible. [`matrix`] differs only in that order and in
-//! its output.
+//! alike, and a sweep that is interrupted has as many cells as possible. [`matrix`] shares the table, the grid
+//! and the tally, but runs each cell until its predictions are decided, and reads no histories.
 
 mod axes;
 mod dynamo;
@@ -49,6 +49,7 @@ pub struct SweepRunner {
     pub seeds: Seeds,
     /// The directory of the sweep.
     pub home: PathBuf,
+    /// Starts and stops the runs.
     pub executor: Executor,
     /// The command that repeats the sweep.
     pub repeat: String,
@@ -56,6 +57,7 @@ pub struct SweepRunner {
 
 /// The results of the runs that ended.
 pub struct Measurements {
+    /// The verdicts and figures of each cell, as they are saved.
     pub sweep: Sweep,
     /// The samples of each cell of `sweep`.
     pub samples: Vec<Samples>,

@@ -125,7 +125,7 @@ impl Table {
     }
 
     fn all_columns(&self, faults: &Faults) -> Result<IndexMap<String, Column>> {
-        // A mistake in a target is reported when its suite is validated.
+        // An error in a target is reported when its suite is validated.
         let targets =
             self.rows.values().filter_map(|row| row.cluster.try_target().ok()).collect_vec();
         let defaults: &[Fault] = if self.columns.is_empty() { &Fault::DEFAULTS } else { &[] };
@@ -159,7 +159,7 @@ fn look_up<'t, T>(
     })
 }
 
-/// Adds the suite `name` to `grid`. A mistake in it gets the path of the row or column where it was written.
+/// Adds the suite `name` to `grid`. An error in it gets the path of the row or column where it was written.
 fn add_cell<'g>(
     grid: &'g mut Grid,
     name: String,

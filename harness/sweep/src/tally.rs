@@ -22,7 +22,9 @@ const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
 pub struct CellTally<'c> {
+    /// The cell that was run.
     pub cell: &'c Cell,
+    /// The total time of its runs.
     pub took: Duration,
     /// The runs by seed.
     pub(super) runs: BTreeMap<u64, CellRun>,
@@ -45,6 +47,7 @@ impl<'c> CellTally<'c> {
         self.runs.insert(seed, run);
     }
 
+    /// Returns the number of runs that ended with a verdict.
     pub fn run_count(&self) -> u64 {
         self.runs.len() as u64
     }

@@ -116,7 +116,7 @@ impl Case {
         }
     }
 
-    /// Whether some key can be read on one side of a cut into halves and written on the other.
+    /// Whether some key can be read on one side of a partition into halves and written on the other.
     fn serves_both_sides(&self) -> bool {
         let PartialQuorum { replicas, read, write } = self.quorum;
         let more = read.max(write);

@@ -1,7 +1,7 @@
-//! Decides whether the machine bears another run.
+//! Decides whether the machine has the capacity for another run.
 //!
-//! Runs differ a hundredfold in the processor time they need, so no fixed number fits. Another one starts whenever the
-//! processors have had time to spare, unless the runs so far predict that it would use this up. Idle time alone
+//! Runs differ a hundredfold in the CPU time they need, so no fixed number fits. Another one starts whenever the
+//! CPUs have had time to spare, unless the runs so far predict that it would use this up. Idle time alone
 //! misleads, because a cluster is idle until its first election.
 
 use std::num::NonZero;
@@ -15,7 +15,7 @@ const WINDOW: Duration = Duration::from_millis(700);
 const SMOOTHING: f64 = 0.07;
 /// The share of its time that the machine must have been idle, unless the caller asks for another.
 pub(super) const IDLE_MIN: f64 = 0.25;
-/// The most runs for each processor. It limits memory, and holds where `/proc/stat` shows the host of a container.
+/// The most runs for each CPU. It limits memory, and holds where `/proc/stat` shows the host of a container.
 const RUNS_PER_CPU: usize = 4;
 
 pub(super) struct Capacity {
@@ -82,7 +82,7 @@ impl Capacity {
     }
 }
 
-/// The time of all processors since the machine started.
+/// The time of all CPUs since the machine started.
 #[derive(Clone, Copy, Default)]
 struct Ticks {
     idle: f64,

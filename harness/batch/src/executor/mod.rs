@@ -1,7 +1,7 @@
 //! Executes the runs of every command that makes more than one.
 //!
 //! ```text
-//! tasks -Executor::for_each-> a thread each -Executor::run-> a process for each run -> Exit -> Outcome
+//! tasks -Executor::for_each-> a thread each -Executor::run-> a process for each run -> ProcessOutput -> RunOutcome
 //! ```
 //!
 //! A task is one run, or a sequence of runs that depend on each other's results. Each run needs its own process,
@@ -79,6 +79,8 @@ impl Executor {
         })
     }
 
+    /// Returns an executor that adds `waivers` to each plan.
+    #[must_use]
     pub fn with_waivers(self, waivers: &[checker::Waiver]) -> Executor {
         Executor { waivers: waivers.to_vec(), ..self }
     }

@@ -44,8 +44,9 @@ pub struct Job {
     pub(crate) directory: PathBuf,
 }
 
-/// What the process of a run has left.
+/// The result of the process of a run, with or without a verdict.
 pub struct ProcessOutput {
+    /// The verdict, or why there is none.
     pub status: Status,
     pub(crate) took: Duration,
     pub(crate) results: Option<(Summary, Vec<Finding>)>,
@@ -223,7 +224,7 @@ pub fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
     Some((read(&run.summary()).ok()?, read(&run.findings()).ok()?))
 }
 
-/// Decides the status of a run. `reported` is the verdict in its files, and whether it is only on a beginning.
+/// Decides the status of a run. `reported` is the verdict in its files, and whether it was interrupted.
 ///
 /// Either the exit code or the files are enough to show a violation. Any other verdict needs both.
 fn status(code: Option<i32>, reported: Option<(Verdict, bool)>, is_stopped: bool) -> Status {

@@ -21,10 +21,13 @@ static SIGNALS: AtomicU8 = AtomicU8::new(0);
 /// The error of work that was left undone, with the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Cancelled {
+    /// The command's time limit has passed.
     #[error("the time limit is reached")]
     TimeLimit,
+    /// A run failed under `--fail-fast`, or its result could not be handled.
     #[error("stopping at the first failure")]
     Failure,
+    /// SIGINT or SIGTERM arrived.
     #[error("interrupted")]
     Signal,
 }

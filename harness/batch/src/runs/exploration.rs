@@ -1,4 +1,7 @@
-//! What a record says of explorations: which part of one a call was, and what the parts show together.
+//! How a record refers to `schism explore`, whose runs may be divided among shards.
+//!
+//! Each shard saves its findings in its own `explore.json`. `schism merge` combines those files, and the report then
+//! lists the test cases of the merged exploration instead of those of each shard.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -8,31 +11,32 @@ use serde::{Deserialize, Serialize};
 
 use super::Shard;
 
-/// The part of an exploration that one call was.
+/// Identifies the shard of an exploration that one invocation ran.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ExplorationShard {
-    /// The ID of the call in `explore.json`.
+    /// The random ID under which `explore.json` lists the invocation.
     pub id: String,
     /// The name of the exploration, which names its suites.
     pub name: String,
-    /// Equal for the shards that divide the same runs.
+    /// A hash of the suites, seed, run numbers and starting state. Shards that divide the same runs have the same hash.
     pub round: String,
+    /// The number of the shard, and of all shards.
     pub shard: Shard,
 }
 
-/// An exploration that a merge has united. In reports, its cases replace those of its calls.
+/// An exploration that `schism merge` has combined from the states of its shards.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct MergedExploration {
-    /// Its directory.
+    /// The directory of the merged state.
     pub home: PathBuf,
-    /// The IDs of its calls.
+    /// The [`ExplorationShard::id`] of each invocation whose findings it includes.
     pub calls: BTreeSet<String>,
-    /// Its bugs, and last the search.
+    /// A test case for each bug, followed by one that summarizes the search.
     pub cases: Vec<Run>,
 }
 
 impl ExplorationShard {
-    /// Whether both calls were asked for the same shard.
+    /// Whether both are attempts at the same shard of a divided exploration.
     pub(super) fn is_same_shard(&self, other: &ExplorationShard) -> bool {
         self.shard != Shard::WHOLE && self.shard == other.shard && self.round == other.round
     }

@@ -31,15 +31,16 @@ pub struct Invocation {
     /// Which part of an exploration it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) exploration: Option<ExplorationShard>,
+    /// Why the command ended.
     pub ending: InvocationEnd,
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The runs that were started. One that is under way stands here as cut short, which is true if the call is killed.
+    /// The runs that were started. An active one is listed as cut short, which stays true if the process is killed.
     pub runs: Vec<Run>,
 }
 
-/// How a call has ended.
+/// How an invocation has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum InvocationEnd {
@@ -47,12 +48,15 @@ pub enum InvocationEnd {
     Unfinished,
     /// It has started every run, and waited for it.
     Complete,
+    /// The time limit stopped it.
     TimeLimit,
+    /// `--fail-fast` stopped it.
     FailFast,
     /// SIGINT or SIGTERM arrived.
     Interrupted,
     /// The harness failed.
     Failed,
+    /// Its arguments or input files were invalid.
     WrongUsage,
 }
 
@@ -74,6 +78,7 @@ impl Invocation {
         }
     }
 
+    /// Whether it runs a selection of suites and seeds, instead of reporting test cases.
     pub fn is_batch(&self) -> bool {
         self.selection.is_some()
     }
@@ -83,8 +88,8 @@ impl Invocation {
         self.selection.as_ref().map(|it| it.shard).or(of_exploration).unwrap_or(Shard::WHOLE)
     }
 
-    /// Returns the cases that count beside the `explorations` explorations. The runs of other calls must not outweigh those
-    /// of one that could decide nothing.
+    /// Returns its test cases, except those that the merged `explorations` replace. An unknown case of a complete
+    /// invocation stays, so that the runs of other shards cannot hide it.
     pub(super) fn own_cases(
         &self,
         explorations: &[MergedExploration],
@@ -95,7 +100,7 @@ impl Invocation {
         self.runs.iter().filter(move |run| !self.is_batch() && (!is_merged || is_undecided(run)))
     }
 
-    /// Whether it was interrupted, and one of `all` has later done the same to its end. Each has its own `--results`.
+    /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
     pub(super) fn is_repeated_by(&self, all: &[Invocation]) -> bool {
         let words =
             |invocation: &Invocation| shlex::split(&invocation.arguments).map(without_results);
@@ -108,7 +113,7 @@ impl Invocation {
         self.ending == InvocationEnd::Interrupted && all.iter().any(is_repetition)
     }
 
-    /// Returns a problem if this is a shard that has ended, and its state is in none of the `explorations` explorations.
+    /// Returns a problem if this is a shard that has ended, and its state is in none of the merged `explorations`.
     pub(super) fn missing_state(&self, explorations: &[MergedExploration]) -> Option<String> {
         let is_shard = self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE);
         let has_state = is_shard && self.ending == InvocationEnd::Complete;
@@ -116,7 +121,7 @@ impl Invocation {
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
-    /// Checks a call that was read. Serde reads a corrupted selection as none, which would hide missing shards.
+    /// Checks an invocation that was read. Serde reads a corrupted selection as none, which would hide missing shards.
     pub(super) fn validate(&self) -> Result<()> {
         ensure!(
             self.is_batch() || self.directory.is_some(),
@@ -142,13 +147,13 @@ impl Invocation {
         }
     }
 
-    /// Whether its runs are part of one of the `explorations` explorations.
+    /// Whether its runs are part of one of the merged `explorations`.
     pub(super) fn is_merged_into(&self, explorations: &[MergedExploration]) -> bool {
         let shard = self.exploration.as_ref();
         shard.is_some_and(|own| explorations.iter().any(|it| it.calls.contains(&own.id)))
     }
 
-    /// Returns why results of this call are lacking, unless its runs show that, or a retry among `all` supplies them.
+    /// Returns why results of this invocation are lacking, unless its runs show that, or a retry among `all` supplies them.
     pub(super) fn problem(
         &self,
         all: &[Invocation],
@@ -192,13 +197,13 @@ impl Invocation {
             && statuses(self) == statuses(other)
     }
 
-    /// Returns the number of runs whose directories are at hand.
+    /// Returns the number of runs whose directories exist.
     pub(super) fn kept_run_count(&self) -> usize {
         self.runs.iter().filter(|run| run.directory.is_some()).count()
     }
 }
 
-/// Removes `--results` from the arguments of a call.
+/// Removes `--results` from the arguments of an invocation.
 pub fn without_results<W: AsRef<OsStr>>(mut words: Vec<W>) -> Vec<W> {
     let mut options = words.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
     if let Some(at) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {

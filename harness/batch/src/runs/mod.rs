@@ -2,8 +2,8 @@
 //! the result of every other command with a verdict.
 //!
 //! ```text
-//! Selection -execute-> Exit -conclude--> Run -save-> Record -standing-> Report
-//!                              records of shards -join-^
+//! Selection -execute-> ProcessOutput -> Run -save-> BatchRecord -report-> Report
+//!                               records of shards -join-^
 //! ```
 //!
 //! The record is saved before the first run starts and whenever one starts or ends, so it is true however this process
@@ -44,19 +44,22 @@ const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
 /// So many runs of each status keep their counterexamples in the record, which is rewritten after each run. As many
 /// more do if their failure is new.
 const DETAILED_MAX: usize = 50;
-/// After so many runs in a row that did not complete on other machines, one of those is gone.
+/// After so many runs in a row that did not complete on other machines, a host is assumed to be gone.
 const HOST_ERRORS_MAX: usize = 5;
 
-/// The parameters of one call.
+/// The parameters of one invocation.
 pub struct Batch {
     /// The suites of `selection`, by name.
     pub suites: BTreeMap<String, BatchSuite>,
+    /// The suites, seeds and shard to run.
     pub selection: Selection,
     /// A directory that was [claimed](claim).
     pub directory: PathBuf,
+    /// Starts and stops the runs.
     pub executor: Executor,
     /// Whether to stop at the first run that is invalid, or in which the harness fails.
     pub fail_fast: bool,
+    /// Which run directories remain afterwards.
     pub keep: KeepPolicy,
     /// How often a run is repeated if it is unknown because of the test or the machine.
     pub retries: u8,
@@ -64,6 +67,7 @@ pub struct Batch {
 
 /// A suite of a batch.
 pub struct BatchSuite {
+    /// The parsed suite.
     pub suite: Suite,
     /// Its file, unless it is embedded.
     pub file: Option<String>,
@@ -87,7 +91,9 @@ pub enum KeepPolicy {
 pub enum BatchEvent<'e> {
     /// The record exists, and so many runs are to come.
     Started(usize),
+    /// A run has started; its status is still "cut short".
     RunStarted(&'e Run),
+    /// A run has its final status.
     RunEnded(&'e Run),
 }
 
@@ -194,7 +200,7 @@ impl Batch {
             .is_some_and(|(it, findings)| retry::is_transient(findings, &it.faults, had_light_load))
     }
 
-    /// Frees the `directory` of `run`, which is the attempt with this `number`.
+    /// Moves or removes the `directory` of `run`, which is attempt `number`, so that a retry can use it.
     fn archive_attempt(
         &self,
         run: &mut Run,
@@ -238,7 +244,7 @@ impl Batch {
     }
 }
 
-/// Fills in `run` from what its process has left.
+/// Sets the status and the message of `run` from the output of its process.
 fn fill_in_result(run: &mut Run, output: Result<ProcessOutput>, keep: KeepPolicy) {
     let output = match output {
         Ok(output) => output,

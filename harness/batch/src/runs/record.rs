@@ -1,4 +1,4 @@
-//! The record of a result, `batch.json`: what each call was asked for, and what became of the runs that it started.
+//! The record of a result, `batch.json`: the selection of each invocation, and the results of its runs.
 //!
 //! ```text
 //! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
@@ -7,7 +7,7 @@
 //!              { "started": …, "arguments": "sweep --seeds 1", "ending": "failed", "error": …, "runs": […] } ] }
 //! ```
 //!
-//! A merged record holds the calls of its parts unchanged, so merging loses nothing and can be repeated in any order.
+//! A merged record holds the invocations of its parts unchanged, so merging loses nothing and can be repeated in any order.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,7 +21,7 @@ use super::invocation::Invocation;
 
 /// The version of the file format.
 ///
-/// Format 2 added calls without a selection, errors and known failures, format 3 the status `passed`, and format 4
+/// Format 2 added invocations without a selection, errors and known failures, format 3 the status `passed`, and format 4
 /// the shards of explorations and the variables of a batch. These fields have defaults. Format 5 renamed faults and
 /// anomalies, which `results` migrates.
 const FORMAT: u64 = 5;
@@ -29,19 +29,21 @@ const FORMAT: u64 = 5;
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct BatchRecord {
-    /// Whether this is meant to be the whole batch, so that every shard must be among the calls.
+    /// Whether this is meant to be the whole batch, so that every shard must be among the invocations.
     #[serde(default)]
     pub merged: bool,
     /// For each part that could not be merged, why.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<String>,
+    /// The invocations, in the order in which they started.
     pub calls: Vec<Invocation>,
-    /// Each merge unites these again, from the files beside its parts.
+    /// The merged explorations. Each merge rebuilds them from the files beside its parts.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
     pub explorations: Vec<MergedExploration>,
 }
 
 impl BatchRecord {
+    /// The name of the record's file.
     pub const FILE: &str = "batch.json";
     /// The record and its reports.
     pub(crate) const FILES: [&str; 3] = [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
@@ -67,7 +69,7 @@ impl BatchRecord {
         Ok(record)
     }
 
-    /// Adds the calls of `part`, by their start. A call that is there already counts once.
+    /// Adds the invocations of `part`, by their start. An invocation that is there already counts once.
     pub fn join(&mut self, part: BatchRecord) {
         for invocation in part.calls {
             let first = self.calls.partition_point(|known| known.started < invocation.started);
@@ -85,7 +87,7 @@ impl BatchRecord {
         self.unread.dedup();
     }
 
-    /// Adds an exploration that was united from the files of some calls.
+    /// Adds an exploration that was merged from the files of some invocations.
     pub fn add_exploration(&mut self, mut exploration: MergedExploration) {
         for case in &mut exploration.cases {
             case.command = Some("explore".to_owned());
@@ -93,7 +95,7 @@ impl BatchRecord {
         self.explorations.push(exploration);
     }
 
-    /// Encodes the record, after what its `report` shows.
+    /// Encodes the record as JSON, preceded by the verdict and the totals of its `report`.
     pub fn to_json(&self, report: &Report) -> Result<String> {
         #[derive(Serialize)]
         struct File<'r, F> {

@@ -1,6 +1,6 @@
-//! Keeps the record of this process's call on disk.
+//! Keeps the record of this process's invocation on disk.
 //!
-//! *Invariant*: from the moment that a directory is known, it holds a record, which is unfinished until the call ends.
+//! *Invariant*: from the moment that a directory is known, it holds a record, which is unfinished until the invocation ends.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf, absolute};
@@ -13,8 +13,9 @@ use super::exploration::ExplorationShard;
 use super::invocation::Invocation;
 use super::record::BatchRecord;
 
-/// A call, and the directories in which it is recorded.
+/// An invocation, and the directories in which it is recorded.
 pub struct BatchRecorder {
+    /// The invocation of this process, with its runs so far.
     pub call: Invocation,
     /// A directory for this result alone, with its lock.
     claimed: Option<(Location, File)>,
@@ -40,18 +41,19 @@ impl Location {
 }
 
 impl BatchRecorder {
+    /// Starts the record of the command line `arguments`, with secrets masked.
     pub fn new(arguments: &str) -> BatchRecorder {
         let call = Invocation::start(secrets::mask(arguments));
         BatchRecorder { call, claimed: None, shared: None }
     }
 
-    /// Records the call in `directory`, which must not hold another result.
+    /// Records the invocation in `directory`, which must not hold another result.
     pub fn claim(&mut self, directory: &Path) -> Result<()> {
         self.claimed = Some((Location::new(directory)?, claim(directory)?));
         self.save()
     }
 
-    /// Records the call beside the command's own files. This replaces the result of a call that it resumes.
+    /// Records the invocation beside the command's own files. This replaces the result of an invocation that it resumes.
     pub fn share(&mut self, directory: &Path) -> Result<()> {
         self.shared = Some(Location::new(directory)?);
         self.save()?;
@@ -61,12 +63,13 @@ impl BatchRecorder {
         Ok(())
     }
 
-    /// Records which part of an exploration the call is.
+    /// Records which part of an exploration the invocation is.
     pub fn set_exploration(&mut self, part: ExplorationShard) -> Result<()> {
         self.call.exploration = Some(part);
         self.save()
     }
 
+    /// Returns the directory that holds only this result, if there is one.
     pub fn claimed(&self) -> Option<&Path> {
         self.claimed.as_ref().map(|(location, _)| location.path())
     }
@@ -76,6 +79,7 @@ impl BatchRecorder {
         self.claimed().or(self.shared.as_ref().map(Location::path))
     }
 
+    /// Appends a run or test case, with secrets masked. It is not saved yet.
     pub fn add(&mut self, mut run: Run) {
         // Reports shorten and wrap these, after which a secret may not be recognized.
         for text in [&mut run.message, &mut run.details].into_iter().chain(&mut run.case) {
@@ -84,6 +88,7 @@ impl BatchRecorder {
         self.call.runs.push(run);
     }
 
+    /// Returns a record with only this invocation.
     pub fn record(&self) -> BatchRecord {
         self.record_in(self.directory().unwrap_or(Path::new(".")))
     }

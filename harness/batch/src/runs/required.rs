@@ -15,7 +15,7 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
     let explored = record.explorations.iter().flat_map(|it| &it.cases);
     let mut failures =
         missing_failures(record.calls.iter().flat_map(|it| &it.runs).chain(explored));
-    // Such a call has failed by itself, which a merge must not clear.
+    // Such an invocation has failed by itself, which a merge must not clear.
     for invocation in record.calls.iter().filter(|it| is_whole_job(it)) {
         failures.extend(missing_failures(invocation.runs.iter()));
     }

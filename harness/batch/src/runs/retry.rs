@@ -1,4 +1,4 @@
-//! Which unknown runs a retry may replace.
+//! Decides which unknown runs a retry may replace.
 //!
 //! A server that fails only sometimes would pass in the end, so a run is retried only if nothing in it points at the
 //! server. In doubt, it is not.

@@ -26,12 +26,14 @@ pub struct Shard {
     pub(super) of: u16,
 }
 
-/// The runs of one call.
+/// The runs of one invocation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Selection {
     /// Names of the suites.
     pub suites: BTreeSet<String>,
+    /// The seeds with which each suite is run.
     pub seeds: Seeds,
+    /// The part of these runs that this invocation makes.
     pub shard: Shard,
     /// What `--set` has given. With other values, a suite and seed are another run.
     #[serde(default, skip_serializing_if = "VariableValues::is_empty")]

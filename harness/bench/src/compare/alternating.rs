@@ -18,10 +18,13 @@ const SIDES: [&str; 2] = ["before", "after"];
 
 /// Two suites to run alternately, or only the second.
 pub struct AlternatingRuns {
+    /// The baseline, unless only the second side is run.
     pub before: Option<RunSubject>,
+    /// The candidate.
     pub after: RunSubject,
     /// The seed of each round, for both sides.
     pub seeds: Seeds,
+    /// Starts and stops the runs.
     pub executor: Executor,
     /// The directory for all runs.
     pub runs: PathBuf,

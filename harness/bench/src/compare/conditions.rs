@@ -102,6 +102,7 @@ impl Conditions {
     }
 
     /// Adds the names of the steps, for a gate, which compares all of them.
+    #[must_use]
     pub fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> Conditions {
         self.load.insert("rates".to_owned(), names.join(", "));
         self

@@ -9,17 +9,19 @@ use results::{Counts, Percentile, Quantiles, Summary, WorkloadSummary};
 
 /// Reads of replicas after the clients have stopped, which are no load.
 const FINAL_READ: &str = "read-replica";
-/// Stands for no operation at all, because figures are compared by their logarithms.
+/// Replaces a count of zero, because figures are compared by their logarithms.
 const COUNT_FLOOR: f64 = 0.5;
 
-/// What was measured. Names of workloads and functions come first, so that figures are sorted by them.
+/// The name of a figure. Names of workloads and functions come first, so that figures are sorted by them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ComparedMetric {
     /// Workload, or workload and function: `register`, `register.read`.
     pub of: String,
+    /// Which of its figures this is.
     pub quantity: Quantity,
 }
 
+/// The kinds of figures that are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Quantity {
     /// Operations a second that ended `ok` while clients worked.

@@ -1,11 +1,11 @@
-//! Compares two sides, each with some runs: how often each breaks its promises, and which is faster.
+//! Compares two sides, each with some runs: how often each violates its properties, and which is faster.
 //!
 //! ```text
-//! run directories -> Side -> Comparison -> Ruling -> text, exit code
+//! run directories -> ComparisonSide -> Comparison -> Ruling -> text, exit code
 //! ```
 //!
 //! A difference is reported only if chance alone would hardly produce it. All intervals of a comparison together hold
-//! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a promise is broken is
+//! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a property is violated is
 //! compared with Fisher's exact test, with the same correction.
 
 mod alternating;
@@ -32,9 +32,9 @@ pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
 
-/// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
+/// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in properties.
 const ALPHA: f64 = 0.05;
-/// A promise that looks broken more often is worth more runs if this is the probability of chance, or less.
+/// A property that looks violated more often is worth more runs if its p-value is at most this.
 const SUSPICIOUS_P_VALUE: f64 = 0.2;
 
 /// How two sides differ in one respect.
@@ -47,15 +47,16 @@ pub(crate) enum Difference {
     Worse,
 }
 
-/// A promise that some run broke.
+/// A property that some run violated.
 #[derive(Clone, Debug)]
 pub struct PropertyChange {
+    /// The checker that reported the violations.
     pub promise: PropertyName,
-    /// The number of runs that broke it, before and after.
+    /// The number of runs that violated it, before and after.
     pub broken: [usize; 2],
     /// The number of all runs, before and after.
     pub(crate) runs: [usize; 2],
-    /// A run that broke it, of the second side if there is one.
+    /// A run that violated it, of the second side if there is one.
     pub(crate) example: PathBuf,
     pub(crate) change: Difference,
 }
@@ -63,6 +64,7 @@ pub struct PropertyChange {
 /// A figure that all runs have.
 #[derive(Clone, Debug)]
 pub struct FigureChange {
+    /// What was measured.
     pub figure: ComparedMetric,
     /// The median before and after.
     pub medians: [f64; 2],
@@ -84,7 +86,9 @@ pub struct Comparison {
     pub(crate) lacks_latencies: bool,
     /// The number of cells that only one of two sweeps has.
     pub(crate) unmatched_cells: usize,
+    /// The properties that were violated on either side.
     pub promises: Vec<PropertyChange>,
+    /// The figures that both sides have.
     pub figures: Vec<FigureChange>,
     /// The figures that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_figures: BTreeSet<ComparedMetric>,
@@ -222,11 +226,10 @@ fn compare_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     }
 }
 
-/// Compares how many runs broke a promise, of all `runs` on each side. `level` is the probability of chance below
-/// which a difference counts as one.
+/// Compares how many runs violated a property, of all `runs` on each side. `level` is the significance level.
 fn compare_violations(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
     let all = |of: [usize; 2]| (of[0] + of[1]) as u64;
-    // The probability that as many or more of the runs that broke it are on this side.
+    // The probability that as many or more of the runs that violated it are on this side.
     let p_value = |side: usize| {
         let Some(fewer) = broken[side].checked_sub(1) else { return 1.0 };
         let drawn = Hypergeometric::new(all(runs), all(broken), runs[side] as u64);

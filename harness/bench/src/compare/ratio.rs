@@ -74,7 +74,7 @@ impl Ratio {
     }
 }
 
-/// Returns how many standard errors a two-sided interval reaches.
+/// Returns the half-width of a two-sided interval in standard errors, for `dof` degrees of freedom.
 pub(super) fn quantile(dof: f64, confidence: f64) -> f64 {
     let student = StudentsT::new(0.0, 1.0, dof).expect("there is a degree of freedom");
     student.inverse_cdf(f64::midpoint(1.0, confidence))

@@ -23,7 +23,7 @@ const DEPTH: usize = 6;
 /// A checker, and its keyspace if it has one: `linearizability (register)`.
 pub(crate) type PropertyName = String;
 
-/// One run: the promises that it broke, and its figures.
+/// One run: the properties that it violated, and its figures.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
@@ -46,7 +46,9 @@ pub(crate) struct ComparisonSide {
 
 /// A finished benchmark.
 pub struct BenchRound {
+    /// The run directory.
     pub directory: PathBuf,
+    /// The results that were read from it.
     pub bench: Bench,
     /// How the gate in which it was a new round ended, if that did not pass.
     pub(crate) failed_gate: Option<String>,
@@ -123,7 +125,7 @@ impl ComparisonSide {
         self.runs.iter().flat_map(|run| run.workloads.keys().map(String::as_str)).collect()
     }
 
-    /// Returns the number of runs that broke `property`.
+    /// Returns the number of runs that violated `property`.
     pub(super) fn violation_count(&self, property: &PropertyName) -> usize {
         self.runs.iter().filter(|run| run.violated.contains(property)).count()
     }

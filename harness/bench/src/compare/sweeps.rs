@@ -123,7 +123,7 @@ fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSid
     ComparisonSide { runs: runs.collect() }
 }
 
-/// Returns the promises of a cell whose verdict was gained or lost, or that are broken clearly more or less often.
+/// Returns the properties of a cell whose verdict was gained or lost, or that are violated clearly more or less often.
 fn property_changes(
     name: &str,
     cells: [&Cell; 2],
@@ -150,8 +150,8 @@ fn property_changes(
     changes.collect()
 }
 
-/// Decides how a promise has changed; `None` if that is not worth a line. One violation is no chance where either
-/// side guarantees the promise. Elsewhere some of many cells always differ by luck.
+/// Decides how a property has changed; `None` if that is not worth a line. One violation is significant where either
+/// side guarantees the property. Elsewhere some of many cells always differ by luck.
 fn change(
     broken: [usize; 2],
     runs: [usize; 2],

@@ -50,8 +50,11 @@ const DURATION_MIN: Duration = Duration::from_millis(1);
 pub struct Benchmark {
     /// The cluster and the faults, without workloads.
     pub suite: Suite,
+    /// The protocol of the target's clients.
     pub speaks: Protocol,
+    /// How the load generator speaks that protocol.
     pub protocol: BenchProtocol,
+    /// The prefix of the keys.
     pub keyspace: String,
     pub(crate) mix: Mix,
     pub(crate) distribution: KeyDistribution,
@@ -59,11 +62,13 @@ pub struct Benchmark {
     pub(crate) value_bytes: ValueBytes,
     pub(crate) connections: u32,
     pub(crate) pipeline: u32,
+    /// The rates of the steps, in order.
     pub rates: Vec<Pace>,
     pub(crate) arrivals: Intervals,
     pub(crate) warm_up: Duration,
     pub(crate) duration: Duration,
     pub(crate) timeout: Duration,
+    /// The limits that decide the verdict.
     pub thresholds: Vec<Threshold>,
     pub(crate) spike: Option<Spike>,
     /// Whether the file has faults that are left out.
@@ -73,12 +78,12 @@ pub struct Benchmark {
 }
 
 impl Benchmark {
-    /// Whether `text` describes a benchmark, and no suite for runs.
+    /// Whether `text` describes a benchmark, rather than a suite for runs.
     pub fn is_in(text: &str) -> bool {
         has_key(text, "bench") && !has_key(text, "workloads")
     }
 
-    /// Parses and validates `text`, whose load `options` overrides. `name` is the file name shown in errors.
+    /// Parses and validates `text`, whose load the command-line `options` override. `name` is the file name shown in errors.
     pub fn parse(name: &str, text: &str, options: &Options) -> Result<Benchmark> {
         references::register(Some(name), text);
         let text = &*references::resolve(text, yaml::BYTES_MAX);

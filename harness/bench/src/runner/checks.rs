@@ -1,4 +1,4 @@
-//! What measurements show: the checks that they decide, and their gaps.
+//! Collects the checks and the gaps from which the verdict of a benchmark follows.
 
 use checker::{Gap, Ruling, Undecided, Waiver};
 use results::bench::Check;
@@ -6,11 +6,14 @@ use results::bench::Check;
 /// The checks and gaps of a benchmark or a gate, before waivers are applied.
 #[derive(Default)]
 pub struct BenchChecks {
+    /// The checks that were decided, met or not.
     pub checks: Vec<Check>,
+    /// What could not be decided, or was not checked.
     pub gaps: Vec<Gap>,
 }
 
 impl BenchChecks {
+    /// Returns the verdict, with `waivers` applied to the gaps.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
     }

@@ -12,7 +12,7 @@ use super::CONNECT_TIMEOUT;
 use super::servers::Server;
 use crate::definition::Benchmark;
 
-/// Pause before a lost connection is opened again, so that a dead server costs no processor time.
+/// Pause before a lost connection is opened again, so that a dead server costs no CPU time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
 /// An attempt to connect again gets the timeout of a request, but at least this. A longer one would sit out the
 /// retransmissions of its first packet after a partition.

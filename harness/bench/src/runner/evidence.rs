@@ -1,4 +1,4 @@
-//! What a benchmark needs besides its thresholds: operations succeeded outside the faults, the asked load was applied,
+//! Checks the evidence that a benchmark needs besides its thresholds: operations succeeded outside the faults, the asked load was applied,
 //! every node got its share, and a spike overloaded the server.
 //!
 //! Operations go to whichever connection is free, so a dead or slow node leaves few traces in the percentiles.

@@ -33,7 +33,7 @@ use tokio::time::Instant;
 
 use super::{BenchChecks, BenchSession, Servers};
 
-/// What the nemesis tells the generator, in the order of their times.
+/// An event that the nemesis sends to the generator, in the order of time.
 pub(super) enum FaultEvent {
     /// The timeline begins.
     Start,
@@ -79,7 +79,7 @@ impl Observer for Forwarder {
     }
 }
 
-/// A cluster that serves, with what a run needs besides.
+/// The parts of a run that are needed to inject faults into a cluster that already serves.
 pub(super) struct FaultRun<'r> {
     pub(super) plan: &'r Plan,
     pub(super) directory: &'r RunDirectory,

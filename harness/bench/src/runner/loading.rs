@@ -12,6 +12,7 @@ use super::connection::{InFlight, OperationSource};
 const TIMEOUTS_MAX: u32 = 3;
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
+/// The source of the writes that store the initial records.
 pub(super) struct Loading<'o> {
     operations: &'o mut Operations,
     progress_timeout: Duration,

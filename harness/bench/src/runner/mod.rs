@@ -1,10 +1,10 @@
 //! Executes a benchmark: starts the cluster, loads the records, and measures step after step.
 //!
 //! ```text
-//! Benchmark ─► cluster up ─► Generator: load, then for each step warm-up + measurement ─► Outcome ─► cluster down
+//! Benchmark ─► cluster up ─► Generator: load, then for each step warm-up + measurement ─► checks ─► cluster down
 //! ```
 //!
-//! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the processor time
+//! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the CPU time
 //! of that thread tells whether it was the bottleneck.
 
 mod checks;
@@ -57,9 +57,11 @@ const PROBING_MAX: Duration = Duration::from_secs(30);
 
 /// A benchmark that is about to run.
 pub struct BenchSession {
+    /// The load and its thresholds.
     pub benchmark: Benchmark,
     /// Whether the servers already hold the initial records.
     pub skip_load: bool,
+    /// The source of the operations, values and arrival times.
     pub seed: Seed,
     /// The time from which the log of latencies counts.
     pub origin: Instant,

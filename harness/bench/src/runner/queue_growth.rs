@@ -1,4 +1,4 @@
-//! Tells a server that falls behind from one that is slow but keeps up.
+//! Distinguishes a server that falls behind from one that is slow but keeps up.
 //!
 //! A server that gets more than it can do answers the operations of a step over a longer time than they were due in: the
 //! duration, and the growth of their wait. That growth is taken from the fastest operation of the first and of the last

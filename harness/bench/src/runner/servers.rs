@@ -46,7 +46,7 @@ pub(super) struct Primary {
 }
 
 impl Servers {
-    /// Returns the servers that take requests. If they are all replicas, their errors will tell.
+    /// Returns the servers that take requests. If they are all replicas, all are returned, and requests fail.
     pub(super) async fn select(&self, protocol: &BenchProtocol) -> Vec<Server> {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {

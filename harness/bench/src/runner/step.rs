@@ -292,7 +292,7 @@ impl OperationSource for Measurement<'_> {
     }
 }
 
-/// Returns how long this thread has used a processor.
+/// Returns how long this thread has used a CPU.
 pub(super) fn thread_cpu_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

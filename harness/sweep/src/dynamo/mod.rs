@@ -221,7 +221,7 @@ impl Experiments<'_> {
         lan * delays + self.cluster.wan_delay().unwrap_or_default() * 4
     }
 
-    /// Returns the levels that were `requested` for, or else the usual ones that the target has.
+    /// Returns the `requested` levels, or else the usual ones that the target has.
     fn selected_levels(&self, requested: &[Level]) -> Vec<Level> {
         if !requested.is_empty() {
             return requested.iter().copied().sorted().dedup().collect();

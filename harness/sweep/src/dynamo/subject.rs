@@ -40,6 +40,7 @@ impl SweepSubject {
         SweepSubject { name: name.to_owned(), text: text.to_string(), is_suite: false }
     }
 
+    /// Returns the cluster of the user's suite `text`. `file` is the name shown in errors.
     pub fn suite(file: &str, text: &str) -> SweepSubject {
         SweepSubject { name: file.to_owned(), text: text.to_owned(), is_suite: true }
     }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 
 use super::*;
 
-/// Returns a call with four seeds of one suite, begun at `second`, whose first runs ended with `statuses`.
+/// Returns an invocation with four seeds of one suite, begun at `second`, whose first runs ended with `statuses`.
 fn call(second: i64, shard: &str, ending: InvocationEnd, statuses: &[Status]) -> Invocation {
     let suites = ["a".to_owned()].into();
     let selection = Selection {
@@ -105,7 +105,7 @@ fn a_shard_of_another_batch_fills_no_gap() {
     assert_eq!((report.conclusion, report.problems.len()), (Conclusion::Incomplete, 2));
 }
 
-/// Returns a call of another command than `run`, with one case.
+/// Returns an invocation of another command than `run`, with one case.
 fn command(second: i64, arguments: &str, ending: InvocationEnd, status: Status) -> Invocation {
     let runs = vec![Run { command: Some("sweep".to_owned()), ..Run::new("", 0, status, "") }];
     let started = Timestamp::from_second(second).unwrap();

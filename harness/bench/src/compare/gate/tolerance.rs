@@ -30,6 +30,7 @@ pub(super) enum Metric {
 }
 
 impl Tolerance {
+    /// Applies without `--tolerance`: 10 % for the usual metrics.
     pub const DEFAULT: Tolerance = Tolerance { metric: None, percent: 10.0 };
 
     /// Whether it needs faults or a spike.
