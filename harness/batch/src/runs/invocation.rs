@@ -88,13 +88,10 @@ impl Invocation {
         self.selection.as_ref().map(|it| it.shard).or(of_exploration).unwrap_or(Shard::WHOLE)
     }
 
-    /// Returns its test cases, except those that the merged `explorations` replace. An unknown case of a complete
+    /// Returns its test cases, except those that the `merged` explorations replace. An unknown case of a complete
     /// invocation stays, so that the runs of other shards cannot hide it.
-    pub(super) fn own_cases(
-        &self,
-        explorations: &[MergedExploration],
-    ) -> impl Iterator<Item = &Run> {
-        let is_merged = self.is_merged_into(explorations);
+    pub(super) fn own_cases(&self, merged: &[MergedExploration]) -> impl Iterator<Item = &Run> {
+        let is_merged = self.is_merged_into(merged);
         let is_undecided =
             |run: &Run| self.ending == InvocationEnd::Complete && run.status == Status::Unknown;
         self.runs.iter().filter(move |run| !self.is_batch() && (!is_merged || is_undecided(run)))
@@ -102,8 +99,7 @@ impl Invocation {
 
     /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
     pub(super) fn is_repeated_by(&self, all: &[Invocation]) -> bool {
-        let words =
-            |invocation: &Invocation| shlex::split(&invocation.arguments).map(without_results);
+        let words = |it: &Invocation| shlex::split(&it.arguments).map(without_results);
         let is_repetition = |it: &Invocation| {
             it.ending == InvocationEnd::Complete
                 && it.started > self.started
@@ -113,11 +109,11 @@ impl Invocation {
         self.ending == InvocationEnd::Interrupted && all.iter().any(is_repetition)
     }
 
-    /// Returns a problem if this is a shard that has ended, and its state is in none of the merged `explorations`.
-    pub(super) fn missing_state(&self, explorations: &[MergedExploration]) -> Option<String> {
+    /// Returns a problem if this is a shard that has ended, and its state is in none of the `merged` explorations.
+    pub(super) fn missing_state(&self, merged: &[MergedExploration]) -> Option<String> {
         let is_shard = self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE);
         let has_state = is_shard && self.ending == InvocationEnd::Complete;
-        (has_state && !self.is_merged_into(explorations))
+        (has_state && !self.is_merged_into(merged))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
@@ -147,17 +143,17 @@ impl Invocation {
         }
     }
 
-    /// Whether its runs are part of one of the merged `explorations`.
-    pub(super) fn is_merged_into(&self, explorations: &[MergedExploration]) -> bool {
+    /// Whether its runs are part of one of the `merged` explorations.
+    pub(super) fn is_merged_into(&self, merged: &[MergedExploration]) -> bool {
         let shard = self.exploration.as_ref();
-        shard.is_some_and(|own| explorations.iter().any(|it| it.calls.contains(&own.id)))
+        shard.is_some_and(|own| merged.iter().any(|it| it.calls.contains(&own.id)))
     }
 
     /// Returns why results of this invocation are lacking, unless its runs show that, or a retry among `all` supplies them.
     pub(super) fn problem(
         &self,
         all: &[Invocation],
-        explorations: &[MergedExploration],
+        merged: &[MergedExploration],
     ) -> Option<String> {
         use InvocationEnd::{
             Complete, FailFast, Failed, Interrupted, TimeLimit, Unfinished, WrongUsage,
@@ -176,7 +172,7 @@ impl Invocation {
             Complete | TimeLimit | FailFast => return None,
             Unfinished | Interrupted if self.is_batch() => return None,
             // An exploration saves its bugs after each run.
-            _ if self.is_merged_into(explorations) && all.iter().any(completes_shard) => {
+            _ if self.is_merged_into(merged) && all.iter().any(completes_shard) => {
                 return None;
             }
             // It may have found a violation that it could not record, and a retry must not clear that.
@@ -189,16 +185,13 @@ impl Invocation {
     }
 
     pub(super) fn is_copy_of(&self, other: &Invocation) -> bool {
-        let statuses = |invocation: &Invocation| {
-            invocation.runs.iter().map(|run| run.status).collect::<Vec<_>>()
-        };
         (self.started, &self.arguments, &self.selection, &self.exploration, self.ending)
             == (other.started, &other.arguments, &other.selection, &other.exploration, other.ending)
-            && statuses(self) == statuses(other)
+            && self.runs.iter().map(|it| it.status).eq(other.runs.iter().map(|it| it.status))
     }
 
     /// Returns the number of runs whose directories exist.
-    pub(super) fn kept_run_count(&self) -> usize {
+    pub(super) fn kept_runs(&self) -> usize {
         self.runs.iter().filter(|run| run.directory.is_some()).count()
     }
 }

@@ -21,8 +21,8 @@ mod selection;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Result, ensure};
 use clap::ValueEnum;
@@ -184,8 +184,8 @@ impl Batch {
                 && output.as_ref().is_ok_and(|it| self.is_transient(suite, it));
             let mut run = unfinished.clone();
             fill_in_result(&mut run, output, self.keep);
-            if !may_retry || self.archive_attempt(&mut run, &directory, retried.len() + 1).is_err()
-            {
+            let number = retried.len() + 1;
+            if !may_retry || self.archive_attempt(&mut run, &directory, number).is_err() {
                 return Run { retried, ..run };
             }
             retried.push(Run { details: String::new(), ..run });
@@ -201,12 +201,7 @@ impl Batch {
     }
 
     /// Moves or removes the `directory` of `run`, which is attempt `number`, so that a retry can use it.
-    fn archive_attempt(
-        &self,
-        run: &mut Run,
-        directory: &Path,
-        number: usize,
-    ) -> std::io::Result<()> {
+    fn archive_attempt(&self, run: &mut Run, directory: &Path, number: usize) -> io::Result<()> {
         let kept = attempt_directory(directory, number);
         if self.keep == KeepPolicy::None {
             fs::remove_dir_all(directory)

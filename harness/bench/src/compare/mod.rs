@@ -100,12 +100,9 @@ impl Comparison {
         for latest in [before, after].map(|side| side.join("latest")) {
             ensure!(!sweeps::is_sweep(&latest), "name one sweep, such as {}", latest.display());
         }
-        let is_sweep = sweeps::is_sweep(before);
-        ensure!(
-            is_sweep == sweeps::is_sweep(after),
-            "a sweep can only be compared with another sweep"
-        );
-        if is_sweep {
+        let are_sweeps = [before, after].map(sweeps::is_sweep);
+        ensure!(are_sweeps[0] == are_sweeps[1], "a sweep can only be compared with another sweep");
+        if are_sweeps[0] {
             return sweeps::compare([before, after]);
         }
         let (mut before, mut after) = (ComparisonSide::read(before)?, ComparisonSide::read(after)?);
@@ -140,24 +137,20 @@ impl Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let all_runs = || before.runs.iter().chain(&after.runs);
-        let broken: BTreeSet<PropertyName> =
-            all_runs().flat_map(|it| it.violated.clone()).collect();
-        let level = alpha / broken.len().max(1) as f64;
-        let promises = broken.into_iter().map(|promise| {
+        let violated: BTreeSet<_> = all_runs().flat_map(|it| it.violated.clone()).collect();
+        let level = alpha / violated.len().max(1) as f64;
+        let promises = violated.into_iter().map(|promise| {
             let broken = [before.violation_count(&promise), after.violation_count(&promise)];
             let is_violated = |run: &&ComparedRun| run.violated.contains(&promise);
             let example = after.runs.iter().chain(&before.runs).find(is_violated);
             let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every unknown run hides a violation.
             let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
-            let change = match compare_violations(broken, runs, level) {
-                Difference::Better
-                    if compare_violations(at_worst, runs, level) != Difference::Better =>
-                {
-                    Difference::None
-                }
-                change => change,
-            };
+            let mut change = compare_violations(broken, runs, level);
+            let is_robust = compare_violations(at_worst, runs, level) == Difference::Better;
+            if change == Difference::Better && !is_robust {
+                change = Difference::None;
+            }
             PropertyChange { promise, broken, runs, example, change }
         });
         let workloads_of =

@@ -37,12 +37,8 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     for (_, [old, new]) in &pairs {
         sides.push([side(roots[0], old)?, side(roots[1], new)?]);
     }
-    let mut all = Comparison::with_alpha(
-        &geometric_means(&sides, 0),
-        &geometric_means(&sides, 1),
-        false,
-        ALPHA / 2.0,
-    );
+    let [old, new] = [0, 1].map(|sweep| geometric_means(&sides, sweep));
+    let mut all = Comparison::with_alpha(&old, &new, false, ALPHA / 2.0);
     all.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
     all.gaps = gaps([&before, &after], &pairs, &sides);
     let [old, new] =
@@ -107,18 +103,16 @@ fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSid
         let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
         for sides in cells {
             let figures = sides[sweep].runs[seed].figures.iter();
-            for (figure, value) in
-                figures.filter(|it| sides.iter().all(|side| side.values(it.0).is_some()))
-            {
+            let is_common = |figure| sides.iter().all(|side| side.values(figure).is_some());
+            for (figure, value) in figures.filter(|it| is_common(it.0)) {
                 logarithms.entry(figure).or_default().push(value.ln());
             }
         }
-        let geometric_means =
-            logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
-                let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
-                (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
-            });
-        ComparedRun { figures: geometric_means.collect(), ..ComparedRun::default() }
+        let means = logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
+            let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
+            (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
+        });
+        ComparedRun { figures: means.collect(), ..ComparedRun::default() }
     });
     ComparisonSide { runs: runs.collect() }
 }

@@ -15,7 +15,8 @@ const REPORT_EVERY: Duration = Duration::from_secs(5);
 /// The source of the writes that store the initial records.
 pub(super) struct Loading<'o> {
     operations: &'o mut Operations,
-    progress_timeout: Duration,
+    /// How long loading may go on without storing a record.
+    timeout: Duration,
     last_stored: Instant,
     last_error: String,
     report: fn(&str),
@@ -28,17 +29,9 @@ impl Loading<'_> {
         timeout: Duration,
         report: fn(&str),
     ) -> Loading<'_> {
-        let (now, progress_timeout) =
-            (Instant::now(), timeout.max(Duration::from_secs(1)) * TIMEOUTS_MAX);
+        let (now, timeout) = (Instant::now(), timeout.max(Duration::from_secs(1)) * TIMEOUTS_MAX);
         let last_error = "no connection".to_owned();
-        Loading {
-            operations,
-            progress_timeout,
-            last_stored: now,
-            last_error,
-            report,
-            next_report: now,
-        }
+        Loading { operations, timeout, last_stored: now, last_error, report, next_report: now }
     }
 
     /// Returns an error unless all records are stored.
@@ -82,6 +75,6 @@ impl OperationSource for Loading<'_> {
     }
 
     fn is_over(&self, now: Instant) -> bool {
-        self.operations.unloaded() == 0 || now - self.last_stored > self.progress_timeout
+        self.operations.unloaded() == 0 || now - self.last_stored > self.timeout
     }
 }

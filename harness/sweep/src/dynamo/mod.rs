@@ -193,8 +193,7 @@ impl Experiments<'_> {
 
     /// Returns the operations per second of each configuration.
     fn rate(&self) -> u32 {
-        let count = self.selected_levels(&self.options.r).len()
-            * self.selected_levels(&self.options.w).len();
+        let count = self.level_pairs().len();
         let usual = if self.is_lightweight() { RATE } else { RATE_OF_TARGETS };
         let total = self.quorums.rate.unwrap_or(TOTAL_RATE_OF_TARGETS_MAX);
         self.options.rate.unwrap_or(usual.min(total / count.max(1) as u32).max(2))
@@ -207,11 +206,8 @@ impl Experiments<'_> {
         let after_detection = AFTER_DETECTION.max(Duration::from_secs(seconds));
         let of_target =
             self.quorums.failure_detection.unwrap_or_default().saturating_add(after_detection);
-        self.options.lasting.unwrap_or(if self.is_lightweight() {
-            FAULT_DURATION
-        } else {
-            of_target
-        })
+        let default = if self.is_lightweight() { FAULT_DURATION } else { of_target };
+        self.options.lasting.unwrap_or(default)
     }
 
     /// Returns the timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
@@ -244,10 +240,14 @@ impl Experiments<'_> {
         }
     }
 
+    /// Returns each combination of the levels of reads and writes.
+    fn level_pairs(&self) -> Vec<[Level; 2]> {
+        let [r, w] = [&self.options.r, &self.options.w].map(|it| self.selected_levels(it));
+        iproduct!(r, w).map(<[Level; 2]>::from).collect()
+    }
+
     fn keyspaces(&self, setup: &Setup) -> Vec<Keyspace> {
-        let levels =
-            iproduct!(self.selected_levels(&self.options.r), self.selected_levels(&self.options.w));
-        let levels = levels.map(<[Level; 2]>::from).collect_vec();
+        let levels = self.level_pairs();
         let rate = self.rate();
         let probe = |levels| self.keyspace(Experiment::Freshness, levels, false, rate);
         let mut keyspaces = levels.iter().copied().map(probe).collect_vec();

@@ -254,9 +254,8 @@ impl Experiments<'_> {
             options["ops-per-key"] = json!(if setup.nodes > setup.n { 8 } else { 24 });
             let mut own =
                 self.cluster.suite.workloads.iter().map(|it| it.workload.without_command());
-            if let Some(WorkloadSpec::Register(own)) =
-                own.find(|it| matches!(it, WorkloadSpec::Register(_)))
-            {
+            let register = own.find(|it| matches!(it, WorkloadSpec::Register(_)));
+            if let Some(WorkloadSpec::Register(own)) = register {
                 options["conflicts"] = json!(own.conflicts);
             }
         }
