@@ -77,7 +77,7 @@ impl Faults {
 }
 
 impl Fault {
-    pub(super) const USUAL: [Fault; 4] =
+    pub(super) const DEFAULTS: [Fault; 4] =
         [Fault::Partition, Fault::Delay, Fault::Kill, Fault::Pause];
 
     /// Returns name and column for rows with these `targets`.
@@ -87,26 +87,23 @@ impl Fault {
         targets: &[Arc<ResolvedTarget>],
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let times = if targets.iter().all(|it| it.info.is_lightweight) {
-            TIMES_MS
-        } else {
-            TIMES_OF_TARGETS_MS
-        };
-        let [warm_up, usual, recovery] = times;
+        let are_lightweight = targets.iter().all(|it| it.info.is_lightweight);
+        let [warm_up, usual, recovery] =
+            if are_lightweight { TIMES_MS } else { TIMES_OF_TARGETS_MS };
         // A longer fault gets an equally long time without it to compare with.
         let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(usual));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
-        // Most servers do not mind losing a follower, so a few seeds could miss every weakness.
-        let strikes_leader =
+        // Most servers tolerate losing a follower, so a few seeds could miss every weakness.
+        let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
                 && targets.iter().all(|it| it.supports(Capability::Leader));
-        let (nodes, whom) =
-            if strikes_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
+        let (nodes, leader_note) =
+            if targets_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
         let fault =
             self.spec().map(|spec| format!("{{ {spec} {nodes} at: 0s, lasting: {ms}ms }} }}"));
         let text = format!(
-            "{{ about: '{about}, for {lasting:?}.{whom}', faults: [{}], \
+            "{{ about: '{about}, for {lasting:?}.{leader_note}', faults: [{}], \
              phases: {{ warm-up: {warm_up}ms, faults: {ms}ms, recovery: {recovery}ms, quiesce: 30s }} }}",
             fault.unwrap_or_default()
         );

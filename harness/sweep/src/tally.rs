@@ -22,7 +22,9 @@ const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
 pub struct CellTally<'c> {
+    /// The cell that was run.
     pub cell: &'c Cell,
+    /// The total time of its runs.
     pub took: Duration,
     /// The runs by seed.
     pub(super) runs: BTreeMap<u64, CellRun>,
@@ -45,6 +47,7 @@ impl<'c> CellTally<'c> {
         self.runs.insert(seed, run);
     }
 
+    /// Returns the number of runs that ended with a verdict.
     pub fn run_count(&self) -> u64 {
         self.runs.len() as u64
     }
@@ -52,14 +55,13 @@ impl<'c> CellTally<'c> {
     /// Returns the verdict of `checkers` on one keyspace, or on all. The other runs make up for one that only the test
     /// or the machine left unknown.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
-        let counts = |run: &&CellRun| {
-            run.verdict(keyspace, checkers) != Verdict::Unknown
-                || run
-                    .findings_for(keyspace, checkers)
-                    .flat_map(|it| &it.undecided)
-                    .any(Undecided::may_be_a_bug)
+        let is_counted = |run: &&CellRun| {
+            let mut gaps = run.findings_for(keyspace, checkers).flat_map(|it| &it.undecided);
+            run.verdict(keyspace, checkers) != Verdict::Unknown || gaps.any(Undecided::may_be_a_bug)
         };
-        Verdict::worst(self.runs.values().filter(counts).map(|run| run.verdict(keyspace, checkers)))
+        Verdict::worst(
+            self.runs.values().filter(is_counted).map(|run| run.verdict(keyspace, checkers)),
+        )
     }
 
     /// Returns the results of `keyspace`. Links are relative to `home`, so that it can be moved. *Requires* a run.
@@ -68,7 +70,7 @@ impl<'c> CellTally<'c> {
             run.directory.strip_prefix(home).unwrap_or(&run.directory).display().to_string()
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
-        let findings = self.runs.values().flat_map(|run| run.about(Some(keyspace)));
+        let findings = self.runs.values().flat_map(|run| run.findings_about(Some(keyspace)));
         let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
         let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
@@ -133,9 +135,8 @@ fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
     for property in &mut *properties {
         property.verdict = property.verdict.max(Verdict::Unknown);
     }
-    let name = PropertyVerdict::BASELINE.to_owned();
     properties.push(PropertyVerdict {
-        name,
+        name: PropertyVerdict::BASELINE.to_owned(),
         verdict: Verdict::Unknown,
         broken_runs: 0,
         expected: None,
@@ -157,7 +158,7 @@ fn is_listed(finding: &Finding) -> bool {
 
 impl CellRun {
     /// Returns the findings about the whole run, and about one keyspace or all.
-    fn about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
+    fn findings_about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
         let findings = self.findings.iter();
         findings.filter(move |it| {
             keyspace.zip(it.keyspace.as_deref()).is_none_or(|(one, other)| one == other)
@@ -174,12 +175,13 @@ impl CellRun {
         keyspace: Option<&str>,
         checkers: &[String],
     ) -> impl Iterator<Item = &Finding> {
-        self.about(keyspace).filter(|it| checkers.contains(&it.checker) || !is_property(it))
+        self.findings_about(keyspace)
+            .filter(|it| checkers.contains(&it.checker) || !is_property(it))
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.about(Some(keyspace)).map(Finding::verdict));
-        (verdict, self.about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
+        let verdict = Verdict::worst(self.findings_about(Some(keyspace)).map(Finding::verdict));
+        (verdict, self.findings_about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
     }
 }
 

@@ -6,8 +6,9 @@
 
 use checker::pbs::PartialQuorum;
 use plan::suite::Suite;
+use plan::targets::Capability;
 use results::sweep::Expected::{self, Breaks, Holds, MayBreak};
-use settings::{Level, Policy, Quorum, Sync};
+use settings::{Keyspace, Policy, Quorum, Sync};
 use workloads::WorkloadSpec;
 
 use super::Fault;
@@ -25,17 +26,10 @@ struct Case {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_plain =
-        cluster.supports(plan::targets::Capability::Placement) && cluster.datacentres.is_empty();
+    let is_plain = cluster.supports(Capability::Placement) && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
-    let count = |level| match level {
-        Level::Count(count) => count,
-        Level::One | Level::LocalOne => 1,
-        Level::Quorum | Level::LocalQuorum | Level::EachQuorum => keyspace.n / 2 + 1,
-        Level::All | Level::LocalAll => keyspace.n,
-    };
-    let [replicas, read, write] =
-        [keyspace.n, count(keyspace.r), count(keyspace.w)].map(|it| it as u32);
+    let Keyspace { n, r, w, .. } = *keyspace;
+    let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|it| it as u32);
     Some(PartialQuorum { replicas, read, write })
 }
 
@@ -83,28 +77,28 @@ impl Case {
         if self.fault == Fault::Partition && self.serves_both_sides() {
             return Breaks("one side of the partition reads while the other writes".into());
         }
-        match self.loss() {
+        match self.write_loss() {
             // A read shows the loss only if it comes before the next write of its key.
             Some(Breaks(why) | MayBreak(why)) => MayBreak(why),
-            _ => self.gap().map_or(Holds, |why| MayBreak(why.into())),
+            _ => self.overlap_gap().map_or(Holds, |why| MayBreak(why.into())),
         }
     }
 
     fn lost_writes(&self) -> Expected {
-        let is_outranked = self.policy == Policy::Register && self.gap().is_some();
+        let is_outranked = self.policy == Policy::Register && self.overlap_gap().is_some();
         let outranked =
             MayBreak("a write that reads a stale version loses to an older write".into());
-        self.loss().unwrap_or(if is_outranked { outranked } else { Holds })
+        self.write_loss().unwrap_or(if is_outranked { outranked } else { Holds })
     }
 
     /// Returns why a read quorum can miss a write quorum.
-    fn gap(&self) -> Option<&'static str> {
+    fn overlap_gap(&self) -> Option<&'static str> {
         let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
         (self.quorum.miss() > 0.0).then_some("R + W ≤ N").or(sloppy)
     }
 
     /// Returns how the fault itself loses acknowledged writes.
-    fn loss(&self) -> Option<Expected> {
+    fn write_loss(&self) -> Option<Expected> {
         match self.fault {
             Fault::PowerLoss if self.sync == Sync::Never => {
                 Some(Breaks("writes are not synced".into()))
@@ -122,7 +116,7 @@ impl Case {
         }
     }
 
-    /// Whether some key can be read on one side of a cut into halves and written on the other.
+    /// Whether some key can be read on one side of a partition into halves and written on the other.
     fn serves_both_sides(&self) -> bool {
         let PartialQuorum { replicas, read, write } = self.quorum;
         let more = read.max(write);

@@ -1,7 +1,7 @@
-//! Decides whether the machine bears another run.
+//! Decides whether the machine has the capacity for another run.
 //!
-//! Runs differ a hundredfold in the processor time they need, so no fixed number fits. Another one starts whenever the
-//! processors have had time to spare, unless the runs so far predict that it would use this up. Idle time alone
+//! Runs differ a hundredfold in the CPU time they need, so no fixed number fits. Another one starts whenever the
+//! CPUs have had time to spare, unless the runs so far predict that it would use this up. Idle time alone
 //! misleads, because a cluster is idle until its first election.
 
 use std::num::NonZero;
@@ -15,14 +15,14 @@ const WINDOW: Duration = Duration::from_millis(700);
 const SMOOTHING: f64 = 0.07;
 /// The share of its time that the machine must have been idle, unless the caller asks for another.
 pub(super) const IDLE_MIN: f64 = 0.25;
-/// The most runs for each processor. It limits memory, and holds where `/proc/stat` shows the host of a container.
-const RUNS_PER_PROCESSOR: usize = 4;
+/// The most runs for each CPU. It limits memory, and holds where `/proc/stat` shows the host of a container.
+const RUNS_PER_CPU: usize = 4;
 
 pub(super) struct Capacity {
     /// The number of runs at once that the user has asked for.
     jobs: Option<usize>,
     idle_min: f64,
-    measured: Instant,
+    measured_at: Instant,
     ticks: Ticks,
     usage: Usage,
 }
@@ -49,7 +49,7 @@ impl Usage {
     }
 }
 
-fn cpus() -> usize {
+pub(super) fn cpus() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 
@@ -58,7 +58,7 @@ impl Capacity {
         Capacity {
             jobs,
             idle_min,
-            measured: Instant::now(),
+            measured_at: Instant::now(),
             ticks: Ticks::now(),
             usage: Usage::assumed(cpus()),
         }
@@ -69,20 +69,20 @@ impl Capacity {
         match self.jobs {
             Some(jobs) => running < jobs,
             None if running == 0 => true,
-            None if self.measured.elapsed() < WINDOW => false,
+            None if self.measured_at.elapsed() < WINDOW => false,
             None => {
-                self.measured = Instant::now();
+                self.measured_at = Instant::now();
                 let before = std::mem::replace(&mut self.ticks, Ticks::now());
                 let idle = self.ticks.idle_since(before);
                 self.usage.add(running, 1.0 - idle);
-                running < cpus() * RUNS_PER_PROCESSOR
+                running < cpus() * RUNS_PER_CPU
                     && idle.min(self.usage.predicted_idle(running + 1)) > self.idle_min
             }
         }
     }
 }
 
-/// The time of all processors since the machine started.
+/// The time of all CPUs since the machine started.
 #[derive(Clone, Copy, Default)]
 struct Ticks {
     idle: f64,

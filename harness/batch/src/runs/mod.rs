@@ -2,34 +2,34 @@
 //! the result of every other command with a verdict.
 //!
 //! ```text
-//! Selection -execute-> Exit -conclude--> Run -save-> Record -standing-> Report
-//!                              records of shards -join-^
+//! Selection -execute-> ProcessOutput -> Run -save-> BatchRecord -report-> Report
+//!                               records of shards -join-^
 //! ```
 //!
 //! The record is saved before the first run starts and whenever one starts or ends, so it is true however this process
 //! ends.
 
-mod call;
 mod directory;
-mod explored;
+mod exploration;
+mod invocation;
 mod record;
 mod recorder;
+mod report;
 mod required;
 mod retry;
 mod selection;
-mod standing;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Result, ensure};
-pub use call::{InvocationEnd, without_results};
 use clap::ValueEnum;
 use directory::{attempt_directory, run_directory};
 pub use directory::{claim, ensure_unused, records};
-pub use explored::{ExplorationShard, MergedExploration};
+pub use exploration::{ExplorationShard, MergedExploration};
+pub use invocation::{InvocationEnd, without_results};
 use plan::Plan;
 use plan::suite::Suite;
 pub use record::BatchRecord;
@@ -44,19 +44,22 @@ const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
 /// So many runs of each status keep their counterexamples in the record, which is rewritten after each run. As many
 /// more do if their failure is new.
 const DETAILED_MAX: usize = 50;
-/// After so many runs in a row that did not complete on other machines, one of those is gone.
+/// After so many runs in a row that did not complete on other machines, a host is assumed to be gone.
 const HOST_ERRORS_MAX: usize = 5;
 
-/// The parameters of one call.
+/// The parameters of one invocation.
 pub struct Batch {
     /// The suites of `selection`, by name.
     pub suites: BTreeMap<String, BatchSuite>,
+    /// The suites, seeds and shard to run.
     pub selection: Selection,
     /// A directory that was [claimed](claim).
     pub directory: PathBuf,
+    /// Starts and stops the runs.
     pub executor: Executor,
     /// Whether to stop at the first run that is invalid, or in which the harness fails.
     pub fail_fast: bool,
+    /// Which run directories remain afterwards.
     pub keep: KeepPolicy,
     /// How often a run is repeated if it is unknown because of the test or the machine.
     pub retries: u8,
@@ -64,6 +67,7 @@ pub struct Batch {
 
 /// A suite of a batch.
 pub struct BatchSuite {
+    /// The parsed suite.
     pub suite: Suite,
     /// Its file, unless it is embedded.
     pub file: Option<String>,
@@ -87,7 +91,9 @@ pub enum KeepPolicy {
 pub enum BatchEvent<'e> {
     /// The record exists, and so many runs are to come.
     Started(usize),
+    /// A run has started; its status is still "cut short".
     RunStarted(&'e Run),
+    /// A run has its final status.
     RunEnded(&'e Run),
 }
 
@@ -122,8 +128,8 @@ impl Batch {
             |(_, run)| Ok(self.run(run)),
             |(index, _), run| {
                 let recorder = &mut **recorder.borrow_mut();
-                let is_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
-                host_errors = if is_error { host_errors + 1 } else { 0 };
+                let is_host_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
+                host_errors = if is_host_error { host_errors + 1 } else { 0 };
                 recorder.call.runs[index] = run;
                 let reviewed = review(&mut recorder.call.runs[index]);
                 self.finish_run(recorder, index).and(reviewed)?;
@@ -171,30 +177,31 @@ impl Batch {
         let directory = run_directory(&self.directory, suite, *seed);
         let mut retried = Vec::new();
         loop {
-            let exit =
+            let output =
                 Job::of_plan(&plan, &directory, repeat).and_then(|it| self.executor.run(&it));
             let may_retry = retried.len() < self.retries.into()
                 && self.executor.stopped().is_none()
-                && exit.as_ref().is_ok_and(|it| self.is_transient(suite, it));
+                && output.as_ref().is_ok_and(|it| self.is_transient(suite, it));
             let mut run = unfinished.clone();
-            conclude(&mut run, exit, self.keep);
-            if !may_retry || self.set_aside(&mut run, &directory, retried.len() + 1).is_err() {
+            fill_in_result(&mut run, output, self.keep);
+            let number = retried.len() + 1;
+            if !may_retry || self.archive_attempt(&mut run, &directory, number).is_err() {
                 return Run { retried, ..run };
             }
             retried.push(Run { details: String::new(), ..run });
         }
     }
 
-    fn is_transient(&self, suite: &str, exit: &ProcessOutput) -> bool {
+    fn is_transient(&self, suite: &str, output: &ProcessOutput) -> bool {
         // The load on other machines is not measured.
-        let had_light_load = exit.had_light_load && !self.is_on_hosts(suite);
-        let results = exit.results.as_ref().filter(|_| exit.status == Status::Unknown);
+        let had_light_load = output.had_light_load && !self.is_on_hosts(suite);
+        let results = output.results.as_ref().filter(|_| output.status == Status::Unknown);
         results
             .is_some_and(|(it, findings)| retry::is_transient(findings, &it.faults, had_light_load))
     }
 
-    /// Frees the `directory` of `run`, which is the attempt with this `number`.
-    fn set_aside(&self, run: &mut Run, directory: &Path, number: usize) -> std::io::Result<()> {
+    /// Moves or removes the `directory` of `run`, which is attempt `number`, so that a retry can use it.
+    fn archive_attempt(&self, run: &mut Run, directory: &Path, number: usize) -> io::Result<()> {
         let kept = attempt_directory(directory, number);
         if self.keep == KeepPolicy::None {
             fs::remove_dir_all(directory)
@@ -232,29 +239,30 @@ impl Batch {
     }
 }
 
-/// Fills in `run` from what its process has left.
-fn conclude(run: &mut Run, exit: Result<ProcessOutput>, keep: KeepPolicy) {
-    match exit {
-        Err(error) => (run.status, run.message) = (Status::Error, format!("The harness {error:#}")),
-        Ok(ProcessOutput { status, took, results, error, has_exited_with_verdict, .. }) => {
-            (run.status, run.duration_ms) = (status, took.as_millis() as u64);
-            match (status, results) {
-                (Status::CutShort, None) => {}
-                (Status::Error, _) | (_, None) => {
-                    run.message = format!("The harness failed: {error}.");
-                }
-                (_, Some((summary, findings))) => {
-                    run.explain(&summary, &findings);
-                    run.apply_known_failures(&summary, &findings);
-                    if run.status == Status::Known && !has_exited_with_verdict {
-                        run.status = Status::Error;
-                        run.message = format!("The harness failed: {error}.");
-                    }
-                    // That of a recorded run replays its directory.
-                    if keep != KeepPolicy::None && status != Status::Valid {
-                        run.repeat = summary.run.repeat;
-                    }
-                }
+/// Sets the status and the message of `run` from the output of its process.
+fn fill_in_result(run: &mut Run, output: Result<ProcessOutput>, keep: KeepPolicy) {
+    let output = match output {
+        Ok(output) => output,
+        Err(error) => {
+            (run.status, run.message) = (Status::Error, format!("The harness {error:#}"));
+            return;
+        }
+    };
+    let ProcessOutput { status, took, results, error, has_exited_with_verdict, .. } = output;
+    (run.status, run.duration_ms) = (status, took.as_millis() as u64);
+    let failure = format!("The harness failed: {error}.");
+    match (status, results) {
+        (Status::CutShort, None) => {}
+        (Status::Error, _) | (_, None) => run.message = failure,
+        (_, Some((summary, findings))) => {
+            run.explain(&summary, &findings);
+            run.apply_known_failures(&summary, &findings);
+            if run.status == Status::Known && !has_exited_with_verdict {
+                (run.status, run.message) = (Status::Error, failure);
+            }
+            // The command in the summary of a recorded run replays its directory, which is kept.
+            if keep != KeepPolicy::None && status != Status::Valid {
+                run.repeat = summary.run.repeat;
             }
         }
     }

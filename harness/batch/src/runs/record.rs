@@ -1,4 +1,4 @@
-//! The record of a result, `batch.json`: what each call was asked for, and what became of the runs that it started.
+//! The record of a result, `batch.json`: the selection of each invocation, and the results of its runs.
 //!
 //! ```text
 //! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
@@ -7,7 +7,7 @@
 //!              { "started": …, "arguments": "sweep --seeds 1", "ending": "failed", "error": …, "runs": […] } ] }
 //! ```
 //!
-//! A merged record holds the calls of its parts unchanged, so merging loses nothing and can be repeated in any order.
+//! A merged record holds the invocations of its parts unchanged, so merging loses nothing and can be repeated in any order.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,13 +16,12 @@ use anyhow::{Context, Result, ensure};
 use results::batch::{Conclusion, Report, Scope, Totals};
 use serde::{Deserialize, Serialize};
 
-use super::call::Invocation;
-use super::explored::MergedExploration;
-use super::standing;
+use super::exploration::MergedExploration;
+use super::invocation::Invocation;
 
 /// The version of the file format.
 ///
-/// Format 2 added calls without a selection, errors and known failures, format 3 the status `passed`, and format 4
+/// Format 2 added invocations without a selection, errors and known failures, format 3 the status `passed`, and format 4
 /// the shards of explorations and the variables of a batch. These fields have defaults. Format 5 renamed faults and
 /// anomalies, which `results` migrates.
 const FORMAT: u64 = 5;
@@ -30,19 +29,21 @@ const FORMAT: u64 = 5;
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct BatchRecord {
-    /// Whether this is meant to be the whole batch, so that every shard must be among the calls.
+    /// Whether this is meant to be the whole batch, so that every shard must be among the invocations.
     #[serde(default)]
     pub merged: bool,
     /// For each part that could not be merged, why.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<String>,
+    /// The invocations, in the order in which they started.
     pub calls: Vec<Invocation>,
-    /// Each merge unites these again, from the files beside its parts.
+    /// The merged explorations. Each merge rebuilds them from the files beside its parts.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
     pub explorations: Vec<MergedExploration>,
 }
 
 impl BatchRecord {
+    /// The name of the record's file.
     pub const FILE: &str = "batch.json";
     /// The record and its reports.
     pub(crate) const FILES: [&str; 3] = [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
@@ -61,22 +62,22 @@ impl BatchRecord {
         );
         let mut record: BatchRecord = serde_json::from_str(text).context("it is corrupted")?;
         ensure!(!record.calls.is_empty() || !record.unread.is_empty(), "it records no invocation");
-        for call in &mut record.calls {
-            call.validate()?;
-            call.locate_runs((!record.merged).then_some(directory));
+        for invocation in &mut record.calls {
+            invocation.validate()?;
+            invocation.locate_runs((!record.merged).then_some(directory));
         }
         Ok(record)
     }
 
-    /// Adds the calls of `part`, by their start. A call that is there already counts once.
+    /// Adds the invocations of `part`, by their start. An invocation that is there already counts once.
     pub fn join(&mut self, part: BatchRecord) {
-        for call in part.calls {
-            let first = self.calls.partition_point(|known| known.started < call.started);
-            let end = self.calls.partition_point(|known| known.started <= call.started);
-            match self.calls[first..end].iter_mut().find(|known| known.is_copy_of(&call)) {
-                Some(known) if known.kept() < call.kept() => *known = call,
+        for invocation in part.calls {
+            let first = self.calls.partition_point(|known| known.started < invocation.started);
+            let end = self.calls.partition_point(|known| known.started <= invocation.started);
+            match self.calls[first..end].iter_mut().find(|known| known.is_copy_of(&invocation)) {
+                Some(known) if known.kept_runs() < invocation.kept_runs() => *known = invocation,
                 Some(_) => {}
-                None => self.calls.insert(end, call),
+                None => self.calls.insert(end, invocation),
             }
         }
         self.unread.extend(part.unread);
@@ -84,20 +85,15 @@ impl BatchRecord {
         self.unread.dedup();
     }
 
-    /// Adds an exploration that was united from the files of some calls.
-    pub fn add_exploration(&mut self, mut united: MergedExploration) {
-        for case in &mut united.cases {
+    /// Adds an exploration that was merged from the files of some invocations.
+    pub fn add_exploration(&mut self, mut exploration: MergedExploration) {
+        for case in &mut exploration.cases {
             case.command = Some("explore".to_owned());
         }
-        self.explorations.push(united);
+        self.explorations.push(exploration);
     }
 
-    /// Returns what the calls show together.
-    pub fn report(&self) -> Report {
-        standing::report(self)
-    }
-
-    /// Encodes the record, after what its `report` shows.
+    /// Encodes the record as JSON, preceded by the verdict and the totals of its `report`.
     pub fn to_json(&self, report: &Report) -> Result<String> {
         #[derive(Serialize)]
         struct File<'r, F> {
@@ -127,9 +123,8 @@ impl BatchRecord {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;
         let texts = [self.to_json(&report)? + "\n", junit, report.markdown()];
-        for (name, text) in
-            BatchRecord::FILES.into_iter().zip(texts).filter(|(name, _)| wanted(name))
-        {
+        let files = BatchRecord::FILES.into_iter().zip(texts);
+        for (name, text) in files.filter(|(name, _)| wanted(name)) {
             results::write_report(&directory.join(name), text.as_bytes())
                 .context("failed to save the result")?;
         }

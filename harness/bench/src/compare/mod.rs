@@ -1,22 +1,22 @@
-//! Compares two sides, each with some runs: how often each breaks its promises, and which is faster.
+//! Compares two sides, each with some runs: how often each violates its properties, and which is faster.
 //!
 //! ```text
-//! run directories -> Side -> Comparison -> Ruling -> text, exit code
+//! run directories -> ComparisonSide -> Comparison -> Ruling -> text, exit code
 //! ```
 //!
 //! A difference is reported only if chance alone would hardly produce it. All intervals of a comparison together hold
-//! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a promise is broken is
+//! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a property is violated is
 //! compared with Fisher's exact test, with the same correction.
 
+mod alternating;
 pub mod conditions;
 mod figure;
 pub mod gate;
-mod pages;
 mod ratio;
 mod ruling;
 mod side;
+mod sweeps;
 pub mod text;
-mod turns;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -25,17 +25,17 @@ use anyhow::{Result, ensure};
 use checker::{Undecided, Waived};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
+pub use self::alternating::AlternatingRuns;
 pub use self::conditions::{Conditions, flatten};
 pub(crate) use self::figure::{ComparedMetric, Quantity};
 pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
-pub use self::turns::AlternatingRuns;
 
-/// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in promises.
-const CHANCE: f64 = 0.05;
-/// A promise that looks broken more often is worth more runs if this is the probability of chance, or less.
-const SUSPICIOUS: f64 = 0.2;
+/// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in properties.
+const ALPHA: f64 = 0.05;
+/// A property that looks violated more often is worth more runs if its p-value is at most this.
+const SUSPICIOUS_P_VALUE: f64 = 0.2;
 
 /// How two sides differ in one respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,15 +47,16 @@ pub(crate) enum Difference {
     Worse,
 }
 
-/// A promise that some run broke.
+/// A property that some run violated.
 #[derive(Clone, Debug)]
 pub struct PropertyChange {
+    /// The checker that reported the violations.
     pub promise: PropertyName,
-    /// The number of runs that broke it, before and after.
+    /// The number of runs that violated it, before and after.
     pub broken: [usize; 2],
     /// The number of all runs, before and after.
     pub(crate) runs: [usize; 2],
-    /// A run that broke it, of the second side if there is one.
+    /// A run that violated it, of the second side if there is one.
     pub(crate) example: PathBuf,
     pub(crate) change: Difference,
 }
@@ -63,6 +64,7 @@ pub struct PropertyChange {
 /// A figure that all runs have.
 #[derive(Clone, Debug)]
 pub struct FigureChange {
+    /// What was measured.
     pub figure: ComparedMetric,
     /// The median before and after.
     pub medians: [f64; 2],
@@ -72,7 +74,7 @@ pub struct FigureChange {
 }
 
 /// The result of a comparison.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
@@ -84,7 +86,9 @@ pub struct Comparison {
     pub(crate) lacks_latencies: bool,
     /// The number of cells that only one of two sweeps has.
     pub(crate) unmatched_cells: usize,
+    /// The properties that were violated on either side.
     pub promises: Vec<PropertyChange>,
+    /// The figures that both sides have.
     pub figures: Vec<FigureChange>,
     /// The figures that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_figures: BTreeSet<ComparedMetric>,
@@ -94,66 +98,66 @@ impl Comparison {
     /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
     pub fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
         for latest in [before, after].map(|side| side.join("latest")) {
-            ensure!(!pages::is_page(&latest), "name one sweep, such as {}", latest.display());
+            ensure!(!sweeps::is_sweep(&latest), "name one sweep, such as {}", latest.display());
         }
-        match [before, after].map(pages::is_page) {
-            [true, true] => return pages::compare([before, after]),
-            [one, other] => {
-                ensure!(one == other, "a sweep can only be compared with another sweep");
-            }
+        let are_sweeps = [before, after].map(sweeps::is_sweep);
+        ensure!(are_sweeps[0] == are_sweeps[1], "a sweep can only be compared with another sweep");
+        if are_sweeps[0] {
+            return sweeps::compare([before, after]);
         }
         let (mut before, mut after) = (ComparisonSide::read(before)?, ComparisonSide::read(after)?);
         // So that one run can be compared with all others of its suite.
         before.runs.retain(|run| after.runs.iter().all(|other| other.directory != run.directory));
         ensure!(!before.runs.is_empty(), "both sides are the same runs");
-        let pairs = pair(&mut before, &mut after);
+        let are_paired = retain_paired_runs(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let comparison = Comparison::checked(&before, &after, pairs);
+        let comparison = Comparison::with_gaps(&before, &after, are_paired);
         let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
     }
 
-    /// Compares two sides. `pairs` says that they have as many runs, which were made alternately.
-    pub(crate) fn of(before: &ComparisonSide, after: &ComparisonSide, pairs: bool) -> Comparison {
-        Comparison::at(before, after, pairs, CHANCE)
+    /// Compares two sides. `are_paired` says that they have as many runs, which were made alternately.
+    pub(crate) fn of(
+        before: &ComparisonSide,
+        after: &ComparisonSide,
+        are_paired: bool,
+    ) -> Comparison {
+        Comparison::with_alpha(before, after, are_paired, ALPHA)
     }
 
     /// Compares two sides so that equal ones differ with the probability `alpha`.
-    fn at(before: &ComparisonSide, after: &ComparisonSide, pairs: bool, alpha: f64) -> Comparison {
+    fn with_alpha(
+        before: &ComparisonSide,
+        after: &ComparisonSide,
+        are_paired: bool,
+        alpha: f64,
+    ) -> Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
-        let broken = before.runs.iter().chain(&after.runs).flat_map(|run| run.broken.clone());
-        let broken = broken.collect::<BTreeSet<PropertyName>>();
-        let level = alpha / broken.len().max(1) as f64;
-        let promises = broken.into_iter().map(|promise| {
-            let broken = [before.broke(&promise), after.broke(&promise)];
-            let broke = |run: &&ComparedRun| run.broken.contains(&promise);
-            let example = after.runs.iter().chain(&before.runs).find(broke);
+        let all_runs = || before.runs.iter().chain(&after.runs);
+        let violated: BTreeSet<_> = all_runs().flat_map(|it| it.violated.clone()).collect();
+        let level = alpha / violated.len().max(1) as f64;
+        let promises = violated.into_iter().map(|promise| {
+            let broken = [before.violation_count(&promise), after.violation_count(&promise)];
+            let is_violated = |run: &&ComparedRun| run.violated.contains(&promise);
+            let example = after.runs.iter().chain(&before.runs).find(is_violated);
             let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every unknown run hides a violation.
             let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
-            let change = match change_of_promise(broken, runs, level) {
-                Difference::Better
-                    if change_of_promise(at_worst, runs, level) != Difference::Better =>
-                {
-                    Difference::None
-                }
-                change => change,
-            };
+            let mut change = compare_violations(broken, runs, level);
+            let is_robust = compare_violations(at_worst, runs, level) == Difference::Better;
+            if change == Difference::Better && !is_robust {
+                change = Difference::None;
+            }
             PropertyChange { promise, broken, runs, example, change }
         });
-        let loops =
+        let workloads_of =
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
-        let all: [BTreeSet<_>; 2] = [loops(before), loops(after)];
+        let all: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
         let lacks_latencies = all[0] != all[1];
-        let mut missing_figures = before
-            .runs
-            .iter()
-            .chain(&after.runs)
-            .flat_map(expected_figures)
-            .collect::<BTreeSet<_>>();
+        let mut missing_figures: BTreeSet<_> = all_runs().flat_map(expected_figures).collect();
         missing_figures.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
         let mut common = Vec::new();
         missing_figures.retain(|it| {
@@ -162,46 +166,35 @@ impl Comparison {
         });
         let confidence = 1.0 - alpha / common.len().max(1) as f64;
         let figures = common.iter().map(|(figure, before, after)| {
-            let compare = if pairs { Ratio::of_pairs } else { Ratio::of_sides };
+            let compare = if are_paired { Ratio::of_pairs } else { Ratio::of_sides };
             let ratio = compare(before, after, confidence);
-            let change = ratio.map_or(Difference::None, |ratio| change_of_figure(figure, ratio));
+            let change = ratio.map_or(Difference::None, |ratio| compare_figure(figure, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
             FigureChange { figure: figure.clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
-        Comparison {
-            runs,
-            gaps: Vec::new(),
-            waived: Vec::new(),
-            lacks_latencies,
-            unmatched_cells: 0,
-            promises,
-            figures,
-            missing_figures,
-        }
+        let empty = Comparison::default();
+        Comparison { runs, lacks_latencies, promises, figures, missing_figures, ..empty }
     }
 
     /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Difference {
         let promises = self.promises.iter().map(|it| it.change);
-        promises
-            .chain(self.figures.iter().map(|it| it.change))
-            .fold(Difference::None, Difference::max)
+        let figures = self.figures.iter().map(|it| it.change);
+        promises.chain(figures).fold(Difference::None, Difference::max)
     }
 }
 
 /// Returns the figures of `run`, and for each median the p99 that belongs to it.
 fn expected_figures(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
     let medians = run.figures.keys().filter(|it| it.quantity == Quantity::Median);
-    run.figures
-        .keys()
-        .cloned()
-        .chain(medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 }))
+    let p99s = medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 });
+    run.figures.keys().cloned().chain(p99s)
 }
 
 /// If some rounds have a run on each side, leaves only these and returns true. A round lacks a run if that was
 /// interrupted.
-fn pair(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
+fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
     let rounds = |side: &ComparisonSide| -> BTreeSet<(PathBuf, u64)> {
         let rounds = side.runs.iter().filter_map(AlternatingRuns::round);
         rounds.map(|(above, round)| (above.to_owned(), round)).collect()
@@ -218,28 +211,27 @@ fn pair(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
     !both.is_empty()
 }
 
-fn change_of_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
+fn compare_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     match (ratio.is_higher(), ratio.is_lower()) {
         (false, false) => Difference::None,
-        (is_higher, _) if is_higher == figure.quantity.should_be_high() => Difference::Better,
+        (is_higher, _) if is_higher != figure.quantity.is_latency() => Difference::Better,
         _ => Difference::Worse,
     }
 }
 
-/// Compares how many runs broke a promise, of all `runs` on each side. `level` is the probability of chance below
-/// which a difference counts as one.
-fn change_of_promise(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
+/// Compares how many runs violated a property, of all `runs` on each side. `level` is the significance level.
+fn compare_violations(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
     let all = |of: [usize; 2]| (of[0] + of[1]) as u64;
-    // The probability that as many or more of the runs that broke it are on this side.
-    let by_chance = |side: usize| {
+    // The probability that as many or more of the runs that violated it are on this side.
+    let p_value = |side: usize| {
         let Some(fewer) = broken[side].checked_sub(1) else { return 1.0 };
         let drawn = Hypergeometric::new(all(runs), all(broken), runs[side] as u64);
         drawn.map_or(1.0, |drawn| drawn.sf(fewer as u64))
     };
-    match [by_chance(0), by_chance(1)] {
+    match [p_value(0), p_value(1)] {
         [_, after] if after <= level => Difference::Worse,
         [before, _] if before <= level => Difference::Better,
-        [_, after] if after <= SUSPICIOUS || broken[0] == 0 => Difference::Unclear,
+        [_, after] if after <= SUSPICIOUS_P_VALUE || broken[0] == 0 => Difference::Unclear,
         _ => Difference::None,
     }
 }

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use batch::read;
 use checker::{Finding, Verdict};
+use itertools::Itertools as _;
 use plan::Plan;
 use results::bench::{Bench, Gate, Step};
 use results::{RunDirectory, RunInfo, Summary};
@@ -22,11 +23,11 @@ const DEPTH: usize = 6;
 /// A checker, and its keyspace if it has one: `linearizability (register)`.
 pub(crate) type PropertyName = String;
 
-/// One run: the promises that it broke, and its figures.
+/// One run: the properties that it violated, and its figures.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
-    pub(crate) broken: BTreeSet<PropertyName>,
+    pub(crate) violated: BTreeSet<PropertyName>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
     pub(crate) figures: BTreeMap<ComparedMetric, f64>,
@@ -45,7 +46,9 @@ pub(crate) struct ComparisonSide {
 
 /// A finished benchmark.
 pub struct BenchRound {
+    /// The run directory.
     pub directory: PathBuf,
+    /// The results that were read from it.
     pub bench: Bench,
     /// How the gate in which it was a new round ended, if that did not pass.
     pub(crate) failed_gate: Option<String>,
@@ -78,10 +81,9 @@ impl BenchRound {
 
     /// Returns the conditions of the `rounds` of a gate.
     pub fn gated(rounds: &[BenchRound]) -> Vec<Conditions> {
-        rounds
-            .iter()
-            .map(|it| it.conditions().with_rates(it.bench.steps.iter().map(Step::name)))
-            .collect()
+        let conditions =
+            |it: &BenchRound| it.conditions().with_rates(it.bench.steps.iter().map(Step::name));
+        rounds.iter().map(conditions).collect()
     }
 }
 
@@ -97,16 +99,13 @@ impl ComparisonSide {
                 suites.insert(info.suite);
             }
         }
-        if runs.is_empty() {
-            bail!("{} has no finished run", path.display());
-        }
-        if suites.len() > 1 {
-            let suites = suites.into_iter().collect::<Vec<_>>().join(", ");
-            bail!(
-                "{} has runs of several suites ({suites}): name the directory of one",
-                path.display()
-            );
-        }
+        ensure!(!runs.is_empty(), "{} has no finished run", path.display());
+        ensure!(
+            suites.len() <= 1,
+            "{} has runs of several suites ({}): name the directory of one",
+            path.display(),
+            suites.iter().join(", ")
+        );
         Ok(ComparisonSide { runs })
     }
 
@@ -116,13 +115,9 @@ impl ComparisonSide {
 
     /// Returns this side without the delays of the load generator.
     pub(super) fn undelayed(&self) -> ComparisonSide {
-        ComparisonSide {
-            runs: self
-                .runs
-                .iter()
-                .map(|run| ComparedRun { figures: run.undelayed.clone(), ..run.clone() })
-                .collect(),
-        }
+        let undelayed =
+            |run: &ComparedRun| ComparedRun { figures: run.undelayed.clone(), ..run.clone() };
+        ComparisonSide { runs: self.runs.iter().map(undelayed).collect() }
     }
 
     /// Returns the names of all workloads.
@@ -130,9 +125,9 @@ impl ComparisonSide {
         self.runs.iter().flat_map(|run| run.workloads.keys().map(String::as_str)).collect()
     }
 
-    /// Returns the number of runs that broke `promise`.
-    pub(super) fn broke(&self, promise: &PropertyName) -> usize {
-        self.runs.iter().filter(|run| run.broken.contains(promise)).count()
+    /// Returns the number of runs that violated `property`.
+    pub(super) fn violation_count(&self, property: &PropertyName) -> usize {
+        self.runs.iter().filter(|run| run.violated.contains(property)).count()
     }
 
     /// Returns the values of `figure`, or `None` if a run lacks it.
@@ -175,12 +170,12 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let findings: Vec<Finding> = read(&files.findings())?;
     let workloads =
         summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
-    let is_unknown = summary.verdict == Verdict::Unknown;
+
     let plan = decoding::read_text(files.plan()).ok().and_then(|it| Plan::parse("plan", &it).ok());
     let run = ComparedRun {
         directory,
-        is_unknown,
-        broken: broken(&findings),
+        is_unknown: summary.verdict == Verdict::Unknown,
+        violated: violated_properties(&findings),
         figures: figures(&summary, DelayAccounting::Included),
         undelayed: figures(&summary, DelayAccounting::Removed),
         conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
@@ -195,7 +190,7 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let BenchRound { directory, bench, .. } = round;
     let run = ComparedRun {
         directory,
-        broken: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
+        violated: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
         is_unknown: bench.ruling.verdict() == Verdict::Unknown,
         figures: of_steps(&bench.steps, DelayAccounting::Included),
         undelayed: of_steps(&bench.steps, DelayAccounting::Removed),
@@ -216,9 +211,9 @@ pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> R
     read(path)
 }
 
-fn broken(findings: &[Finding]) -> BTreeSet<PropertyName> {
-    let broken = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
-    let named = broken.map(|finding| match &finding.keyspace {
+fn violated_properties(findings: &[Finding]) -> BTreeSet<PropertyName> {
+    let violated = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
+    let named = violated.map(|finding| match &finding.keyspace {
         Some(keyspace) => format!("{} ({keyspace})", finding.checker),
         None => finding.checker.clone(),
     });

@@ -10,23 +10,22 @@ use super::{Comparison, Difference, FigureChange, PropertyChange, Quantity};
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
     let mut text = format!("{}\n", headline(comparison, ruling));
     if !comparison.promises.is_empty() {
-        let head = ["violated property", "before", "after", ""].map(str::to_owned);
+        let header = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [head].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
+            [header].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
         let examples =
             comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
         text.push('\n');
-        for (line, example) in
-            align_columns("", &rows, 1..3).lines().zip([String::new()].into_iter().chain(examples))
-        {
+        let examples = [String::new()].into_iter().chain(examples);
+        for (line, example) in align_columns("", &rows, 1..3).lines().zip(examples) {
             text.extend([line, "\n", &example]);
         }
     }
     if !comparison.figures.is_empty() {
-        let head =
+        let header =
             ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [head].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
+            [header].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
         text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)
@@ -55,9 +54,8 @@ pub fn summary(comparison: &Comparison) -> String {
     [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
-fn property_row(
-    PropertyChange { promise, broken, runs, change, .. }: &PropertyChange,
-) -> [String; 4] {
+fn property_row(property: &PropertyChange) -> [String; 4] {
+    let PropertyChange { promise, broken, runs, change, .. } = property;
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
     let change = match change {
         Difference::None => "",

@@ -1,13 +1,13 @@
 //! Executes a benchmark: starts the cluster, loads the records, and measures step after step.
 //!
 //! ```text
-//! Benchmark ─► cluster up ─► Generator: load, then for each step warm-up + measurement ─► Outcome ─► cluster down
+//! Benchmark ─► cluster up ─► Generator: load, then for each step warm-up + measurement ─► checks ─► cluster down
 //! ```
 //!
-//! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the processor time
+//! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the CPU time
 //! of that thread tells whether it was the bottleneck.
 
-mod conclusion;
+mod checks;
 mod connection;
 mod delays;
 mod evidence;
@@ -40,7 +40,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operations};
 
-pub use self::conclusion::BenchChecks;
+pub use self::checks::BenchChecks;
 use self::faults::{FaultEvent, FaultLink, FaultRun};
 use self::generator::Generator;
 use self::loading::Loading;
@@ -57,9 +57,11 @@ const PROBING_MAX: Duration = Duration::from_secs(30);
 
 /// A benchmark that is about to run.
 pub struct BenchSession {
+    /// The load and its thresholds.
     pub benchmark: Benchmark,
     /// Whether the servers already hold the initial records.
     pub skip_load: bool,
+    /// The source of the operations, values and arrival times.
     pub seed: Seed,
     /// The time from which the log of latencies counts.
     pub origin: Instant,
@@ -90,12 +92,9 @@ impl BenchSession {
         };
         let clients = run::await_service(plan, &mut cluster).await?;
         let members = plan.suite.member_names().into_iter();
-        let servers = Servers {
-            nodes: members
-                .filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)))
-                .collect(),
-            avoids_replicas: self.benchmark.speaks.needs_primary(),
-        };
+        let nodes = members.filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)));
+        let avoids_replicas = self.benchmark.speaks.needs_primary();
+        let servers = Servers { nodes: nodes.collect(), avoids_replicas };
         if let Some(journal) = &journal {
             let run = FaultRun { plan, directory, journal, clients: &clients };
             return Box::pin(run.measure(cluster, self, servers)).await;
@@ -105,13 +104,13 @@ impl BenchSession {
             // No fault explains it, and the figures include the outage.
             if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
                 let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
-                conclusion.add(Err(Reason::NodeRestarted.because(detail).on(name)));
+                conclusion.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
         }
         let mut crashes = cluster.crashes()?;
         cluster.stop_with_assertions().await?;
         crashes.extend(cluster.crashes()?);
-        cluster.take_unclean_shutdowns().into_iter().for_each(|it| conclusion.add(Err(it)));
+        conclusion.extend(cluster.take_unclean_shutdowns().into_iter().map(Err));
         let mut fail = |summary| conclusion.checks.push(Check::failed(summary));
         for crash in crashes {
             fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));
@@ -147,20 +146,20 @@ impl BenchSession {
             ensure!(has_started, "the benchmark was interrupted");
             load.faults = Some(events);
         }
-        let (mut judged, mut generator_limit) = (Vec::new(), None);
+        let (mut steps, mut generator_limit) = (Vec::new(), None);
         for pace in &self.benchmark.rates {
-            judged.push(match pace {
+            steps.push(match pace {
                 Pace::Rate(rate) => self.step(&mut load, Some(*rate)).await?,
                 Pace::ClosedLoop => self.step(&mut load, None).await?,
                 Pace::Ramp => {
-                    let (highest, beyond) = self.ramp(&mut load).await?;
-                    let beyond = beyond.filter(|it| self.is_limited_by_generator(it));
-                    generator_limit = beyond.and_then(|it| it.asked_per_second);
+                    let (highest, next_higher) = self.ramp(&mut load).await?;
+                    let next_higher = next_higher.filter(|it| self.is_limited_by_generator(it));
+                    generator_limit = next_higher.and_then(|it| it.asked_per_second);
                     highest
                 }
             });
         }
-        Ok(self.conclude(&judged, generator_limit))
+        Ok(self.conclude(&steps, generator_limit))
     }
 
     /// Connects to the servers, and writes the records.
@@ -189,9 +188,8 @@ impl BenchSession {
         if !measurement.stalls.is_empty() {
             let limit = self.probing_limit();
             (self.report)(&format!("        waiting up to {limit:?} for a stalled node to answer"));
-            generator
-                .drive(&mut StallProbes::new(&mut measurement.stalls, Instant::now() + limit))
-                .await?;
+            let mut probes = StallProbes::new(&mut measurement.stalls, Instant::now() + limit);
+            generator.drive(&mut probes).await?;
         }
         let mut recording = measurement.finish(Instant::now());
         let is_missed = self
@@ -201,11 +199,8 @@ impl BenchSession {
         ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
         let step = Step::of(&recording);
         let saturated = if step.saturated { ", saturated" } else { "" };
-        (self.report)(&format!(
-            "step    {}: {:.0} ok/s{saturated}",
-            step.name(),
-            step.ok_per_second
-        ));
+        let line = format!("step    {}: {:.0} ok/s{saturated}", step.name(), step.ok_per_second);
+        (self.report)(&line);
         Ok(recording)
     }
 
@@ -268,10 +263,7 @@ impl BenchSession {
         let has_reads = reads.into_iter().any(|it| self.benchmark.mix.has(it));
         let unread = (!has_reads)
             .then(|| "whether writes are stored, because the mix has no reads".to_owned());
-        steps
-            .iter()
-            .flat_map(|it| evidence::not_checked(&self.benchmark, it))
-            .unique()
-            .chain(unread)
+        let omissions = steps.iter().flat_map(|it| evidence::not_checked(&self.benchmark, it));
+        omissions.unique().chain(unread)
     }
 }

@@ -46,15 +46,13 @@ pub(super) struct Primary {
 }
 
 impl Servers {
-    /// Returns the servers that take requests. If they are all replicas, their errors will tell.
+    /// Returns the servers that take requests. If they are all replicas, all are returned, and requests fail.
     pub(super) async fn select(&self, protocol: &BenchProtocol) -> Vec<Server> {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {
             let roles = nodes.iter().map(async |(_, address)| {
-                matches!(
-                    timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await,
-                    Ok(Ok(true))
-                )
+                let is_replica = timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await;
+                matches!(is_replica, Ok(Ok(true)))
             });
             let mut roles = join_all(roles).await.into_iter();
             nodes.retain(|_| roles.next() == Some(false));
@@ -86,12 +84,10 @@ impl Server {
     pub(super) async fn known_address(&self) -> io::Result<SocketAddr> {
         match self {
             Server::Node { address, .. } => Ok(*address),
-            Server::Primary(primary) => primary
-                .found
-                .lock()
-                .await
-                .1
-                .ok_or_else(|| io::Error::other("no node is the primary")),
+            Server::Primary(primary) => {
+                let (_, address) = *primary.found.lock().await;
+                address.ok_or_else(|| io::Error::other("no node is the primary"))
+            }
         }
     }
 
@@ -111,12 +107,12 @@ impl Server {
 impl Primary {
     /// Returns the first node to answer that it is no replica.
     async fn search(&self) -> Option<SocketAddr> {
-        let questions = self.candidates.iter().map(|&address| {
+        let probes = self.candidates.iter().map(|&address| {
             let is_replica = self.protocol.is_replica(address);
             is_replica
                 .map(move |it| matches!(it, Ok(false)).then_some(address).ok_or(()))
                 .boxed_local()
         });
-        select_ok(questions).await.ok().map(|(address, _)| address)
+        select_ok(probes).await.ok().map(|(address, _)| address)
     }
 }

@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use checker::Verdict;
 use clap::Args;
+use results::UPGRADE_HELP;
 use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::Failure;
-use sweep::matrix::{EMBEDDED, complaints, render, run_cells};
+use sweep::matrix::{EMBEDDED, describe_mismatches, render, run_cells};
 use sweep::{Cell, CellTally, Grid, Table};
 
 use crate::options::execution::conclude;
@@ -53,23 +54,20 @@ pub(crate) struct MatrixArguments {
 pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
     if arguments.print {
         let (matrix, numbers) = select(arguments)?;
-        return print(numbers.iter().map(|&number| &matrix.cells[number]));
+        return print_suites(numbers.iter().map(|&number| &matrix.cells[number]));
     }
     arguments.search.result.report("matrix", |reporter| test_cells(arguments, reporter))
 }
 
 /// Returns the table, and the numbers of the selected cells.
 fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
-    let matrix = read(arguments).map_err(Failure::usage)?;
-    require_known(&arguments.row, &names(&matrix.configurations), "row")?;
-    let names = names(&matrix.faults);
-    let columns = &arguments.column;
-    require_known(columns, &names, "column")?;
-    let among =
-        |requested: &[String], name: &String| requested.is_empty() || requested.contains(name);
-    let is_asked =
-        |cell: &Cell| among(&arguments.row, &cell.configuration) && among(columns, &cell.fault);
-    let numbers = (0..matrix.cells.len()).filter(|&it| is_asked(&matrix.cells[it])).collect();
+    let matrix = read_table(arguments).map_err(Failure::usage)?;
+    let MatrixArguments { row: rows, column: columns, .. } = arguments;
+    require_known(rows, &matrix.configurations, "row")?;
+    require_known(columns, &matrix.faults, "column")?;
+    let selects = |names: &[String], name: &String| names.is_empty() || names.contains(name);
+    let is_selected = |it: &Cell| selects(rows, &it.configuration) && selects(columns, &it.fault);
+    let numbers = (0..matrix.cells.len()).filter(|&it| is_selected(&matrix.cells[it])).collect();
     Ok((matrix, numbers))
 }
 
@@ -78,17 +76,17 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
     numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
     if numbers.is_empty() {
-        return Err(Failure::usage(anyhow::anyhow!(
+        return Err(Failure::usage(anyhow!(
             "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
         )));
     }
-    let begun = Instant::now();
+    let started = Instant::now();
     let search = arguments.search.start(reporter)?;
     let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
     for tally in tallies.values() {
         let cell = tally.cell;
         reporter.add(Run {
-            message: complaints(tally).join("\n"),
+            message: describe_mismatches(tally).join("\n"),
             duration_ms: tally.took.as_millis() as u64,
             directory: Some(search.runs.join(&cell.suite.suite)).filter(|it| it.exists()),
             ..reporter.case(&name, &cell.title(), tally.agreement())
@@ -106,12 +104,12 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     };
     let runs: u64 = tallies.values().map(CellTally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
-    let (cells, took) = (tallies.len(), begun.elapsed());
+    let (cells, took) = (tallies.len(), started.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));
     conclude(verdict, result)
 }
 
-fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
+fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     let Some(file) = &arguments.file else {
         return Table::parse("matrix.yaml", EMBEDDED)?.compose_predicted();
     };
@@ -120,26 +118,20 @@ fn read(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     Table::parse(&name, &text)?.compose_predicted()
 }
 
-fn names(headings: &[Heading]) -> Vec<&str> {
-    headings.iter().map(|heading| heading.name.as_str()).collect()
-}
-
-/// Returns an error for the first name in `asked` that is not in `known`.
-fn require_known(requested: &[String], known: &[&str], kind: &str) -> Result<(), Failure> {
-    match requested.iter().find(|name| !known.contains(&name.as_str())) {
-        None => Ok(()),
-        Some(name) => {
-            let known = known.join(", ");
-            Err(Failure::usage(anyhow::anyhow!(
-                "there is no {kind} `{name}`; available: {known}\nhelp: {}",
-                results::UPGRADE_HELP
-            )))
-        }
-    }
+/// Returns an error for the first of the `requested` names that is not among the `headings`.
+fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Result<(), Failure> {
+    let known: Vec<&str> = headings.iter().map(|it| it.name.as_str()).collect();
+    let Some(name) = requested.iter().find(|it| !known.contains(&it.as_str())) else {
+        return Ok(());
+    };
+    let known = known.join(", ");
+    Err(Failure::usage(anyhow!(
+        "there is no {kind} `{name}`; available: {known}\nhelp: {UPGRADE_HELP}"
+    )))
 }
 
 /// Prints the suites of `cells` as separate YAML documents.
-fn print<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
+fn print_suites<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
     for (number, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);
         let text = text.context("failed to write a suite").map_err(Failure::harness)?;

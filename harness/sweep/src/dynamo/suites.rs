@@ -38,10 +38,8 @@ struct Row {
 
 impl Experiments<'_> {
     pub(super) fn grid(&self, setup: &Setup) -> Result<Grid> {
-        let mut grid = Grid {
-            detection: self.quorums.failure_detection.unwrap_or_default(),
-            ..Grid::default()
-        };
+        let detection = self.quorums.failure_detection.unwrap_or_default();
+        let mut grid = Grid { detection, ..Grid::default() };
         let mut clusters: Vec<(String, Suite)> = Vec::new();
         for row in self.rows(&setup.keyspaces) {
             let first = row.keyspaces[0];
@@ -59,7 +57,7 @@ impl Experiments<'_> {
             for (name, column) in self.columns(first, setup)? {
                 let fault = column.ready_made.expect("the column is ready-made");
                 let about = column.about.clone();
-                let mut suite = self.complete(suite.clone(), &row, column, setup)?;
+                let mut suite = self.build_suite(suite.clone(), &row, column, setup)?;
                 suite.suite = grid.next_name(&row.name, &name);
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
@@ -115,9 +113,9 @@ impl Experiments<'_> {
     fn columns(&self, keyspace: Keyspace, setup: &Setup) -> Result<Vec<(String, Column)>> {
         let factor = if self.is_lightweight() { PROBING_FACTOR } else { PROBING_FACTOR_OF_TARGETS };
         let (kinds, lasting) = match keyspace.experiment {
-            Experiment::Freshness => (vec![Fault::None], self.lasting() * factor),
-            Experiment::Availability => (self.options.fault.clone(), self.lasting()),
-            _ => (self.options.fault[..1].to_vec(), self.lasting()),
+            Experiment::Freshness => (vec![Fault::None], self.fault_duration() * factor),
+            Experiment::Availability => (self.options.fault.clone(), self.fault_duration()),
+            _ => (self.options.fault[..1].to_vec(), self.fault_duration()),
         };
         let faults = Faults { kinds, lasting: Some(lasting) };
         let mut columns = Vec::new();
@@ -154,7 +152,7 @@ impl Experiments<'_> {
     }
 
     /// Replaces the workloads, phases and faults of `suite`.
-    fn complete(
+    fn build_suite(
         &self,
         mut suite: Suite,
         row: &Row,
@@ -196,10 +194,8 @@ impl Experiments<'_> {
         let n = self.cluster.replicas.iter().max();
         let settings = keyspaces.iter().map(|it| {
             let [r, w] = it.levels();
-            (
-                it.name(),
-                json!({ "policy": it.policy(), "n": n, "r": r, "w": w, "quorum": it.quorum() }),
-            )
+            let (policy, quorum) = (it.policy(), it.quorum());
+            (it.name(), json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum }))
         });
         suite.cluster.keyspaces = serde_json::from_value(settings.collect())?;
         suite.cluster.timeout = self.timeout(fault);
@@ -258,9 +254,8 @@ impl Experiments<'_> {
             options["ops-per-key"] = json!(if setup.nodes > setup.n { 8 } else { 24 });
             let mut own =
                 self.cluster.suite.workloads.iter().map(|it| it.workload.without_command());
-            if let Some(WorkloadSpec::Register(own)) =
-                own.find(|it| matches!(it, WorkloadSpec::Register(_)))
-            {
+            let register = own.find(|it| matches!(it, WorkloadSpec::Register(_)));
+            if let Some(WorkloadSpec::Register(own)) = register {
                 options["conflicts"] = json!(own.conflicts);
             }
         }

@@ -30,6 +30,7 @@ pub(super) enum Metric {
 }
 
 impl Tolerance {
+    /// Applies without `--tolerance`: 10 % for the usual metrics.
     pub const DEFAULT: Tolerance = Tolerance { metric: None, percent: 10.0 };
 
     /// Whether it needs faults or a spike.
@@ -56,10 +57,9 @@ impl Tolerance {
         };
         let general = all.iter().filter(|it| it.metric.is_none());
         let general = general.flat_map(|it| usual.iter().map(|metric| (*metric, it.percent)));
+        let named = all.iter().filter_map(|it| Some((it.metric?, it.percent)));
         let mut metrics: Vec<(Metric, f64)> = Vec::new();
-        for (metric, percent) in
-            general.chain(all.iter().filter_map(|it| Some((it.metric?, it.percent))))
-        {
+        for (metric, percent) in general.chain(named) {
             metrics.retain(|it| it.0 != metric);
             metrics.push((metric, percent));
         }
@@ -113,11 +113,11 @@ impl Metric {
         rounds: usize,
         confidence: f64,
     ) -> Option<usize> {
-        let reach =
+        let half_width =
             |rounds: usize| quantile(rounds as f64 - 1.0, confidence) / (rounds as f64).sqrt();
-        let spread = (ratio.high / ratio.value).ln() / reach(rounds);
+        let spread = (ratio.high / ratio.value).ln() / half_width(rounds);
         let margin = (ratio.value / self.limit(percent)).ln().abs();
-        (rounds + 1..=ROUNDS_MAX).find(|it| spread * reach(*it) * POWER <= margin)
+        (rounds + 1..=ROUNDS_MAX).find(|it| spread * half_width(*it) * POWER <= margin)
     }
 }
 

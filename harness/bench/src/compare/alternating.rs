@@ -18,10 +18,13 @@ const SIDES: [&str; 2] = ["before", "after"];
 
 /// Two suites to run alternately, or only the second.
 pub struct AlternatingRuns {
+    /// The baseline, unless only the second side is run.
     pub before: Option<RunSubject>,
+    /// The candidate.
     pub after: RunSubject,
     /// The seed of each round, for both sides.
     pub seeds: Seeds,
+    /// Starts and stops the runs.
     pub executor: Executor,
     /// The directory for all runs.
     pub runs: PathBuf,
@@ -44,10 +47,8 @@ impl AlternatingRuns {
 
     /// Whether the run in `directory` is of the first side of a comparison at or below `top`.
     pub(super) fn is_baseline_below(directory: &Path, top: &Path) -> bool {
-        directory
-            .ancestors()
-            .nth(3)
-            .is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
+        let side = directory.ancestors().nth(3);
+        side.is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
     }
 
     /// Returns the directory above both sides, if the run in `directory` is of the second.

@@ -1,11 +1,11 @@
-//! Tests which status stands for a run, and the conclusion of a batch.
+//! Tests which status counts for a run, and the conclusion of a batch.
 
 use Status::{CutShort, Error, Invalid, Known, Missing, NotStarted, Unknown, Valid};
 use jiff::Timestamp;
 
 use super::*;
 
-/// Returns a call with four seeds of one suite, begun at `second`, whose first runs ended with `statuses`.
+/// Returns an invocation with four seeds of one suite, begun at `second`, whose first runs ended with `statuses`.
 fn call(second: i64, shard: &str, ending: InvocationEnd, statuses: &[Status]) -> Invocation {
     let suites = ["a".to_owned()].into();
     let selection = Selection {
@@ -30,7 +30,7 @@ fn merged(calls: &[Invocation]) -> Report {
     for call in calls {
         whole.join(BatchRecord { calls: vec![call.clone()], ..BatchRecord::default() });
     }
-    report(&whole)
+    whole.report()
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn a_copy_of_a_call_is_no_retry_unless_its_results_differ() {
 #[test]
 fn a_shard_is_missing_only_from_a_merged_record() {
     let first = call(1, "1/3", InvocationEnd::Complete, &[Valid; 2]);
-    let alone = report(&BatchRecord { calls: vec![first.clone()], ..BatchRecord::default() });
+    let alone = BatchRecord { calls: vec![first.clone()], ..BatchRecord::default() }.report();
     assert_eq!((alone.conclusion, alone.totals().runs()), (Conclusion::Valid, 2));
     let whole = merged(&[first]);
     assert_eq!((whole.conclusion, whole.totals().of(Missing)), (Conclusion::Incomplete, 2));
@@ -105,7 +105,7 @@ fn a_shard_of_another_batch_fills_no_gap() {
     assert_eq!((report.conclusion, report.problems.len()), (Conclusion::Incomplete, 2));
 }
 
-/// Returns a call of another command than `run`, with one case.
+/// Returns an invocation of another command than `run`, with one case.
 fn command(second: i64, arguments: &str, ending: InvocationEnd, status: Status) -> Invocation {
     let runs = vec![Run { command: Some("sweep".to_owned()), ..Run::new("", 0, status, "") }];
     let started = Timestamp::from_second(second).unwrap();

@@ -1,4 +1,4 @@
-//! What measurements show: the checks that they decide, and their gaps.
+//! Collects the checks and the gaps from which the verdict of a benchmark follows.
 
 use checker::{Gap, Ruling, Undecided, Waiver};
 use results::bench::Check;
@@ -6,19 +6,14 @@ use results::bench::Check;
 /// The checks and gaps of a benchmark or a gate, before waivers are applied.
 #[derive(Default)]
 pub struct BenchChecks {
+    /// The checks that were decided, met or not.
     pub checks: Vec<Check>,
+    /// What could not be decided, or was not checked.
     pub gaps: Vec<Gap>,
 }
 
 impl BenchChecks {
-    /// Adds a check, or why it could not be decided.
-    pub(crate) fn add(&mut self, check: Result<Check, Undecided>) {
-        match check {
-            Ok(check) => self.checks.push(check),
-            Err(why) => self.gaps.push(why.into()),
-        }
-    }
-
+    /// Returns the verdict, with `waivers` applied to the gaps.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
     }
@@ -27,7 +22,10 @@ impl BenchChecks {
 impl Extend<Result<Check, Undecided>> for BenchChecks {
     fn extend<I: IntoIterator<Item = Result<Check, Undecided>>>(&mut self, checks: I) {
         for check in checks {
-            self.add(check);
+            match check {
+                Ok(check) => self.checks.push(check),
+                Err(gap) => self.gaps.push(gap.into()),
+            }
         }
     }
 }
