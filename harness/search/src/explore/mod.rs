@@ -41,6 +41,7 @@ use results::batch::Scope;
 use results::explore::Bug;
 use run::progress::status_line;
 use run_numbers::RunNumbers;
+use space::{InitialRuns, SuiteGenerator};
 pub use state::{ExplorationState, lock};
 
 pub(crate) use self::attempt::target_of;
@@ -70,7 +71,7 @@ pub struct Explorer {
 
 impl Explorer {
     /// Explores until the time is up. `state` is saved after each run, and however this ends.
-    pub fn execute(&self, state: &mut ExplorationState) -> Result<()> {
+    pub fn execute(&self, state: &mut ExplorationState, generate: SuiteGenerator) -> Result<()> {
         // A call that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
@@ -82,7 +83,8 @@ impl Explorer {
         state.save(&self.home)?;
         let (begun, earlier_ms) = (Instant::now(), state.results.duration_ms);
         let ended =
-            Search { explorer: self, state: Mutex::new(state), begun, earlier_ms }.execute();
+            Search { explorer: self, generate, state: Mutex::new(state), begun, earlier_ms }
+                .execute();
         if earlier_runs > 0 && state.results.runs() == earlier_runs {
             (self.report)(
                 "note: no run has finished in this invocation; all runs counted are earlier ones",
@@ -144,6 +146,7 @@ impl Explorer {
 /// An exploration under way.
 struct Search<'s> {
     explorer: &'s Explorer,
+    generate: SuiteGenerator,
     state: Mutex<&'s mut ExplorationState>,
     begun: Instant,
     /// The duration of earlier calls.
@@ -159,7 +162,7 @@ impl<'s> Search<'s> {
     }
 
     fn execute(&self) -> Result<()> {
-        let opening = &space::InitialRuns::of(&self.state().space);
+        let opening = &InitialRuns::of(&self.state().space);
         let mut scope = Scope::default();
         scope.not_checked.clone_from(&opening.not_checked);
         self.state().results.scope.merge(&scope);
@@ -184,14 +187,14 @@ impl<'s> Search<'s> {
         }
     }
 
-    fn run_attempts(&self, opening: &space::InitialRuns, run_ended: &Sender<()>) -> Result<()> {
+    fn run_attempts(&self, opening: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
         for note in &opening.notes {
             (explorer.report)(note);
         }
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
         let attempts = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
-            let (number, plan, choices) = self.state().draw(opening);
+            let (number, plan, choices) = self.state().draw(opening, self.generate);
             ExploredRun { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
         let work = |attempt: &ExploredRun| match executor.run_plan(&attempt.plan, &attempt.scratch)
@@ -241,7 +244,7 @@ impl<'s> Search<'s> {
     }
 
     /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
-    fn follow_up(&self, opening: &space::InitialRuns, ended_runs: &Receiver<()>) {
+    fn follow_up(&self, opening: &InitialRuns, ended_runs: &Receiver<()>) {
         // The opening finds the most bugs for its time, so it has the machine to itself.
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
         let own = (0..opening.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
 use super::run_numbers::RunNumbers;
-use crate::explore::space::{Choices, InitialRuns, SearchSpace};
+use crate::explore::space::{Choices, InitialRuns, SearchSpace, SuiteGenerator};
 use crate::migration::exploration as migration;
 
 /// The version of the file format.
@@ -56,9 +56,9 @@ impl ExplorationState {
     }
 
     /// Reads the state of the exploration in `home`, in order to continue it.
-    pub fn load(home: &Path) -> Result<ExplorationState> {
+    pub fn load(home: &Path, generate: SuiteGenerator) -> Result<ExplorationState> {
         let mut state = ExplorationState::read(home)?;
-        state.space.validate()?;
+        state.space.validate(generate)?;
         migration::add_signatures(&mut state.results.bugs, home);
         Ok(state)
     }
@@ -101,7 +101,11 @@ impl ExplorationState {
     }
 
     /// Draws the next run, and returns it with its number.
-    pub(super) fn draw(&mut self, opening: &InitialRuns) -> (u64, Plan, Choices) {
+    pub(super) fn draw(
+        &mut self,
+        opening: &InitialRuns,
+        generate: SuiteGenerator,
+    ) -> (u64, Plan, Choices) {
         let number = self.numbers.take(self.shard.unwrap_or(Shard::WHOLE));
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
         let mut choices = if let Some(recipe) = opening.recipes.get(number.wrapping_sub(1) as usize)
@@ -111,7 +115,7 @@ impl ExplorationState {
             let parent = self.corpus.parent(&mut rng);
             Choices::new(rng, parent)
         };
-        (number, self.space.draw(&mut choices), choices)
+        (number, self.space.draw(generate, &mut choices), choices)
     }
 }
 

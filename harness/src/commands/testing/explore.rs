@@ -9,7 +9,8 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use cluster::network_mode::NetworkMode;
 use plan::suite::NODES_MAX;
-use search::explore::space::{SearchSpace, fault_kinds};
+use search::explore::space::bundled::draw as draw_suite;
+use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::Failure;
 
@@ -123,7 +124,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         state.results.seed,
         page.display()
     ));
-    let ended = explorer.execute(&mut state);
+    let ended = explorer.execute(&mut state, draw_suite);
     let results = state.results;
     results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
     print_text(&format!(
@@ -143,7 +144,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
 
 /// Also accepts `delay`, as `sweep` names its `impair`.
 fn fault_parser() -> impl TypedValueParser<Value = String> {
-    let values = fault_kinds()
+    let values = faults::kinds()
         .into_iter()
         .map(PossibleValue::new)
         .chain([PossibleValue::new("delay").hide(true)]);
@@ -171,7 +172,7 @@ fn create_exploration(
         bug: arguments.bug,
         lacks_fuse: !sandbox::disk::has_fuse(),
     };
-    space.validate().map_err(Failure::usage)?;
+    space.validate(draw_suite).map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
     Ok((home, lock, ExplorationState::new(space, seed(arguments.seed)?, arguments.shard)))
@@ -207,7 +208,8 @@ fn resume(
 
 fn load(home: &Path) -> anyhow::Result<(PathBuf, ExplorationState)> {
     let home = locate(home)?;
-    let state = ExplorationState::load(&home).context("there is no exploration to resume")?;
+    let state =
+        ExplorationState::load(&home, draw_suite).context("there is no exploration to resume")?;
     Ok((home, state))
 }
 

@@ -30,7 +30,8 @@ struct Quorums {
     overlap: bool,
 }
 
-pub(super) fn draw(space: &SearchSpace, choices: &mut Choices) -> Suite {
+/// Draws a suite within the limits of `space`. This is the `SuiteGenerator` of `schism explore`.
+pub fn draw(space: &SearchSpace, choices: &mut Choices) -> Suite {
     let members =
         *choices.one_of("nodes", if space.nodes.is_empty() { &NODES } else { &space.nodes[..] });
     let mut suite = Suite { bug: space.bug, ..idle_cluster(members, choices) };

@@ -25,19 +25,14 @@ const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
 const REPAIR: Duration = Duration::from_millis(150);
 
 /// Whether a chain can be drawn. Changes of members take longer than a whole chain.
-pub(super) fn is_possible(suite: &Suite, offers: &[FaultCandidate]) -> bool {
+pub fn is_possible(suite: &Suite, offers: &[FaultCandidate]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
         && offers.iter().any(|it| it.spec.describe().is_outage)
 }
 
 /// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
-pub(super) fn add(
-    suite: &mut Suite,
-    offers: &[FaultCandidate],
-    victim: &str,
-    choices: &mut Choices,
-) {
+pub fn add(suite: &mut Suite, offers: &[FaultCandidate], victim: &str, choices: &mut Choices) {
     suite.phases.faults = BEGIN;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, offers, choices);

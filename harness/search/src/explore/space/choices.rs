@@ -10,23 +10,24 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
 /// The option taken for each choice. A choice that a run makes several times is called `NAME#WHICH`.
-pub(crate) type Recipe = BTreeMap<String, String>;
+pub type Recipe = BTreeMap<String, String>;
 
 /// The share of its parent's choices that a variation draws anew.
 const MUTATION: f64 = 0.25;
 
 /// Makes the choices of one run.
-pub(crate) struct Choices {
+pub struct Choices {
     rng: ChaCha8Rng,
     inherited: Recipe,
-    pub(crate) taken: Recipe,
+    /// The choices made so far.
+    pub taken: Recipe,
     /// Every option that could have been taken, with the name of its choice.
     pub(crate) offered: BTreeSet<(String, String)>,
 }
 
 impl Choices {
     /// Begins a run that is like `parent` in most choices, or one that is drawn anew.
-    pub(crate) fn new(mut rng: ChaCha8Rng, parent: Option<&Recipe>) -> Choices {
+    pub fn new(mut rng: ChaCha8Rng, parent: Option<&Recipe>) -> Choices {
         let mut inherited = parent.cloned().unwrap_or_default();
         inherited.retain(|_, _| !rng.random_bool(MUTATION));
         Choices { rng, inherited, taken: Recipe::new(), offered: BTreeSet::new() }
@@ -46,7 +47,7 @@ impl Choices {
     /// Takes one of the labelled options. One that is listed twice is twice as likely.
     ///
     /// *Requires* at least one option.
-    pub(super) fn labelled<L: Display, T>(
+    pub fn labelled<L: Display, T>(
         &mut self,
         name: &str,
         options: impl IntoIterator<Item = (L, T)>,
@@ -71,16 +72,12 @@ impl Choices {
     }
 
     /// Takes one of the options, which are their own labels.
-    pub(super) fn one_of<T: Display>(
-        &mut self,
-        name: &str,
-        options: impl IntoIterator<Item = T>,
-    ) -> T {
+    pub fn one_of<T: Display>(&mut self, name: &str, options: impl IntoIterator<Item = T>) -> T {
         self.labelled(name, options.into_iter().map(|it| (it.to_string(), it)))
     }
 
     /// Returns true in one of `runs` runs.
-    pub(super) fn one_in(&mut self, name: &str, runs: usize) -> bool {
+    pub fn one_in(&mut self, name: &str, runs: usize) -> bool {
         self.labelled(name, std::iter::repeat_n(("no", false), runs - 1).chain([("yes", true)]))
     }
 

@@ -46,7 +46,7 @@ pub(super) fn is_leaderless(suite: &Suite) -> bool {
 }
 
 /// Varies all workloads of `suite`, within what it promises.
-pub(super) fn vary(suite: &mut Suite, choices: &mut Choices) {
+pub fn vary(suite: &mut Suite, choices: &mut Choices) {
     let target = suite.cluster.target();
     let equivalents = target.info.protocol.as_ref().map_or(&[][..], |it| it.equivalents());
     if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {

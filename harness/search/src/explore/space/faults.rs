@@ -17,15 +17,17 @@ use super::{Choices, parsed};
 
 /// A fault that a run may draw.
 #[derive(Clone)]
-pub(super) struct FaultCandidate {
-    pub(super) label: String,
+pub struct FaultCandidate {
+    /// The name of this option in recipes and reports.
+    pub label: String,
     /// How often it is drawn, relative to the others.
-    pub(super) weight: usize,
-    pub(super) spec: FaultSpec,
+    pub weight: usize,
+    /// The fault as an entry of a suite.
+    pub spec: FaultSpec,
 }
 
 /// Returns the faults for runs that take none from a suite.
-pub(super) fn catalogue() -> Vec<FaultCandidate> {
+pub fn catalogue() -> Vec<FaultCandidate> {
     static OFFERS: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
         let offers = registry::faults().flat_map(|fault| {
             fault.info.offers.iter().map(|&(label, weight, keys)| {
@@ -54,7 +56,7 @@ pub(super) fn of_suite(suite: &Suite) -> Vec<FaultCandidate> {
 }
 
 /// Adds up to four of the offers that fit the cluster.
-pub(super) fn add(suite: &mut Suite, mut offers: Vec<FaultCandidate>, choices: &mut Choices) {
+pub fn add(suite: &mut Suite, mut offers: Vec<FaultCandidate>, choices: &mut Choices) {
     for slot in 0..choices.one_of("number of faults", [1, 1, 2, 2, 2, 3, 3, 4]) {
         offers.retain(|offer| fits(suite, &offer.spec));
         if offers.is_empty() {
@@ -92,17 +94,17 @@ pub(super) fn choose<'o>(
 
 /// Whether `suite` is valid, and each of its faults finds free nodes. That is certain only if all faults name their
 /// nodes and times; otherwise it depends on the seed.
-pub(super) fn has_room(suite: &Suite) -> bool {
+pub fn has_room(suite: &Suite) -> bool {
     validate_faults(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
 }
 
 /// Whether `fault` can be added to `suite`.
-pub(super) fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
+pub fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
     validate_faults(&with(suite, fault.clone())).is_ok()
 }
 
 /// Returns `suite` with `fault`, and with a faults phase that is long enough for it.
-pub(super) fn with(suite: &Suite, fault: FaultSpec) -> Suite {
+pub fn with(suite: &Suite, fault: FaultSpec) -> Suite {
     let Pace { every, at, lasting, .. } = fault.pace();
     let needed = every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
     let mut suite = suite.clone();

@@ -1,30 +1,30 @@
 //! Draws the runs of an exploration.
 //!
 //! ```text
-//! a suite   -> `faults`, `chain` or `scenarios`                 -> `clients`: other keys and rates -> Plan
-//! `bundled` -> `faults`, `chain` or `scenarios` -> `conditions` -> `clients`                       -> Plan
+//! a suite          -> `faults`, `chain` or `scenarios` -> `clients`: other keys and rates -> Plan
+//! `SuiteGenerator` -> a whole suite, built with the same modules                          -> Plan
 //! ```
 //!
-//! *Invariant*: a run is judged only by promises that its cluster makes under its faults, so that every violation is a
-//! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers
-//! and keyspaces, and gets only faults that its own imply, because nothing else says what they promise.
+//! *Invariant*: a run is checked only for properties that its cluster guarantees under its faults, so that every
+//! violation is a bug. A suite of the user keeps its servers and keyspaces, and gets only faults that its own imply,
+//! because nothing else says what they guarantee.
 
-mod bundled;
-mod chain;
+pub mod bundled;
+pub mod chain;
 mod choices;
-mod clients;
+pub mod clients;
 mod conditions;
-mod faults;
+pub mod faults;
 mod implied;
-mod scenarios;
+pub mod scenarios;
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
-pub(crate) use choices::{Choices, Recipe};
-pub use faults::kinds as fault_kinds;
+pub use choices::{Choices, Recipe};
+
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::{FaultSpec, FaultTag};
@@ -44,17 +44,20 @@ const WARM_UP: Duration = Duration::from_secs(3);
 /// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
 const DRAWS_MAX: usize = 300;
 
+/// Draws a whole suite for the default target, if the user has named none to vary.
+pub type SuiteGenerator = fn(&SearchSpace, &mut Choices) -> Suite;
+
 /// All runs that an exploration may draw.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SearchSpace {
-    /// The suites to vary. Empty: the bundled store, in any configuration.
+    /// The suites to vary. Empty: a [`SuiteGenerator`] draws them.
     #[serde(with = "plan::through_yaml")]
     pub suites: Vec<Suite>,
-    /// The numbers of nodes. Empty: that of the suite, or 1 to 7.
+    /// The numbers of nodes. Empty: that of the suite, or as the generator chooses.
     pub nodes: Vec<usize>,
     /// The kinds of faults. Empty: those of the suite, or all.
     pub faults: Vec<String>,
-    /// A bug to plant in the bundled store.
+    /// A bug to plant in the target.
     pub bug: Option<PlantedBug>,
     /// Whether this machine cannot intercept the file operations of external servers.
     #[serde(default)]
@@ -70,7 +73,7 @@ impl SearchSpace {
     }
 
     /// Refuses a number of nodes or a bug that does not fit a suite, and a fault that no run could have.
-    pub fn validate(&self) -> Result<()> {
+    pub fn validate(&self, generate: SuiteGenerator) -> Result<()> {
         for suite in &self.suites {
             let name = &suite.suite;
             for &nodes in self.nodes_of(suite) {
@@ -93,7 +96,7 @@ impl SearchSpace {
         }
         for kind in &self.faults {
             let alone = SearchSpace { faults: vec![kind.clone()], ..self.clone() };
-            let plan = alone.draw(&mut Choices::new(Seed(0).stream("validate"), None));
+            let plan = alone.draw(generate, &mut Choices::new(Seed(0).stream("validate"), None));
             ensure!(
                 !plan.faults.is_empty(),
                 "the fault `{}` needs more nodes, or does not work with {}",
@@ -105,14 +108,11 @@ impl SearchSpace {
     }
 
     /// Draws a run. A cluster that can have none of the faults is drawn again. *Requires* a valid space.
-    pub(crate) fn draw(&self, choices: &mut Choices) -> Plan {
+    pub fn draw(&self, generate: SuiteGenerator, choices: &mut Choices) -> Plan {
         let mut draws = 1..if self.faults.is_empty() { 1 } else { DRAWS_MAX };
         loop {
-            let suite = if self.suites.is_empty() {
-                bundled::draw(self, choices)
-            } else {
-                self.vary(choices)
-            };
+            let suite =
+                if self.suites.is_empty() { generate(self, choices) } else { self.vary(choices) };
             if !suite.faults.is_empty() || draws.next().is_none() {
                 // Faults that found no free node are no flaw of a random run.
                 return Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) };
@@ -167,7 +167,8 @@ impl SearchSpace {
         if self.nodes.is_empty() { std::slice::from_ref(&suite.cluster.nodes) } else { &self.nodes }
     }
 
-    fn allows(&self, fault: &FaultSpec) -> bool {
+    /// Whether the user has asked for faults of this kind, or for any.
+    pub fn allows(&self, fault: &FaultSpec) -> bool {
         self.faults.is_empty() || self.faults.iter().any(|kind| kind == fault.kind())
     }
 
@@ -206,6 +207,6 @@ fn require_recovery(suite: &mut Suite) {
 
 /// Reads a part of a suite that is written as in a file.
 #[expect(clippy::needless_pass_by_value, reason = "callers build the value in place")]
-fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
+pub fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
     plan::through_yaml::parse_entry(&value).expect("tests draw every option")
 }

@@ -23,7 +23,7 @@ const OPENING_DEPTH: u64 = 6;
 const RANDOM_OPENING: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
-pub(super) fn fitting(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
+pub fn fitting(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     let mut offers = all(suite, nodes);
     offers.retain(|it| faults::fits(suite, &it.spec));
     offers
@@ -41,7 +41,7 @@ fn all(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
 }
 
 /// Adds one of `offers`, and ends the faults phase with it. *Requires* at least one.
-pub(super) fn add(suite: &mut Suite, offers: &[FaultCandidate], choices: &mut Choices) {
+pub fn add(suite: &mut Suite, offers: &[FaultCandidate], choices: &mut Choices) {
     let scenario = choices.labelled("scenario", offers.iter().map(|it| (&it.label, &it.spec)));
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with(suite, scenario.clone());

@@ -7,11 +7,12 @@ use plan::schedule::PlannedFault;
 use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS};
 use serde_json::json;
 
+use super::bundled::draw as draw_suite;
 use super::*;
 
 fn drawn(space: &SearchSpace, seed: u64, parent: Option<&Recipe>) -> (Plan, Recipe) {
     let mut choices = Choices::new(Seed(seed).stream("test"), parent);
-    let plan = space.draw(&mut choices);
+    let plan = space.draw(draw_suite, &mut choices);
     let text = serde_yaml::to_string(&plan).unwrap();
     Plan::parse("drawn", &text).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
     (plan, choices.taken)
@@ -163,7 +164,7 @@ fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
     for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
         let space: SearchSpace = serde_json::from_str(&saved).unwrap();
-        space.validate().unwrap();
+        space.validate(draw_suite).unwrap();
         let InitialRuns { recipes, .. } = InitialRuns::of(&space);
         for seed in 0..3 {
             let (given, varied) = (&space.suites[0], drawn(&space, seed, None).0.suite);
@@ -183,7 +184,7 @@ fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
 
 #[test]
 fn what_does_not_fit_a_suite_is_refused() {
-    let refusal = |space: SearchSpace| space.validate().unwrap_err().to_string();
+    let refusal = |space: SearchSpace| space.validate(draw_suite).unwrap_err().to_string();
     assert!(refusal(SearchSpace { nodes: vec![1], ..of("etcd") }).contains("`partition` of etcd"));
     assert!(refusal(SearchSpace { nodes: vec![2], ..of("smoke") }).contains("`nodes: 2`"));
     assert!(
@@ -194,15 +195,21 @@ fn what_does_not_fit_a_suite_is_refused() {
 
 #[test]
 fn a_fault_that_is_asked_for_is_in_every_run_or_refused() {
-    for kind in fault_kinds() {
+    for kind in faults::kinds() {
         let target = if kind == "crash-point" { of("etcd") } else { SearchSpace::default() };
         let space = SearchSpace { faults: vec![kind.into()], ..target };
-        space.validate().unwrap();
+        space.validate(draw_suite).unwrap();
         assert!((0..3).all(|seed| drawn(&space, seed, None).0.faults[0].act.kind() == kind));
     }
     let alone =
         SearchSpace { nodes: vec![1], faults: vec!["partition".into()], ..SearchSpace::default() };
-    assert!(alone.validate().unwrap_err().to_string().contains("`partition` needs more nodes"));
+    assert!(
+        alone
+            .validate(draw_suite)
+            .unwrap_err()
+            .to_string()
+            .contains("`partition` needs more nodes")
+    );
 }
 
 #[test]
@@ -272,7 +279,8 @@ fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
     for (name, deletes) in [("garage-degraded", true), ("consul", false)] {
         let space = of(name);
         let recipe = InitialRuns::of(&space).recipes.remove(0);
-        let suite = space.draw(&mut Choices::following(Seed(1).stream("test"), recipe)).suite;
+        let suite =
+            space.draw(draw_suite, &mut Choices::following(Seed(1).stream("test"), recipe)).suite;
         let operations = suite.workloads[0].workload.build().describe().operations;
         assert_eq!(operations.contains(&checker::Function::Delete), deletes, "{name}");
         assert_eq!(suite.faults.iter().all(|it| it.kind() != "scenario"), deletes, "{name}");
@@ -282,7 +290,8 @@ fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
 #[test]
 fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let space = of("etcd");
-    let draw = |recipe| space.draw(&mut Choices::following(Seed(1).stream("test"), recipe));
+    let draw =
+        |recipe| space.draw(draw_suite, &mut Choices::following(Seed(1).stream("test"), recipe));
     let plans = InitialRuns::of(&space).recipes.into_iter().map(draw).collect_vec();
     assert_eq!(plans[0].faults[0].act.to_string(), "deposed-leader");
     assert_eq!(plans[0].clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);
