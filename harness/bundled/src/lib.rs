@@ -1,6 +1,7 @@
 //! The bundled store as a target.
 
 pub mod clients;
+pub mod explore;
 pub mod faults;
 pub mod selftest;
 

@@ -56,7 +56,7 @@ fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
 fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
     let summary = RunDirectory::open(directory)?.summary();
     if directory.join(ExplorationState::FILE).is_file() {
-        let state = ExplorationState::load(directory, search::explore::space::bundled::draw)?;
+        let state = ExplorationState::load(directory, bundled::explore::draw_suite)?;
         coverage.merge(state.results.coverage);
     } else if summary.is_file() {
         coverage.merge(Coverage::of(&read::<Summary>(&summary)?.marks));

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use batch::runs::Shard;
+use bundled::explore::draw_suite;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use cluster::network_mode::NetworkMode;
 use plan::suite::NODES_MAX;
-use search::explore::space::bundled::draw as draw_suite;
 use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::Failure;

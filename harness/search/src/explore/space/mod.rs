@@ -9,11 +9,9 @@
 //! violation is a bug. A suite of the user keeps its servers and keyspaces, and gets only faults that its own imply,
 //! because nothing else says what they guarantee.
 
-pub mod bundled;
 pub mod chain;
 mod choices;
 pub mod clients;
-mod conditions;
 pub mod faults;
 mod implied;
 pub mod scenarios;

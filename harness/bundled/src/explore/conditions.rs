@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use plan::fault::FaultSpec;
 use plan::suite::Suite;
+use search::explore::space::{Choices, faults, parsed};
 use serde_json::{Value, json};
-
-use super::{Choices, faults, parsed};
 
 /// The weight of a run without a condition, beside a weight of 1 for each of its options.
 const USUAL: usize = 5;

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use plan::suite::Suite;
+use search::explore::space::{Choices, parsed};
 use serde_json::{Value, json};
-use settings::Level;
+use store::Level;
 use workloads::KeyProperty::{
     self, Convergence, FalseSiblings, Linearizability, LostWrites, Resurrection, StaleReads,
 };
 
 use super::Quorums;
-use crate::explore::space::{Choices, parsed};
 
 /// How often tombstones are reaped. At 10 ms, rounds of reaping meet the next writes of their keys.
 const REAPING: [(&str, Option<Duration>); 4] = [

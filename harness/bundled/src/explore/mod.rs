@@ -1,5 +1,8 @@
 //! Draws a cluster of the bundled store, the faults that it must survive, and what it promises under them.
 
+mod conditions;
+#[cfg(test)]
+mod tests;
 mod usage;
 
 use std::time::Duration;
@@ -7,13 +10,13 @@ use std::time::Duration;
 use itertools::Itertools as _;
 use plan::fault::{FaultSpec, FaultTag};
 use plan::suite::Suite;
+use search::explore::space::faults::{self, FaultCandidate};
+use search::explore::space::{Choices, SearchSpace, chain, clients, parsed, scenarios};
 use serde_json::{Value, json};
-use settings::{Level, Policy, Sync};
+use store::{Level, Policy, Sync};
 use workloads::KeyProperty::{Convergence, LostWrites};
 
 use self::usage::add_workloads;
-use super::faults::{self, FaultCandidate};
-use super::{Choices, SearchSpace, chain, clients, conditions, parsed, scenarios};
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
@@ -31,7 +34,7 @@ struct Quorums {
 }
 
 /// Draws a suite within the limits of `space`. This is the `SuiteGenerator` of `schism explore`.
-pub fn draw(space: &SearchSpace, choices: &mut Choices) -> Suite {
+pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
     let members =
         *choices.one_of("nodes", if space.nodes.is_empty() { &NODES } else { &space.nodes[..] });
     let mut suite = Suite { bug: space.bug, ..idle_cluster(members, choices) };
