@@ -18,6 +18,8 @@ use rand::seq::IndexedRandom;
 use sandbox::disk::Orders;
 use sandbox::process::ExitEvidence;
 
+use crate::target::CRASH_POINTS;
+
 /// The points that a node reaches under any load, whatever the size of its memtables.
 const REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::LogSynced];
 
@@ -78,7 +80,7 @@ impl Fault for CrashAt {
             its data when the fault ends.",
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
-        requires: &[crate::CRASH_POINTS],
+        requires: &[CRASH_POINTS],
         tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
         offers: &[
             (

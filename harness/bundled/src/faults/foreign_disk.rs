@@ -9,8 +9,9 @@ use anyhow::Context as _;
 use cluster::{Disk, StartOutcome};
 use faults::prelude::*;
 
-use crate::foreign;
+use super::foreign_cluster;
 use crate::keyspaces::read_config;
+use crate::target::DISK_IDENTITY;
 
 const OUTCOME: &str = "on the foreign directory";
 
@@ -32,7 +33,7 @@ impl Fault for ForeignDisk {
         evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
-        requires: &[crate::DISK_IDENTITY, Capability::Placement],
+        requires: &[DISK_IDENTITY, Capability::Placement],
         selects: NodeSelection::ONE_DISK,
         tags: &[
             FaultTag::HoldsNodes,
@@ -100,10 +101,10 @@ impl Nemesis for ForeignDisk {
 
 /// Replaces the data of a killed node with that of another cluster. Returns how many of its keys are deleted there.
 async fn replace_with_foreign(mut disk: Disk<'_>) -> Result<usize> {
-    let keys = foreign::sample_keys(&disk.node().data);
+    let keys = foreign_cluster::sample_keys(&disk.node().data);
     disk.erase()?;
     let config = read_config(disk.node())?;
-    let created = foreign::create(config, &keys).await;
+    let created = foreign_cluster::create(config, &keys).await;
     created.context("failed to create the data directory of another cluster")?;
     disk.allow_refusal();
     Ok(keys.len())

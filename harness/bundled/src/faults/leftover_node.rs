@@ -9,9 +9,9 @@ use anyhow::Context as _;
 use faults::prelude::*;
 use plan::grudge::Grudge;
 
-use crate::foreign;
-use crate::foreign::StopLeftover;
+use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
+use crate::target::DISK_IDENTITY;
 
 pub struct LeftoverNode {
     node: String,
@@ -30,7 +30,7 @@ impl Fault for LeftoverNode {
             an empty directory again, and the partition ends.",
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
-        requires: &[crate::DISK_IDENTITY, Capability::Placement],
+        requires: &[DISK_IDENTITY, Capability::Placement],
         selects: NodeSelection::ONE_DISK,
         tags: &[
             FaultTag::HoldsNodes,
@@ -73,7 +73,7 @@ impl Nemesis for LeftoverNode {
         let mut disk = cx.cluster.disk(&self.node)?;
         disk.erase()?;
         let (config, home) = (read_config(disk.node())?, disk.node().local_home.clone());
-        let started = foreign::start_leftover(config, &home).await;
+        let started = foreign_cluster::start_leftover(config, &home).await;
         self.stop_leftover = Some(started.context("failed to start the leftover node")?);
         cx.cluster.start_and_watch(node).await?;
         Ok(())

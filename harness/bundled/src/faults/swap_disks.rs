@@ -14,6 +14,8 @@ use std::collections::BTreeMap;
 use cluster::StartOutcome;
 use faults::prelude::*;
 
+use crate::target::DISK_IDENTITY;
+
 fault_options! {
     /// Parameters of swapped disks.
     pub struct SwapSpec {}
@@ -40,7 +42,7 @@ impl Fault for SwapDisks {
         evidence: "whether each node started on the other's data, or the error with which it \
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
-        requires: &[crate::DISK_IDENTITY],
+        requires: &[DISK_IDENTITY],
         selects: NodeSelection::Together(
             "has no effect, because exactly two nodes swap their disks",
         ),

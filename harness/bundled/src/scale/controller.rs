@@ -18,7 +18,8 @@ use tokio::time::{Instant, sleep_until};
 use super::journal::DecisionLog;
 use super::policy_file::PolicyFile;
 use super::starter::{self, JoinProgress, JoiningNode};
-use crate::{membership, survey};
+use super::survey;
+use crate::membership;
 
 /// How long a member may take to have a change decided. It gives up by itself before that.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);

@@ -7,6 +7,7 @@ mod controller;
 mod journal;
 mod policy_file;
 mod starter;
+pub(crate) mod survey;
 
 pub use self::controller::ScaleController;
 pub use self::journal::is_log;

@@ -1,5 +1,7 @@
 //! Asks the nodes of the bundled store for their copies of a key, and for their view of each other.
 
+mod key_report;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,8 +17,8 @@ use store::replication::inspection::KeyState;
 use store_cli::{EVENTS_VARIABLE, TRACES_VARIABLE};
 use workloads::BoxFuture;
 
-use super::key_report::{self, NodeReply};
-use super::{Bundled, control};
+use self::key_report::NodeReply;
+use crate::{Bundled, control};
 
 impl Inspector for Bundled {
     fn show_key<'a>(

@@ -11,7 +11,7 @@ use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
 use store::net::Address;
 
-use super::control;
+use crate::control;
 
 /// How long a member may take for one answer.
 const ANSWER: Duration = Duration::from_secs(1);

@@ -1,5 +1,7 @@
 //! Which nodes of the bundled store hold a key, and how their configuration files change.
 
+mod summary;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,11 +17,12 @@ use store::client::ConnectOptions;
 use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 
-use super::{Bundled, config, control, survey};
+use crate::scale::survey;
+use crate::{Bundled, config, control};
 
 impl Keyspaces for Bundled {
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String> {
-        super::summary::of_keyspaces(plan)
+        summary::of_keyspaces(plan)
     }
 
     fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String> {
