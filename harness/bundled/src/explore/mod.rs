@@ -3,7 +3,7 @@
 mod conditions;
 #[cfg(test)]
 mod tests;
-mod usage;
+mod workload_kinds;
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use store::{Level, Policy, Sync};
 use workloads::KeyProperty::{Convergence, LostWrites};
 
-use self::usage::add_workloads;
+use self::workload_kinds::add_workloads;
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
 const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];

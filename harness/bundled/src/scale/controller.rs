@@ -15,7 +15,7 @@ use store::net::Address;
 use targets::yaml::Definition;
 use tokio::time::{Instant, sleep_until};
 
-use super::journal::DecisionLog;
+use super::decision_log::DecisionLog;
 use super::policy_file::PolicyFile;
 use super::starter::{self, JoinProgress, JoiningNode};
 use super::survey;

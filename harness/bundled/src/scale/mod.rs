@@ -4,11 +4,11 @@
 //! operator would. Nothing depends on it. If it ends, the cluster goes on with the members it has.
 
 mod controller;
-mod journal;
+mod decision_log;
 mod policy_file;
 mod starter;
 pub(crate) mod survey;
 
 pub use self::controller::ScaleController;
-pub use self::journal::is_log;
+pub use self::decision_log::is_log;
 pub use self::policy_file::PolicyFile;

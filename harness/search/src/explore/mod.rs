@@ -13,8 +13,8 @@
 //! exit code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
 //! if a run was incomplete, at least half were unknown, or no fault ever took effect.
 
-mod attempt;
 mod corpus;
+mod explored_run;
 mod follow_up;
 mod merge;
 mod run_numbers;
@@ -30,10 +30,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use attempt::ExploredRun;
 use batch::executor::{Cancelled, Executor, LOG_INTERVAL};
 use batch::runs::Shard;
 use batch::{RunOutcome, Seeds};
+use explored_run::ExploredRun;
 use follow_up::FollowUp;
 use itertools::Itertools as _;
 pub use merge::ExplorationShards;
@@ -44,7 +44,7 @@ use run_numbers::RunNumbers;
 use space::{InitialRuns, SuiteGenerator};
 pub use state::{ExplorationState, lock};
 
-pub(crate) use self::attempt::target_of;
+pub(crate) use self::explored_run::target_of;
 
 /// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
 const IDLE_MIN: f64 = 0.15;

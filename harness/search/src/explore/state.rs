@@ -86,7 +86,7 @@ impl ExplorationState {
     /// Gives another chance to what failed in earlier calls, whose cause may be mended.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
-        self.results.undecided.retain(|it| !it.directory.contains(super::attempt::ERROR));
+        self.results.undecided.retain(|it| !it.directory.contains(super::explored_run::ERROR));
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
             bug.smallest = None;
         }

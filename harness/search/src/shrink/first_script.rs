@@ -7,7 +7,7 @@ use itertools::Itertools as _;
 use results::KeyContext;
 use workloads::{Protocol, WorkloadSpec};
 
-use super::story::RunScript;
+use super::run_script::RunScript;
 use super::{COPIES, GAPS, Search};
 
 /// Number of short scripts that are tried.

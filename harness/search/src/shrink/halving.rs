@@ -7,7 +7,7 @@ use plan::Plan;
 use plan::schedule::PlannedFault;
 
 use super::Search;
-use super::story::with_faults;
+use super::run_script::with_faults;
 
 /// With fewer faults, scripts are quick enough to try first.
 const FAULTS_MIN: usize = 20;

@@ -1,7 +1,7 @@
 //! Shrinks a failure to the smallest plan and script that still show the same anomaly.
 //!
 //! A failing run has a thousand operations and a dozen faults, of which only a few matter. Its
-//! history is converted to a script ([`story`]). Then operations and faults are left out, as long
+//! history is converted to a script ([`run_script`]). Then operations and faults are left out, as long
 //! as the same checker still finds the same anomaly in most of the runs:
 //!
 //! ```text
@@ -27,8 +27,8 @@
 mod first_script;
 mod halving;
 mod rates;
+mod run_script;
 mod scenario;
-mod story;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -45,8 +45,8 @@ use plan::schedule::PlannedFault;
 use rates::Rate;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
+use run_script::{RunScript, ScriptedOperation, with_faults};
 use scenario::scenario_of;
-use story::{RunScript, ScriptedOperation, with_faults};
 
 pub use self::rates::is_result;
 

@@ -6,7 +6,7 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use plan::{Plan, configuration};
 
-use super::story::with_faults;
+use super::run_script::with_faults;
 use super::{Search, faults_of, told};
 
 /// How many runs of a plan have shown the anomaly.

@@ -14,7 +14,7 @@ use plan::schedule::PlannedFault;
 
 use super::Search;
 use super::rates::Rate;
-use super::story::with_faults;
+use super::run_script::with_faults;
 
 /// The longest warm-up and recovery of a cut plan.
 const PHASE_MAX: Duration = Duration::from_secs(1);
