@@ -60,25 +60,25 @@ fn default_keyspace(plan: &Plan) -> store::Keyspace {
     {
         return shared.clone();
     }
-    let usual = store::Keyspace::default();
+    let defaults = store::Keyspace::default();
     if plan.suite.cluster.datacentres.is_empty() || !plan.changes_members() {
-        return usual;
+        return defaults;
     }
-    store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..usual }
+    store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..defaults }
 }
 
 /// Returns the limits of a node: the defaults, with the values of the suite.
 fn limits(spec: &ClusterSpec) -> store::Limits {
-    let usual = store::Limits::default();
+    let defaults = store::Limits::default();
     let ms = |every: Option<Duration>| every.map(|every| every.as_millis() as u64);
     store::Limits {
         deadline_ms: spec.timeout.as_millis() as u64,
-        reap_every_ms: ms(spec.reap_every).unwrap_or(usual.reap_every_ms),
-        gossip_every_ms: ms(spec.gossip_every).unwrap_or(usual.gossip_every_ms),
-        memtable_bytes: spec.memtable_bytes.unwrap_or(usual.memtable_bytes),
-        hint_bytes: spec.hint_bytes.unwrap_or(usual.hint_bytes),
-        hint_age_ms: ms(spec.hint_age).unwrap_or(usual.hint_age_ms),
-        ..usual
+        reap_every_ms: ms(spec.reap_every).unwrap_or(defaults.reap_every_ms),
+        gossip_every_ms: ms(spec.gossip_every).unwrap_or(defaults.gossip_every_ms),
+        memtable_bytes: spec.memtable_bytes.unwrap_or(defaults.memtable_bytes),
+        hint_bytes: spec.hint_bytes.unwrap_or(defaults.hint_bytes),
+        hint_age_ms: ms(spec.hint_age).unwrap_or(defaults.hint_age_ms),
+        ..defaults
     }
 }
 
@@ -95,7 +95,7 @@ mod tests {
             limits(&Suite::parse(name, text).expect("it is valid").cluster)
         };
         assert_eq!(limits("tombstones").reap_every_ms, 1_000);
-        let usual = store::Limits::default();
-        assert_eq!(limits("smoke"), store::Limits { deadline_ms: 500, ..usual });
+        let defaults = store::Limits::default();
+        assert_eq!(limits("smoke"), store::Limits { deadline_ms: 500, ..defaults });
     }
 }

@@ -13,7 +13,7 @@ use workloads::connection::Connection;
 
 /// Returns an error unless the node answers its clients.
 pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
-    match ask(node, &["PING"], timeout).await? {
+    match request(node, &["PING"], timeout).await? {
         Reply::Simple(_) => Ok(()),
         other => bail!("PING returned {other:?}"),
     }
@@ -33,7 +33,7 @@ pub struct BackgroundWork {
 }
 
 /// Asks a node for its background work.
-pub async fn quiet(node: SocketAddr, timeout: Duration) -> Result<BackgroundWork> {
+pub async fn background_work(node: SocketAddr, timeout: Duration) -> Result<BackgroundWork> {
     BackgroundWork::of(&info(node, timeout).await?)
 }
 
@@ -81,7 +81,7 @@ pub async fn tombstones_reaped(node: SocketAddr, timeout: Duration) -> Result<u6
 
 /// Returns the map that a node uses.
 pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<ClusterMap> {
-    match ask(node, &["KV.MAP"], timeout).await? {
+    match request(node, &["KV.MAP"], timeout).await? {
         Reply::Bulk(text) => yaml::parse(&text).context("KV.MAP did not return a map"),
         other => bail!("KV.MAP returned {other:?}"),
     }
@@ -89,7 +89,7 @@ pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<
 
 /// Returns the reply of a node to `INFO`.
 pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result<String> {
-    let Reply::Bulk(text) = ask(node, &["INFO"], timeout).await? else {
+    let Reply::Bulk(text) = request(node, &["INFO"], timeout).await? else {
         bail!("INFO did not return a string")
     };
     Ok(String::from_utf8_lossy(&text).into_owned())
@@ -97,7 +97,7 @@ pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result
 
 /// Returns the name and Merkle root of every replica set that a node belongs to.
 pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, String)>> {
-    let Reply::Array(rows) = ask(node, &["KV.ROOTS"], timeout).await? else {
+    let Reply::Array(rows) = request(node, &["KV.ROOTS"], timeout).await? else {
         bail!("KV.ROOTS did not return a list")
     };
     let text = |reply: &Reply| match reply {
@@ -114,13 +114,13 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
 pub use cluster::clocks::read_time as clock;
 
 /// Sends one request on a connection of its own. An error reply is an error.
-pub(crate) async fn ask(
+pub(crate) async fn request(
     node: impl Into<Endpoint>,
-    request: &[&str],
+    words: &[&str],
     timeout: Duration,
 ) -> Result<Reply> {
     let mut connection = Connection::open_to(&node.into(), timeout).await?;
-    connection.request(request).await.map_err(|trouble| anyhow!("{trouble}"))
+    connection.request(words).await.map_err(|error| anyhow!("{error}"))
 }
 
 /// Returns a numeric field of `INFO`.
@@ -143,11 +143,11 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_say_all_of_it_is_not_known_to_be_quiet() {
+    fn info_without_one_of_the_counters_is_an_error() {
         let info = "hints_pending:1\r\nlate_tasks:2\r\nnodes_down:3\r\ncatching_up:4\r\n";
-        let quiet =
+        let work =
             BackgroundWork { hints_pending: 1, late_tasks: 2, nodes_down: 3, catching_up: 4 };
-        assert_eq!(BackgroundWork::of(info).expect("whole"), quiet);
+        assert_eq!(BackgroundWork::of(info).expect("whole"), work);
         for line in info.lines() {
             assert!(BackgroundWork::of(&info.replace(line, "")).is_err(), "without {line}");
         }

@@ -19,7 +19,7 @@ impl MembershipApi for Bundled {
     fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>> {
         Box::pin(async move {
             let mut view = view_of(&control::map(node.address, timeout).await?);
-            let rows = control::ask(node.address, &["KV.MEMBERS"], timeout).await?;
+            let rows = control::request(node.address, &["KV.MEMBERS"], timeout).await?;
             add_health(&mut view, &rows).context("KV.MEMBERS did not return members")?;
             let info = control::info(node.address, timeout).await?;
             let field = |name| control::field(&info, name);

@@ -110,7 +110,7 @@ impl ClientEnvironment for Bundled {
 #[async_trait]
 impl Replicas for Bundled {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
-        let busy = control::quiet(node.address, timeout).await?.pending();
+        let busy = control::background_work(node.address, timeout).await?.pending();
         let digests = control::roots(node.address, timeout).await?;
         Ok(ReplicaState { busy, digests, position: None })
     }

@@ -49,14 +49,14 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
             return Err(ValidationError::at(&at(field), why));
         }
     }
-    atomic_workloads(suite)?;
-    expiring_workloads(suite)?;
+    validate_atomicity(suite)?;
+    validate_expiry(suite)?;
     let possible = Configuration::initial(suite).check();
     possible.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
 }
 
 /// Refuses `expiry` where its commands would all be rejected, so that the run would not test it.
-fn expiring_workloads(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
     for load in &suite.workloads {
         if let WorkloadSpec::Register(options) = load.workload.without_command()
             && options.expiry
@@ -73,7 +73,7 @@ fn expiring_workloads(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses a workload with conditional writes that its keyspace would all reject.
-fn atomic_workloads(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
     for load in &suite.workloads {
         let workload = load.workload.build();
         let needs_atomicity = match workload.describe().datatype {

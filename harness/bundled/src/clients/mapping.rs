@@ -17,7 +17,7 @@ use workloads::{Invocation, elements};
 pub(super) trait RespMapping: Clone + Send + Sync + 'static {
     /// Carries out `invocation`. An error says which [`FailedStep`] failed, because only some steps can
     /// have had an effect.
-    fn speak<'a>(
+    fn execute<'a>(
         &'a mut self,
         connection: &'a mut Connection,
         invocation: &'a Invocation,
@@ -28,26 +28,26 @@ pub(super) trait RespMapping: Clone + Send + Sync + 'static {
 #[derive(Debug)]
 pub(super) enum FailedStep {
     /// A read that precedes the write. If it fails, the operation had no effect.
-    Reading(RequestError),
+    PriorRead(RequestError),
     /// The request that has the operation's effect.
-    Acting(RequestError),
+    MainRequest(RequestError),
 }
 
 impl From<RequestError> for FailedStep {
-    fn from(trouble: RequestError) -> FailedStep {
-        FailedStep::Acting(trouble)
+    fn from(error: RequestError) -> FailedStep {
+        FailedStep::MainRequest(error)
     }
 }
 
-/// Opens clients that use the protocol `P`.
-pub(super) struct RespConnector<P>(pub(super) P);
+/// Opens clients that use the protocol `M`.
+pub(super) struct RespConnector<M>(pub(super) M);
 
-struct RespClient<P> {
+struct RespClient<M> {
     connection: Connection,
-    protocol: P,
+    mapping: M,
 }
 
-impl<P: RespMapping> Connector for RespConnector<P> {
+impl<M: RespMapping> Connector for RespConnector<M> {
     fn connect(
         &self,
         address: SocketAddr,
@@ -55,24 +55,24 @@ impl<P: RespMapping> Connector for RespConnector<P> {
     ) -> BoxFuture<'_, std::io::Result<Box<dyn Client>>> {
         Box::pin(async move {
             let connection = Connection::open(address, timeout).await?;
-            let client = RespClient { connection, protocol: self.0.clone() };
+            let client = RespClient { connection, mapping: self.0.clone() };
             Ok(Box::new(client) as Box<dyn Client>)
         })
     }
 }
 
-impl<P: RespMapping> Client for RespClient<P> {
+impl<M: RespMapping> Client for RespClient<M> {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
-            let (f, trouble) = match self.protocol.speak(&mut self.connection, invocation).await {
+            let (f, error) = match self.mapping.execute(&mut self.connection, invocation).await {
                 Ok((value, version)) => return Completion::Ok(value, version),
-                Err(FailedStep::Reading(trouble)) => (&Function::Read, trouble),
-                Err(FailedStep::Acting(trouble)) => (&invocation.f, trouble),
+                Err(FailedStep::PriorRead(error)) => (&Function::Read, error),
+                Err(FailedStep::MainRequest(error)) => (&invocation.f, error),
             };
-            if !trouble.can_continue() {
+            if !error.can_continue() {
                 self.connection.give_up();
             }
-            classify(f, &trouble)
+            classify(f, &error)
         })
     }
 
@@ -82,8 +82,10 @@ impl<P: RespMapping> Client for RespClient<P> {
 }
 
 /// Returns the error for a function that the workload does not have, which only a bug can cause.
-pub(super) fn unknown(f: &Function) -> FailedStep {
-    FailedStep::Reading(RequestError::Refused(format!("ERR this workload has no operation {f:?}")))
+pub(super) fn unsupported(f: &Function) -> FailedStep {
+    FailedStep::PriorRead(RequestError::Refused(format!(
+        "ERR this workload has no operation {f:?}"
+    )))
 }
 
 /// Reads one node's own copy of a key: its values, and their version.
@@ -92,7 +94,7 @@ pub(super) async fn read_replica(
     key: &str,
 ) -> Result<(Vec<Vec<u8>>, String), RequestError> {
     let reply = connection.request(&["KV.REPLICA", key]).await?;
-    let (version, values) = versioned(&reply).ok_or_else(|| garbled(&reply))?;
+    let (version, values) = parse_versioned(&reply).ok_or_else(|| garbled(&reply))?;
     Ok((values, String::from_utf8_lossy(&version).into_owned()))
 }
 
@@ -101,12 +103,12 @@ pub(super) async fn read_siblings(
     connection: &mut Connection,
     key: &str,
 ) -> Result<(Vec<u8>, Vec<Vec<u8>>), FailedStep> {
-    let reply = connection.request(&["KV.GET", key]).await.map_err(FailedStep::Reading)?;
-    versioned(&reply).ok_or_else(|| FailedStep::Reading(garbled(&reply)))
+    let reply = connection.request(&["KV.GET", key]).await.map_err(FailedStep::PriorRead)?;
+    parse_versioned(&reply).ok_or_else(|| FailedStep::PriorRead(garbled(&reply)))
 }
 
 /// Parses `[version or context, [value…]]`; an empty list means that the key holds nothing.
-pub(super) fn versioned(reply: &Reply) -> Option<(Vec<u8>, Vec<Vec<u8>>)> {
+pub(super) fn parse_versioned(reply: &Reply) -> Option<(Vec<u8>, Vec<Vec<u8>>)> {
     let Reply::Array(parts) = reply else { return None };
     match parts.as_slice() {
         [] => Some((Vec::new(), Vec::new())),

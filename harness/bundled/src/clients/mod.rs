@@ -37,17 +37,17 @@ impl Driver for StoreDriver {
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
         let options @ ClientOptions { adds, count_siblings, .. } = operations.options;
         match operations.datatype {
-            Datatype::Set => Arc::new(RespConnector(set::SetProtocol {
+            Datatype::Set => Arc::new(RespConnector(set::SetMapping {
                 adds,
                 count_siblings,
                 written: BTreeMap::new(),
             })),
-            Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterProtocol)),
+            Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterMapping)),
             _ if operations.functions.iter().any(is_pipeline) => {
-                Arc::new(RespConnector(pipeline::PipelineProtocol { expiry: options.expiry }))
+                Arc::new(RespConnector(pipeline::PipelineMapping { expiry: options.expiry }))
             }
-            Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectProtocol)),
-            _ => Arc::new(RespConnector(register::RegisterProtocol { options, deletes: 0 })),
+            Datatype::Counter | Datatype::Lock => Arc::new(RespConnector(objects::ObjectMapping)),
+            _ => Arc::new(RespConnector(register::RegisterMapping { options, deletes: 0 })),
         }
     }
 

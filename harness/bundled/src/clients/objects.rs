@@ -16,14 +16,14 @@ use workloads::elements::integer;
 use workloads::objects::fields;
 use workloads::request_error::{RequestError, garbled};
 
-use super::mapping::{FailedStep, RespMapping, unknown};
+use super::mapping::{FailedStep, RespMapping, unsupported};
 use super::register::{read, set_if};
 
 #[derive(Clone)]
-pub(super) struct ObjectProtocol;
+pub(super) struct ObjectMapping;
 
-impl RespMapping for ObjectProtocol {
-    async fn speak(
+impl RespMapping for ObjectMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -56,7 +56,7 @@ impl RespMapping for ObjectProtocol {
             _ if f.name() == "renew" => Value::Bool(
                 set_if(connection, &["SET", key, owner, "IFEQ", owner, "PX", lease]).await?,
             ),
-            _ => return Err(unknown(f)),
+            _ => return Err(unsupported(f)),
         };
         Ok((result, None))
     }

@@ -7,16 +7,16 @@ use workloads::client::Answer;
 use workloads::connection::Connection;
 use workloads::request_error::RequestError;
 
-use super::mapping::{FailedStep, RespMapping, read_replica, unknown};
-use super::register::CENTURY;
+use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
+use super::register::CENTURY_SECONDS;
 
 #[derive(Clone)]
-pub(super) struct PipelineProtocol {
+pub(super) struct PipelineMapping {
     pub(super) expiry: bool,
 }
 
-impl RespMapping for PipelineProtocol {
-    async fn speak(
+impl RespMapping for PipelineMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -31,7 +31,7 @@ impl RespMapping for PipelineProtocol {
                 let mut requests = requests(key, commands);
                 for request in requests.iter_mut().filter(|_| self.expiry) {
                     match request[0].as_str() {
-                        "SET" => request.extend(["EX", CENTURY].map(str::to_owned)),
+                        "SET" => request.extend(["EX", CENTURY_SECONDS].map(str::to_owned)),
                         "DEL" => "UNLINK".clone_into(&mut request[0]),
                         _ => {}
                     }
@@ -41,11 +41,12 @@ impl RespMapping for PipelineProtocol {
                     // Later commands may have had an effect, so no error is definite.
                     return Err(RequestError::Refused(format!("first command: {error}")).into());
                 }
-                let sound = replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
-                let texts: Vec<String> = sound.map(text).collect();
+                let successful =
+                    replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
+                let texts: Vec<String> = successful.map(text).collect();
                 Ok((Value::Text(texts.join(Pipelines::SEPARATOR)), None))
             }
-            Invocation { f, .. } => Err(unknown(f)),
+            Invocation { f, .. } => Err(unsupported(f)),
         }
     }
 }

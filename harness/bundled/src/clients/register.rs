@@ -19,19 +19,19 @@ use workloads::elements::integer;
 use workloads::request_error::{RequestError, garbled};
 use workloads::{ClientOptions, Invocation, filler};
 
-use super::mapping::{FailedStep, RespMapping, read_replica, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
-pub(super) const CENTURY: &str = "3155760000";
+pub(super) const CENTURY_SECONDS: &str = "3155760000";
 
 /// The requests for registers.
 #[derive(Clone)]
-pub(super) struct RegisterProtocol {
+pub(super) struct RegisterMapping {
     pub(super) options: ClientOptions,
     pub(super) deletes: u64,
 }
 
-impl RegisterProtocol {
+impl RegisterMapping {
     fn text(&self, number: i64) -> String {
         if self.options.long_values { filler::fill(number) } else { number.to_string() }
     }
@@ -41,8 +41,8 @@ impl RegisterProtocol {
     }
 }
 
-impl RespMapping for RegisterProtocol {
-    async fn speak(
+impl RespMapping for RegisterMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -54,7 +54,7 @@ impl RespMapping for RegisterProtocol {
                 Ok((text.map_or(Value::Nil, |text| Value::Int(self.number(&text))), None))
             }
             (Function::Write, Value::Int(number)) => {
-                let request = ["SET", key, &self.text(*number), "EX", CENTURY];
+                let request = ["SET", key, &self.text(*number), "EX", CENTURY_SECONDS];
                 set(connection, if self.options.expiry { &request } else { &request[..3] }).await?;
                 Ok((value.clone(), None))
             }
@@ -84,7 +84,7 @@ impl RespMapping for RegisterProtocol {
                 };
                 Ok((value, Some(version)))
             }
-            _ => Err(unknown(f)),
+            _ => Err(unsupported(f)),
         }
     }
 }

@@ -15,7 +15,7 @@ use workloads::connection::Connection;
 use workloads::request_error::garbled;
 use workloads::{Adds, Invocation, elements};
 
-use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, union, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, union, unsupported};
 
 /// Adds of multiples of this number always read first, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
@@ -23,15 +23,15 @@ const MERGE_EVERY: i64 = 8;
 const REMEMBERED_MAX: usize = 1000;
 
 #[derive(Clone)]
-pub(super) struct SetProtocol {
+pub(super) struct SetMapping {
     pub(super) adds: Adds,
     pub(super) count_siblings: bool,
     /// Context and elements of this client's last write of each key, if adds are chained.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
 
-impl RespMapping for SetProtocol {
-    async fn speak(
+impl RespMapping for SetMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -52,12 +52,12 @@ impl RespMapping for SetProtocol {
                 let (siblings, version) = read_replica(connection, key).await?;
                 Ok((Value::Set(union(&siblings).into_iter().collect()), Some(version)))
             }
-            _ => Err(unknown(f)),
+            _ => Err(unsupported(f)),
         }
     }
 }
 
-impl SetProtocol {
+impl SetMapping {
     async fn add(
         &mut self,
         connection: &mut Connection,

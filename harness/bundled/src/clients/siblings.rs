@@ -22,13 +22,13 @@ use workloads::connection::Connection;
 use workloads::elements::integer;
 use workloads::request_error::garbled;
 
-use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, unsupported};
 
 #[derive(Clone)]
-pub(super) struct MvRegisterProtocol;
+pub(super) struct MvRegisterMapping;
 
-impl RespMapping for MvRegisterProtocol {
-    async fn speak(
+impl RespMapping for MvRegisterMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -48,7 +48,7 @@ impl RespMapping for MvRegisterProtocol {
                 let (siblings, version) = read_replica(connection, key).await?;
                 Ok((values(&siblings), Some(version)))
             }
-            _ => Err(unknown(f)),
+            _ => Err(unsupported(f)),
         }
     }
 }

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use plan::fault::FaultSpec;
 use plan::suite::Suite;
-use search::explore::space::{Choices, faults, parsed};
+use search::explore::space::{Choices, faults, parse_entry};
 use serde_json::{Value, json};
 
 /// The weight of a run without a condition, beside a weight of 1 for each of its options.
-const USUAL: usize = 5;
+const NO_CONDITION_WEIGHT: usize = 5;
 
 /// Adds conditions to the faults of `suite`, unless it has a fault of their kind.
 pub(super) fn add(
@@ -48,13 +48,13 @@ pub(super) fn add(
         let is_new = suite.faults.iter().all(|it| it.kind() != kind);
         let possible = options
             .into_iter()
-            .map(|(label, keys)| (label, throughout(kind, keys, suite.phases.faults)))
+            .map(|(label, keys)| (label, whole_phase_fault(kind, keys, suite.phases.faults)))
             .filter(|(_, it)| is_new && is_allowed(it))
             .map(|(label, it)| (label, with_first(suite, it)))
-            .filter(|(_, suite)| faults::has_room(suite));
+            .filter(|(_, suite)| faults::is_schedulable(suite));
         *suite = choices.labelled(
             name,
-            std::iter::repeat_n(("as usual", suite.clone()), USUAL).chain(possible),
+            std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT).chain(possible),
         );
     }
 }
@@ -67,8 +67,8 @@ fn with_first(suite: &Suite, condition: FaultSpec) -> Suite {
 }
 
 /// Returns the fault of this kind with these keys that lasts for the whole `phase`.
-fn throughout(kind: &str, mut keys: Value, phase: Duration) -> FaultSpec {
+fn whole_phase_fault(kind: &str, mut keys: Value, phase: Duration) -> FaultSpec {
     keys["at"] = json!("0s");
     keys["lasting"] = json!(format!("{}us", phase.as_micros()));
-    parsed(json!({ kind: keys }))
+    parse_entry(json!({ kind: keys }))
 }

@@ -11,7 +11,7 @@ use itertools::Itertools as _;
 use plan::fault::{FaultSpec, FaultTag};
 use plan::suite::Suite;
 use search::explore::space::faults::{self, FaultCandidate};
-use search::explore::space::{Choices, SearchSpace, chain, clients, parsed, scenarios};
+use search::explore::space::{Choices, SearchSpace, chain, clients, parse_entry, scenarios};
 use serde_json::{Value, json};
 use store::{Level, Policy, Sync};
 use workloads::KeyProperty::{Convergence, LostWrites};
@@ -19,7 +19,7 @@ use workloads::KeyProperty::{Convergence, LostWrites};
 use self::workload_kinds::add_workloads;
 
 /// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
-const NODES: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
+const NODE_COUNTS: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /// How long a cluster may take to recover. Nearly all need less than a tenth of it.
 const QUIESCE: Duration = Duration::from_secs(30);
 /// The replication of all keyspaces of a run.
@@ -35,9 +35,9 @@ struct Quorums {
 
 /// Draws a suite within the limits of `space`. This is the `SuiteGenerator` of `schism explore`.
 pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
-    let members =
-        *choices.one_of("nodes", if space.nodes.is_empty() { &NODES } else { &space.nodes[..] });
-    let mut suite = Suite { bug: space.bug, ..idle_cluster(members, choices) };
+    let members = *choices
+        .one_of("nodes", if space.nodes.is_empty() { &NODE_COUNTS } else { &space.nodes[..] });
+    let mut suite = Suite { bug: space.bug, ..empty_suite(members, choices) };
     let quorums = if members >= 4 && choices.one_in("two data centres", 6) {
         if space.faults.is_empty() && choices.one_in("a third data centre, and one is lost", 2) {
             return with_lost_datacentre(suite, choices);
@@ -76,14 +76,14 @@ fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
     let names = suite.node_names();
     let [east, west, north] =
         [0, 1, 2].map(|first| names.iter().skip(first).step_by(3).collect_vec());
-    suite.cluster.datacentres = parsed(json!({ "east": east, "west": west, "north": north }));
+    suite.cluster.datacentres = parse_entry(json!({ "east": east, "west": west, "north": north }));
     suite.phases.quiesce *= 2;
     let quorums =
         Quorums { n: 1, r: Level::Quorum, w: Level::Quorum, is_sloppy: false, overlap: true };
     add_workloads(&mut suite, quorums, choices);
     clients::vary(&mut suite, choices);
     let loss = json!({ "datacentres": ["west", "north"], "at": "500ms", "lasting": "6s" });
-    faults::with(&suite, parsed(json!({ "lose-datacentre": loss })))
+    faults::with_fault(&suite, parse_entry(json!({ "lose-datacentre": loss })))
 }
 
 /// Lets one node lose acknowledged writes, which another replica keeps. Quorums then no longer overlap,
@@ -94,12 +94,13 @@ fn add_unsynced_power_loss(
     choices: &mut Choices,
 ) {
     let keyspace = json!({ "policy": "siblings", "n": n, "r": r, "w": w });
-    suite.cluster.keyspaces.insert("set".to_owned(), parsed(keyspace));
+    suite.cluster.keyspaces.insert("set".to_owned(), parse_entry(keyspace));
     let workload = json!({ "set": { "checkers": [LostWrites, Convergence] } });
-    suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
-    let mut offers = scenarios::fitting(suite, &[choices.one_of("victim", suite.node_names())]);
-    offers.retain(|it| it.spec.has(FaultTag::InterceptsDisk));
-    scenarios::add(suite, &offers, choices);
+    suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
+    let mut candidates =
+        scenarios::applicable(suite, &[choices.one_of("victim", suite.node_names())]);
+    candidates.retain(|it| it.spec.has(FaultTag::InterceptsDisk));
+    scenarios::add(suite, &candidates, choices);
 }
 
 /// Limits the hints of some runs, because hints hide what anti-entropy does wrong.
@@ -116,12 +117,12 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
 }
 
 fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices: &mut Choices) {
-    let healthy = suite.clone();
-    let is_allowed = |it: &FaultSpec| space.allows(it) && survives(&healthy, quorums, it);
-    let offers = faults::catalogue().into_iter().chain(other_n(suite, quorums));
-    let offers: Vec<FaultCandidate> = offers
+    let without_faults = suite.clone();
+    let is_allowed = |it: &FaultSpec| space.allows(it) && survives(&without_faults, quorums, it);
+    let candidates = faults::catalogue().into_iter().chain(replication_change(suite, quorums));
+    let candidates: Vec<FaultCandidate> = candidates
         .filter(|it| is_allowed(&it.spec) && faults::fits(suite, &it.spec))
-        .map(|it| FaultCandidate { weight: it.weight * emphasis(quorums, &it.spec), ..it })
+        .map(|it| FaultCandidate { weight: it.weight * weight_factor(quorums, &it.spec), ..it })
         .collect();
     let members = suite.cluster.nodes - suite.cluster.spares;
     let victim = choices.one_of("victim", suite.node_names().into_iter().take(members));
@@ -130,13 +131,13 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 3) {
         return scenarios::add(suite, &scenarios, choices);
     }
-    if chain::is_possible(suite, &offers) && choices.one_in("faults form a chain", 2) {
-        chain::add(suite, &offers, &victim, choices);
+    if chain::is_possible(suite, &candidates) && choices.one_in("faults form a chain", 2) {
+        chain::add(suite, &candidates, &victim, choices);
     } else {
         suite.phases.faults = Duration::from_secs(
             choices.labelled("faults phase", [("3s", 3), ("3s", 3), ("6s", 6)]),
         );
-        faults::add(suite, offers, choices);
+        faults::add(suite, candidates, choices);
     }
     conditions::add(suite, &victim, is_allowed, choices);
 }
@@ -147,14 +148,14 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<FaultCandidate> 
     if cluster.spares > 0 || quorums.is_sloppy || quorums.w == Level::from(1) {
         return Vec::new();
     }
-    let mut offers = scenarios::fitting(suite, &[]);
-    offers
+    let mut candidates = scenarios::applicable(suite, &[]);
+    candidates
         .retain(|it| !it.spec.has(FaultTag::InterceptsDisk) && survives(suite, quorums, &it.spec));
-    offers
+    candidates
 }
 
 /// Draws a suite without keyspaces, workloads and faults.
-fn idle_cluster(nodes: usize, choices: &mut Choices) -> Suite {
+fn empty_suite(nodes: usize, choices: &mut Choices) -> Suite {
     let memtables =
         [("2 kB", Some(2_000)), ("8 kB", Some(8_000)), ("64 kB", Some(64_000)), ("64 MiB", None)];
     plan::through_yaml::convert(&json!({
@@ -198,13 +199,13 @@ impl Quorums {
 fn two_datacentres(suite: &mut Suite, choices: &mut Choices) -> Quorums {
     let names = suite.node_names();
     let (east, west) = names.split_at(names.len() / 2);
-    suite.cluster.datacentres = parsed(json!({ "east": east, "west": west }));
+    suite.cluster.datacentres = parse_entry(json!({ "east": east, "west": west }));
     let level = choices.one_of("level", [Level::Quorum, Level::EachQuorum, Level::LocalQuorum]);
     Quorums { n: 2, r: level, w: level, is_sloppy: false, overlap: level != Level::LocalQuorum }
 }
 
 /// Returns a restart with one replica more or less. Only majorities are sure to overlap across such a change.
-fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<FaultCandidate> {
+fn replication_change(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<FaultCandidate> {
     let (majority, cluster) = (|n: usize| Level::from(n / 2 + 1), &suite.cluster);
     let next = if n < cluster.nodes { n + 1 } else { n - 1 };
     let change = json!({ "n": next, "r": majority(next), "w": majority(next) });
@@ -214,12 +215,12 @@ fn other_n(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<FaultCandi
     is_safe.then(|| FaultCandidate {
         label: "restart with another N".to_owned(),
         weight: 3,
-        spec: parsed(spec),
+        spec: parse_entry(spec),
     })
 }
 
 /// Returns how much more often than usual `fault` is drawn, because it is what the cluster was configured for.
-fn emphasis(quorums: Quorums, fault: &FaultSpec) -> usize {
+fn weight_factor(quorums: Quorums, fault: &FaultSpec) -> usize {
     if quorums.is_sloppy && fault.has(FaultTag::CausesTimeouts) { 3 } else { 1 }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use plan::suite::Suite;
-use search::explore::space::{Choices, parsed};
+use search::explore::space::{Choices, parse_entry};
 use serde_json::{Value, json};
 use store::Level;
 use workloads::KeyProperty::{
@@ -13,7 +13,7 @@ use workloads::KeyProperty::{
 use super::Quorums;
 
 /// How often tombstones are reaped. At 10 ms, rounds of reaping meet the next writes of their keys.
-const REAPING: [(&str, Option<Duration>); 4] = [
+const REAP_INTERVALS: [(&str, Option<Duration>); 4] = [
     ("10ms", Some(Duration::from_millis(10))),
     ("100ms", Some(Duration::from_millis(100))),
     ("100ms", Some(Duration::from_millis(100))),
@@ -22,68 +22,73 @@ const REAPING: [(&str, Option<Duration>); 4] = [
 
 /// A workload on a keyspace of its own.
 #[derive(Clone, Copy)]
-struct Usage {
+struct WorkloadKind {
     workload: &'static str,
     policies: &'static [&'static str],
     deletes: bool,
     /// What it promises with any quorums.
-    always: &'static [KeyProperty],
+    properties: &'static [KeyProperty],
     /// What it promises besides, if quorums overlap.
-    with_overlap: &'static [KeyProperty],
+    overlap_properties: &'static [KeyProperty],
 }
 
-const REGISTER: Usage = Usage {
+const REGISTER: WorkloadKind = WorkloadKind {
     workload: "register",
     policies: &["register"],
     deletes: false,
-    always: &[Convergence],
-    with_overlap: &[Linearizability, StaleReads, LostWrites],
+    properties: &[Convergence],
+    overlap_properties: &[Linearizability, StaleReads, LostWrites],
 };
 
 /// All usages, by the name of their keyspace.
-const USAGES: [(&str, Usage); 6] = [
+const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
     ("register", REGISTER),
     (
         "register-with-deletes",
-        Usage {
+        WorkloadKind {
             deletes: true,
-            with_overlap: &[Linearizability, StaleReads, LostWrites, Resurrection],
+            overlap_properties: &[Linearizability, StaleReads, LostWrites, Resurrection],
             ..REGISTER
         },
     ),
     (
         "lww",
-        Usage {
+        WorkloadKind {
             policies: &["lww"],
-            always: &[LostWrites, Convergence],
-            with_overlap: &[StaleReads],
+            properties: &[LostWrites, Convergence],
+            overlap_properties: &[StaleReads],
             ..REGISTER
         },
     ),
     (
         "set",
-        Usage {
+        WorkloadKind {
             workload: "set",
             policies: &["siblings"],
             deletes: false,
-            always: &[LostWrites, Convergence],
-            with_overlap: &[StaleReads],
+            properties: &[LostWrites, Convergence],
+            overlap_properties: &[StaleReads],
         },
     ),
     (
         "mv-register",
-        Usage {
+        WorkloadKind {
             workload: "mv-register",
             policies: &["siblings"],
             deletes: true,
-            always: &[FalseSiblings, Convergence],
-            with_overlap: &[LostWrites, StaleReads, Resurrection],
+            properties: &[FalseSiblings, Convergence],
+            overlap_properties: &[LostWrites, StaleReads, Resurrection],
         },
     ),
     // A key of a pipeline has one client and one coordinator, so `lww` must keep the order of its commands too.
     (
         "pipeline",
-        Usage { workload: "pipeline", policies: &["register", "lww"], deletes: true, ..REGISTER },
+        WorkloadKind {
+            workload: "pipeline",
+            policies: &["register", "lww"],
+            deletes: true,
+            ..REGISTER
+        },
     ),
 ];
 
@@ -92,23 +97,23 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
     let mut deletes = false;
     for slot in 0..choices.one_of("number of workloads", [1, 2, 3]) {
-        let fits = |(name, usage): &(&str, Usage)| match (overlap, slot) {
+        let fits = |(name, kind): &(&str, WorkloadKind)| match (overlap, slot) {
             _ if suite.cluster.keyspaces.contains_key(*name) => false,
             (true, _) => true,
             // The others would promise little more than convergence.
-            (false, 0) => usage.always.contains(&LostWrites),
-            (false, _) => usage.workload != "pipeline",
+            (false, 0) => kind.properties.contains(&LostWrites),
+            (false, _) => kind.workload != "pipeline",
         };
-        let offered = USAGES.into_iter().filter(fits).map(|it| (it.0, it));
-        let (name, usage) = choices.labelled(&format!("workload#{slot}"), offered);
-        deletes |= usage.deletes;
-        let policy = match usage.policies {
+        let offered = WORKLOAD_KINDS.into_iter().filter(fits).map(|it| (it.0, it));
+        let (name, kind) = choices.labelled(&format!("workload#{slot}"), offered);
+        deletes |= kind.deletes;
+        let policy = match kind.policies {
             [only] => only,
             several => choices.one_of(&format!("policy of {name}"), several),
         };
         let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w, "quorum": quorum });
-        suite.cluster.keyspaces.insert(name.to_owned(), parsed(keyspace));
-        let mut options = usage.options(name, overlap);
+        suite.cluster.keyspaces.insert(name.to_owned(), parse_entry(keyspace));
+        let mut options = kind.options(name, overlap);
         if name == "register-with-deletes" && overlap && choices.one_in("deletes are expiries", 2) {
             options["expiry"] = json!(true);
         }
@@ -118,8 +123,8 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         if name == "pipeline" && *policy == "register" {
             options["observe-ratio"] = json!(0.5);
         }
-        let workload = json!({ usage.workload: options });
-        suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
+        let workload = json!({ kind.workload: options });
+        suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
     }
     let are_majorities =
         [r, w].iter().all(|it| [Level::Quorum, Level::from(n / 2 + 1)].contains(it));
@@ -127,7 +132,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         deletes |= add_atomic_workload(suite, quorums, choices);
     }
     if deletes {
-        suite.cluster.reap_every = choices.labelled("reaping", REAPING);
+        suite.cluster.reap_every = choices.labelled("reaping", REAP_INTERVALS);
     }
 }
 
@@ -150,19 +155,19 @@ fn add_atomic_workload(
         _ => "consensus",
     };
     let keyspace = json!({ "policy": policy, "n": n, "r": r, "w": w });
-    suite.cluster.keyspaces.insert(name.to_owned(), parsed(keyspace));
-    suite.workloads.push(parsed(json!({ "workload": workload, "clients": 1 })));
+    suite.cluster.keyspaces.insert(name.to_owned(), parse_entry(keyspace));
+    suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
     name == "expiry"
 }
 
-impl Usage {
+impl WorkloadKind {
     fn options(self, keyspace: &str, overlap: bool) -> Value {
         let mut options = json!({ "keyspace": keyspace });
         if self.workload == "pipeline" {
             return options;
         }
         options["checkers"] =
-            json!([if overlap { self.with_overlap } else { &[] }, self.always].concat());
+            json!([if overlap { self.overlap_properties } else { &[] }, self.properties].concat());
         if self.deletes {
             options["delete-ratio"] = json!(0.1);
         }

@@ -21,7 +21,7 @@ use sandbox::process::ExitEvidence;
 use crate::target::CRASH_POINTS;
 
 /// The points that a node reaches under any load, whatever the size of its memtables.
-const REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::LogSynced];
+const ALWAYS_REACHED: [Point; 3] = [Point::LogTorn, Point::LogWritten, Point::LogSynced];
 
 fault_options! {
     /// Parameters of crashes at a point.
@@ -60,11 +60,11 @@ affects!(Crash.node);
 
 /// A node that is ordered to end at a point.
 pub struct CrashAt {
-    what: Crash,
+    crash: Crash,
     /// Number of such ends that the node's disk had counted before.
-    before: u64,
+    crashes_before: u64,
     /// Whether the node stops at its point, and waits for its power to be cut.
-    stops: bool,
+    stops_at_point: bool,
     /// How it has ended there.
     exit: Option<ExitEvidence>,
 }
@@ -106,7 +106,8 @@ impl Fault for CrashAt {
         if spec.points.is_empty() {
             return Err(ValidationError::at(&points, "names no point"));
         }
-        let is_rare = |point| suite.cluster.memtable_bytes.is_none() && !REACHED.contains(point);
+        let is_rare =
+            |point| suite.cluster.memtable_bytes.is_none() && !ALWAYS_REACHED.contains(point);
         if let Some(rare) = spec.points.iter().position(is_rare) {
             let at = [&points[..], &[rare.into()]].concat();
             return Err(ValidationError::at(&at, "is a crash point that no node reaches within a run").help(
@@ -118,14 +119,14 @@ impl Fault for CrashAt {
 
     fn draw(
         spec: &CrashSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let power_loss = spec.power_loss;
-        let victims = spec.process().victims(scene, rng).into_iter();
+        let victims = spec.process().victims(context, rng).into_iter();
         let crash = |node| {
             let point = *spec.points.choose(rng)?;
-            Some(scene.whole(Crash { node, point, power_loss }))
+            Some(context.whole(Crash { node, point, power_loss }))
         };
         victims.filter_map(crash).collect()
     }
@@ -134,37 +135,40 @@ impl Fault for CrashAt {
         ActInfo::new(act, act.to_string())
     }
 
-    fn nemesis(what: Crash) -> CrashAt {
-        CrashAt { what, before: 0, stops: false, exit: None }
+    fn nemesis(crash: Crash) -> CrashAt {
+        CrashAt { crash, crashes_before: 0, stops_at_point: false, exit: None }
     }
 }
 
 #[async_trait]
 impl Nemesis for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.disk(&self.what.node)?.hits()?.crashes;
-        self.stops = cx.cluster.disk(&self.what.node)?.set_stop_at_point(self.what.power_loss)?;
-        let orders = Orders { crash_at: Some(self.what.point), ..Orders::default() };
-        cx.cluster.disk(&self.what.node)?.set_faults(cx.fault, &orders)
+        self.crashes_before = cx.cluster.disk(&self.crash.node)?.hits()?.crashes;
+        self.stops_at_point =
+            cx.cluster.disk(&self.crash.node)?.set_stop_at_point(self.crash.power_loss)?;
+        let orders = Orders { crash_at: Some(self.crash.point), ..Orders::default() };
+        cx.cluster.disk(&self.crash.node)?.set_faults(cx.fault, &orders)
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let mut disk = cx.cluster.disk(&self.what.node)?;
-        if self.stops && self.exit.is_none() && disk.hits()?.crashes > self.before {
+        let mut disk = cx.cluster.disk(&self.crash.node)?;
+        if self.stops_at_point && self.exit.is_none() && disk.hits()?.crashes > self.crashes_before
+        {
             self.exit = disk.cancel_crash(cx.fault, true).await?;
         }
         Ok(())
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
-        let Crash { node, power_loss, .. } = &self.what;
-        let exit = cx.cluster.disk(node)?.cancel_crash(cx.fault, self.stops).await?.or(self.exit);
-        let reached = cx.cluster.disk(node)?.hits()?.crashes.saturating_sub(self.before);
+        let Crash { node, power_loss, .. } = &self.crash;
+        let exit =
+            cx.cluster.disk(node)?.cancel_crash(cx.fault, self.stops_at_point).await?.or(self.exit);
+        let reached = cx.cluster.disk(node)?.hits()?.crashes.saturating_sub(self.crashes_before);
         cx.evidence.set_effective(exit.is_some() && reached > 0);
         cx.evidence.note("times it got there", reached);
         let Some(exit) = exit else {
-            let runs = cx.cluster.is_running(node);
-            cx.evidence.note("exit", if runs { "it ran on" } else { NOT_RUNNING });
+            let is_running = cx.cluster.is_running(node);
+            cx.evidence.note("exit", if is_running { "it ran on" } else { NOT_RUNNING });
             return Ok(Healed::Over);
         };
         cx.evidence.note("exit", exit.to_string());

@@ -21,7 +21,7 @@ const KEYS_MAX: usize = 200;
 const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// The names of the members of an earlier cluster begin with this.
-const LEFTOVER: &str = "leftover";
+const LEFTOVER_PREFIX: &str = "leftover";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns some of the keys in the data directory of a stopped node.
@@ -65,7 +65,7 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
     let mut reserved = Vec::new();
     for member in &mut config.members {
         let peer = TcpListener::bind((route.local_addr()?.ip(), 0))?;
-        member.node = format!("{LEFTOVER}-{}", member.node);
+        member.node = format!("{LEFTOVER_PREFIX}-{}", member.node);
         member.peer = peer.local_addr()?;
         let client = TcpListener::bind(ANY_PORT)?;
         member.client = client.local_addr()?;
@@ -96,7 +96,7 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
     joiner.listen.peer = Some(ANY_PORT);
     // Once it can write, the members have met it.
     let has_written = async {
-        while write_and_delete(address, &[LEFTOVER.to_owned()]).await.is_err() {
+        while write_and_delete(address, &[LEFTOVER_PREFIX.to_owned()]).await.is_err() {
             sleep(RETRY_PAUSE).await;
         }
     };
@@ -104,15 +104,16 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
     timeout(REQUEST_TIMEOUT, join).await.context("the other cluster admitted no node")??;
 
     let log = home.join("node.log");
-    let mentions = move || std::fs::read_to_string(&log).map(|it| it.matches(LEFTOVER).count());
-    let before = mentions()?;
+    let count_mentions =
+        move || std::fs::read_to_string(&log).map(|it| it.matches(LEFTOVER_PREFIX).count());
+    let before = count_mentions()?;
     Ok(Box::pin(async move {
         drop(stop);
         for node in running {
             node.await??;
         }
         drop(directory);
-        Ok(mentions()? > before)
+        Ok(count_mentions()? > before)
     }))
 }
 

@@ -13,7 +13,7 @@ use super::foreign_cluster;
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-const OUTCOME: &str = "on the foreign directory";
+const OUTCOME_LABEL: &str = "on the foreign directory";
 
 pub struct ForeignDisk {
     node: String,
@@ -50,10 +50,10 @@ impl Fault for ForeignDisk {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(context, rng)
     }
 
     fn nemesis(node: String) -> ForeignDisk {
@@ -77,10 +77,10 @@ impl Nemesis for ForeignDisk {
         cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
         match start {
             Some(StartOutcome::Refused(why)) => {
-                cx.evidence.note(OUTCOME, format!("refused: {why}"))
+                cx.evidence.note(OUTCOME_LABEL, format!("refused: {why}"))
             }
-            Some(StartOutcome::Runs) => cx.evidence.note(OUTCOME, "it started, and answers"),
-            _ => cx.evidence.note(OUTCOME, "neither answered nor refused"),
+            Some(StartOutcome::Runs) => cx.evidence.note(OUTCOME_LABEL, "it started, and answers"),
+            _ => cx.evidence.note(OUTCOME_LABEL, "neither answered nor refused"),
         }
         Ok(())
     }

@@ -48,10 +48,10 @@ impl Fault for LeftoverNode {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(context, rng)
     }
 
     fn nemesis(node: String) -> LeftoverNode {

@@ -26,7 +26,7 @@ pub struct SwapDisks {
     /// The names of the two nodes.
     nodes: Vec<String>,
     /// Whether a node refused to start, so that an operator would notice the mistake.
-    is_noticed: bool,
+    has_refused: bool,
 }
 
 impl Fault for SwapDisks {
@@ -61,20 +61,20 @@ impl Fault for SwapDisks {
 
     fn draw(
         spec: &SwapSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let mut pair = spec.process().victims(scene, rng);
+        let mut pair = spec.process().victims(context, rng);
         let mut nodes =
-            if spec.nodes.len() < 2 { scene.suite.node_names() } else { spec.nodes.clone() };
+            if spec.nodes.len() < 2 { context.suite.node_names() } else { spec.nodes.clone() };
         nodes.retain(|node| !pair.contains(node));
-        pair.extend(ProcessSpec { nodes, ..spec.process() }.victims(scene, rng));
+        pair.extend(ProcessSpec { nodes, ..spec.process() }.victims(context, rng));
         pair.sort_unstable();
-        if pair.len() == 2 { vec![scene.whole(pair)] } else { Vec::new() }
+        if pair.len() == 2 { vec![context.whole(pair)] } else { Vec::new() }
     }
 
     fn nemesis(nodes: Vec<String>) -> SwapDisks {
-        SwapDisks { nodes, is_noticed: false }
+        SwapDisks { nodes, has_refused: false }
     }
 }
 
@@ -105,10 +105,10 @@ impl Nemesis for SwapDisks {
         }
         self.swap(&mut cx)?;
         cx.evidence.set_effective(true);
-        let steps = cx.cluster.start_and_watch(&self.nodes).await?;
-        self.is_noticed = steps.values().any(|it| matches!(it, StartOutcome::Refused(_)));
+        let starts = cx.cluster.start_and_watch(&self.nodes).await?;
+        self.has_refused = starts.values().any(|it| matches!(it, StartOutcome::Refused(_)));
         let outcome: BTreeMap<String, String> =
-            steps.into_iter().map(|(node, steps)| (node, describe(steps))).collect();
+            starts.into_iter().map(|(node, start)| (node, describe(start))).collect();
         cx.evidence.note_each("with the other's disk", &outcome);
         Ok(())
     }
@@ -116,7 +116,7 @@ impl Nemesis for SwapDisks {
     /// Swaps the disks back if a node refused to start. If both nodes run, an operator would not
     /// notice, so the disks stay swapped.
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
-        if !self.is_noticed {
+        if !self.has_refused {
             return Ok(Healed::Over);
         }
         cx.cluster.stop_in_order(&self.nodes).await?;
@@ -126,8 +126,8 @@ impl Nemesis for SwapDisks {
     }
 }
 
-fn describe(steps: StartOutcome) -> String {
-    match steps {
+fn describe(start: StartOutcome) -> String {
+    match start {
         StartOutcome::Runs => "it started, and answers".to_owned(),
         StartOutcome::Refused(why) => format!("refused to start on another node's disk: {why}"),
         StartOutcome::Unknown => "neither answered nor refused".to_owned(),

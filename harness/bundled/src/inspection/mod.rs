@@ -76,7 +76,7 @@ impl Inspector for Bundled {
 }
 
 async fn inspect(node: &NodeContext, key: &str, timeout: Duration) -> Result<KeyState> {
-    match control::ask(node.address, &["KV.INSPECT", key], timeout).await? {
+    match control::request(node.address, &["KV.INSPECT", key], timeout).await? {
         Reply::Bulk(text) => yaml::parse(&text).context("KV.INSPECT did not describe a key"),
         other => bail!("KV.INSPECT returned {other:?}"),
     }

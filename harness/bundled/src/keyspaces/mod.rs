@@ -75,7 +75,7 @@ impl Keyspaces for Bundled {
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey> {
         Box::pin(async {
             let nodes = nodes.into_iter().map(Into::into).collect();
-            survey::ask(&nodes, &ConnectOptions::default())
+            survey::collect(&nodes, &ConnectOptions::default())
                 .await
                 .map_or_default(|(_, survey)| survey)
         })

@@ -10,49 +10,50 @@ use store::config::overlap;
 /// plan reconfigure a keyspace, its settings are listed in order.
 pub(super) fn of_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
-    let of = |name: &String| {
-        let in_force = sequence.iter().filter_map(|(_, configuration)| {
+    let describe = |name: &String| {
+        let settings = sequence.iter().filter_map(|(_, configuration)| {
             let keyspace = configuration.keyspaces.get(name)?;
-            Some(promises(keyspace, &configuration.replicas(keyspace.n)))
+            Some(describe_keyspace(keyspace, &configuration.replicas(keyspace.n)))
         });
-        let mut told: Vec<String> = in_force.collect();
-        told.dedup();
-        told.join(", then ")
+        let mut history: Vec<String> = settings.collect();
+        history.dedup();
+        history.join(", then ")
     };
-    plan.suite.cluster.keyspaces.keys().map(|name| (name.clone(), of(name))).collect()
+    plan.suite.cluster.keyspaces.keys().map(|name| (name.clone(), describe(name))).collect()
 }
 
 /// Returns the replication settings of a keyspace in one line, without those that are the default.
-/// `centres` are the numbers of its replicas in each data centre.
-fn promises(keyspace: &store::Keyspace, centres: &[usize]) -> String {
+/// `replicas_by_centre` are the numbers of its replicas in each data centre.
+fn describe_keyspace(keyspace: &store::Keyspace, replicas_by_centre: &[usize]) -> String {
     let store::Keyspace { policy, n, r, w, quorum, .. } = keyspace;
     let store::Keyspace { causality, vector_limit, max_siblings, .. } = keyspace;
     let quorum = if quorum.is_default() { None } else { Some(quorum.to_string()) };
     let causality = if causality.is_default() { None } else { Some(causality.to_string()) };
     let number = |value: &Option<usize>| value.map(|value| value.to_string());
-    let said = [
+    let options = [
         ("quorum", quorum),
         ("causality", causality),
         ("vector-limit", number(vector_limit)),
         ("max-siblings", number(max_siblings)),
     ];
-    let said = said.into_iter().filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
-    let places = match centres.len() {
+    let options =
+        options.into_iter().filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
+    let places = match replicas_by_centre.len() {
         0 | 1 => String::new(),
         count => format!(" in each of {count} data centres"),
     };
-    let weak = weakness(*r, *w, centres);
-    format!("{policy} N={n}{places} R={r} W={w}{}{weak}", said.collect::<String>())
+    let warning = overlap_warning(*r, *w, replicas_by_centre);
+    format!("{policy} N={n}{places} R={r} W={w}{}{warning}", options.collect::<String>())
 }
 
 /// Returns which acknowledged writes a read may miss, because quorums need not overlap. Then only
 /// convergence is promised.
-fn weakness(r: Level, w: Level, centres: &[usize]) -> &'static str {
-    let is_one = centres.len() < 2;
-    match overlap((r, centres), (w, centres)) {
-        true if is_one || !(r.is_local() && w.is_local()) => "",
+fn overlap_warning(r: Level, w: Level, replicas_by_centre: &[usize]) -> &'static str {
+    let is_single_centre = replicas_by_centre.len() < 2;
+    match overlap((r, replicas_by_centre), (w, replicas_by_centre)) {
+        true if is_single_centre || !(r.is_local() && w.is_local()) => "",
         true => ", and a read may miss what was written in another data centre",
-        false if is_one => ", and R + W ≤ N: a read may miss acknowledged writes",
+        false if is_single_centre => ", and R + W ≤ N: a read may miss acknowledged writes",
         false => ", and quorums need not overlap: a read may miss acknowledged writes",
     }
 }
@@ -65,7 +66,7 @@ mod tests {
     fn default_settings_are_not_listed() {
         let line = |settings: &str| {
             let settings = format!("{{policy: siblings, n: 3, r: 2, w: 2{settings}}}");
-            promises(&serde_yaml::from_str(&settings).expect("valid"), &[3])
+            describe_keyspace(&serde_yaml::from_str(&settings).expect("valid"), &[3])
         };
         assert_eq!(line(""), "siblings N=3 R=2 W=2");
         assert_eq!(
@@ -76,9 +77,12 @@ mod tests {
 
     #[test]
     fn a_keyspace_says_which_writes_its_reads_may_miss() {
-        let missed = |levels: &str, centres: &[usize]| {
+        let missed = |levels: &str, replicas_by_centre: &[usize]| {
             let settings = format!("{{policy: register, n: 2, {levels}}}");
-            let line = promises(&serde_yaml::from_str(&settings).expect("valid"), centres);
+            let line = describe_keyspace(
+                &serde_yaml::from_str(&settings).expect("valid"),
+                replicas_by_centre,
+            );
             line.split_once(", and ").map_or_default(|(_, missed)| missed.to_owned())
         };
         let three = &[2, 2, 2];

@@ -27,20 +27,20 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 /// Watches one cluster.
 pub struct ScaleController {
     /// Where the policy says that members are reached.
-    given: BTreeSet<Address>,
+    seed_addresses: BTreeSet<Address>,
     /// Where members were reached last. An address of a former member may be that of another cluster now.
-    known: BTreeSet<Address>,
+    member_addresses: BTreeSet<Address>,
     nodes: BTreeMap<String, SocketAddr>,
     options: ConnectOptions,
     definition: Definition,
     directory: PathBuf,
-    every: Duration,
+    interval: Duration,
     meter: Meter,
     scaler: Scaler,
-    journal: DecisionLog,
+    log: DecisionLog,
     is_dry_run: bool,
     /// The node that was started last, until it has joined.
-    started: Option<JoiningNode>,
+    joining: Option<JoiningNode>,
 }
 
 impl ScaleController {
@@ -55,32 +55,33 @@ impl ScaleController {
         let definition = policy.definition().map_err(|error| anyhow::anyhow!(error.message))?;
         let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
         Ok(ScaleController {
-            given: cluster.into_iter().collect(),
-            known: BTreeSet::new(),
+            seed_addresses: cluster.into_iter().collect(),
+            member_addresses: BTreeSet::new(),
             options,
             definition,
             directory,
-            every: scale.every,
+            interval: scale.every,
             meter: Meter::new(nodes.keys().cloned()),
             nodes,
             scaler: Scaler::new(scale),
-            journal: DecisionLog::open(log, print)?,
+            log: DecisionLog::open(log, print)?,
             is_dry_run,
-            started: None,
+            joining: None,
         })
     }
 
     /// Polls the cluster forever. Returns an error if the first poll reaches no member.
     pub async fn run(&mut self) -> Result<Infallible> {
-        let (map, _) =
-            survey::ask(&self.given, &self.options).await.context("failed to reach the cluster")?;
+        let (map, _) = survey::collect(&self.seed_addresses, &self.options)
+            .await
+            .context("failed to reach the cluster")?;
         self.check_names(&map)?;
         let start = Instant::now();
         let mut next = start;
         loop {
             sleep_until(next).await;
             self.poll(start).await?;
-            next = (next + self.every).max(Instant::now());
+            next = (next + self.interval).max(Instant::now());
         }
     }
 
@@ -96,18 +97,18 @@ impl ScaleController {
     }
 
     async fn poll(&mut self, start: Instant) -> Result<()> {
-        let addresses = &self.given | &self.known;
-        let (map, mut survey) = match survey::ask(&addresses, &self.options).await {
+        let addresses = &self.seed_addresses | &self.member_addresses;
+        let (map, mut survey) = match survey::collect(&addresses, &self.options).await {
             Ok((map, survey)) => (Some(map), survey),
             Err(_) => (None, LoadSurvey::default()),
         };
         if let Some(map) = &map {
-            self.known = map.members.iter().map(store::Member::client_address).collect();
+            self.member_addresses = map.members.iter().map(store::Member::client_address).collect();
             self.poll_joining(map, &mut survey)?;
         }
         let observation = self.meter.add(start.elapsed(), &survey);
         let decision = self.scaler.decide(&observation);
-        self.journal.record_decision(&decision, &observation)?;
+        self.log.record_decision(&decision, &observation)?;
         match map {
             Some(map) if !self.is_dry_run => match decision.action {
                 ScalingAction::Hold => Ok(()),
@@ -121,8 +122,8 @@ impl ScaleController {
     /// Reports what has become of the node that was started last. Until it has joined, that is a change
     /// under way.
     fn poll_joining(&mut self, map: &ClusterMap, survey: &mut LoadSurvey) -> Result<()> {
-        let Some(started) = &mut self.started else { return Ok(()) };
-        let event = match started.poll(map)? {
+        let Some(joining) = &mut self.joining else { return Ok(()) };
+        let event = match joining.poll(map)? {
             JoinProgress::Joining(why) => {
                 survey.change.get_or_insert(why);
                 return Ok(());
@@ -130,8 +131,8 @@ impl ScaleController {
             JoinProgress::Joined => "has joined".to_owned(),
             JoinProgress::Failed(why) => why,
         };
-        self.journal.record_event(&started.node, &event)?;
-        self.started = None;
+        self.log.record_event(&joining.node, &event)?;
+        self.joining = None;
         Ok(())
     }
 
@@ -142,14 +143,14 @@ impl ScaleController {
         else {
             return Ok(());
         };
-        let started =
+        let joining =
             starter::start(&self.definition, &self.directory, (node, number, client), map);
-        match started {
-            Ok(started) => {
-                self.started = Some(started);
-                self.journal.record_event(node, &format!("was started, and joins at {client}"))
+        match joining {
+            Ok(joining) => {
+                self.joining = Some(joining);
+                self.log.record_event(node, &format!("was started, and joins at {client}"))
             }
-            Err(why) => self.journal.record_event(node, &format!("was not started: {why:#}")),
+            Err(why) => self.log.record_event(node, &format!("was not started: {why:#}")),
         }
     }
 
@@ -166,7 +167,7 @@ impl ScaleController {
             )
             .await
             {
-                Ok(()) => return self.journal.record_event(&node, "leaves"),
+                Ok(()) => return self.log.record_event(&node, "leaves"),
                 Err(ChangeError::Refused(why)) => refusal = why,
                 Err(ChangeError::Indeterminate(why)) => indeterminate = Some(why),
             }
@@ -175,6 +176,6 @@ impl ScaleController {
             Some(why) => format!("was asked to leave, and may still do so: {why}"),
             None => format!("cannot leave now: {refusal}"),
         };
-        self.journal.record_event(&node, &event)
+        self.log.record_event(&node, &event)
     }
 }

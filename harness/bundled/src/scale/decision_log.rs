@@ -19,7 +19,7 @@ pub(super) struct DecisionLog {
     log: File,
     print: fn(&str) -> Result<()>,
     /// The last decision on the terminal, without its figures.
-    shown: String,
+    last_printed: String,
 }
 
 /// Whether the file at `path` begins like a log of decisions.
@@ -35,7 +35,7 @@ impl DecisionLog {
         let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
         let log = created.and_then(|()| OpenOptions::new().create(true).append(true).open(path));
         let log = log.with_context(|| format!("failed to open {}", path.display()))?;
-        Ok(DecisionLog { log, print, shown: String::new() })
+        Ok(DecisionLog { log, print, last_printed: String::new() })
     }
 
     /// Reports a decision with its reason. The terminal does not show the same one again and again while only
@@ -51,8 +51,8 @@ impl DecisionLog {
             line["load"] = json!(load);
         }
         let text = format!("{action:<6}  {reason}");
-        let shown = text.replace(|c: char| c.is_ascii_digit() || c == '.', "");
-        let is_new = std::mem::replace(&mut self.shown, shown) != self.shown;
+        let last_printed = text.replace(|c: char| c.is_ascii_digit() || c == '.', "");
+        let is_new = std::mem::replace(&mut self.last_printed, last_printed) != self.last_printed;
         self.write(is_new.then_some(&text), line)
     }
 

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use targets::yaml::{Addresses, Definition, TemplateNode, TemplateVariables};
 
 /// The name of the file with the configuration of a node.
-const CONFIGURATION: &str = "node.yaml";
+const CONFIG_FILE: &str = "node.yaml";
 
 /// A policy file.
 #[derive(Clone, Debug, Deserialize)]
@@ -28,11 +28,11 @@ pub struct PolicyFile {
     /// How such a node is started.
     pub(super) target: Description,
     /// Where each such node gets a directory.
-    #[serde(default = "directory")]
+    #[serde(default = "default_directory")]
     pub directory: PathBuf,
 }
 
-fn directory() -> PathBuf {
+fn default_directory() -> PathBuf {
     PathBuf::from("schism-nodes")
 }
 
@@ -61,7 +61,9 @@ impl PolicyFile {
             return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
         }
         let definition = self.definition()?;
-        self.nodes.iter().try_for_each(|(node, &client)| check(&definition, node, client))
+        self.nodes
+            .iter()
+            .try_for_each(|(node, &client)| validate_node_config(&definition, node, client))
     }
 
     /// Returns how nodes are started.
@@ -73,9 +75,13 @@ impl PolicyFile {
 
 /// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
 /// its own, and serve clients without their data.
-fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), ValidationError> {
+fn validate_node_config(
+    definition: &Definition,
+    node: &str,
+    client: SocketAddr,
+) -> Result<(), ValidationError> {
     let config_error =
-        |message: String| ValidationError::at(steps!["target", "files", CONFIGURATION], message);
+        |message: String| ValidationError::at(steps!["target", "files", CONFIG_FILE], message);
     let ip = client.ip();
     let addresses = Some(Addresses {
         client: SocketAddr::new(ip, 1).to_string(),
@@ -84,8 +90,8 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
     let member = TemplateNode { node: "member".to_owned(), ip, addresses };
     let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
     let launch = definition.render_launch(variables, None)?;
-    let Some(text) = launch.files.get(CONFIGURATION) else {
-        if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
+    let Some(text) = launch.files.get(CONFIG_FILE) else {
+        if launch.command.iter().any(|word| word.ends_with(CONFIG_FILE)) {
             return Err(ValidationError::at(
                 steps!["target"],
                 "has no configuration for the nodes",

@@ -32,7 +32,7 @@ const LOG_TAIL_BYTES: u64 = 400;
 pub(super) struct JoiningNode {
     pub(super) node: String,
     child: Child,
-    since: Instant,
+    started_at: Instant,
     log: PathBuf,
 }
 
@@ -51,13 +51,14 @@ pub(super) fn start(
     let variables = variables(node, number, client, &directory, members(map));
     let Launch { command, environment, files, .. } =
         definition.render_launch(variables.clone(), None)?;
-    set_aside(&variables.home)?;
+    archive_directory(&variables.home)?;
     for (name, text) in files {
         let path = variables.home.join(name);
         write(&path, &text).with_context(|| format!("failed to write {}", path.display()))?;
     }
     let log = variables.home.join("node.log");
-    let output = append(&log).with_context(|| format!("failed to open {}", log.display()))?;
+    let output =
+        open_for_append(&log).with_context(|| format!("failed to open {}", log.display()))?;
     let [program, arguments @ ..] = &command[..] else { bail!("`start` has no program") };
     let child = Command::new(program)
         .args(arguments)
@@ -69,7 +70,7 @@ pub(super) fn start(
         .process_group(0)
         .spawn()
         .with_context(|| format!("failed to start {program}"))?;
-    Ok(JoiningNode { node: node.to_owned(), child, since: Instant::now(), log })
+    Ok(JoiningNode { node: node.to_owned(), child, started_at: Instant::now(), log })
 }
 
 /// What has become of a node that was started.
@@ -85,7 +86,7 @@ impl JoiningNode {
         if map.has_member(&self.node) {
             return Ok(JoinProgress::Joined);
         }
-        let (node, log, took) = (&self.node, self.log.display(), self.since.elapsed());
+        let (node, log, took) = (&self.node, self.log.display(), self.started_at.elapsed());
         match self.child.try_wait().context("failed to ask for the state of a process")? {
             Some(status) if !status.success() || took > JOIN_TIMEOUT => {
                 let end = log_tail(&self.log);
@@ -113,7 +114,7 @@ fn members(map: &ClusterMap) -> Vec<TemplateNode> {
 
 /// Renames the directory that a node has left from an earlier time as a member, because it has to join with an
 /// empty one. Only the last such directory is kept.
-fn set_aside(home: &Path) -> Result<()> {
+fn archive_directory(home: &Path) -> Result<()> {
     if !home.exists() {
         return Ok(());
     }
@@ -129,7 +130,7 @@ fn write(path: &Path, text: &str) -> io::Result<()> {
     fs::write(path, text)
 }
 
-fn append(path: &Path) -> io::Result<File> {
+fn open_for_append(path: &Path) -> io::Result<File> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     OpenOptions::new().create(true).append(true).open(path)
 }
@@ -148,10 +149,10 @@ mod tests {
         let directory = tempfile::tempdir().expect("a directory");
         let home = directory.path().join("n4");
         let read = |path: &str| fs::read_to_string(directory.path().join(path)).ok();
-        set_aside(&home).expect("there is nothing to do");
+        archive_directory(&home).expect("there is nothing to do");
         for time in ["first", "second"] {
             write(&home.join("data/log"), time).expect("it can be written");
-            set_aside(&home).expect("it can be renamed");
+            archive_directory(&home).expect("it can be renamed");
             assert_eq!(
                 (read("n4/data/log"), read("n4.old/data/log").as_deref()),
                 (None, Some(time))

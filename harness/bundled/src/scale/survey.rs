@@ -14,17 +14,17 @@ use store::net::Address;
 use crate::control;
 
 /// How long a member may take for one answer.
-const ANSWER: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Returns the latest map that any node at these addresses uses, and the reports of its members.
 ///
 /// *Errors*: none of them answers.
-pub(crate) async fn ask(
-    known: &BTreeSet<Address>,
+pub(crate) async fn collect(
+    addresses: &BTreeSet<Address>,
     options: &ConnectOptions,
 ) -> Result<(ClusterMap, LoadSurvey)> {
-    let asked = known.iter().map(async |address| {
-        control::map(options.endpoint(address.clone()), ANSWER)
+    let asked = addresses.iter().map(async |address| {
+        control::map(options.endpoint(address.clone()), REQUEST_TIMEOUT)
             .await
             .with_context(|| format!("{address} does not answer"))
     });
@@ -42,20 +42,20 @@ pub(crate) async fn ask(
         return Err(silence.unwrap_or_else(|| anyhow!("there are no addresses to ask")));
     };
     let reports = map.members.iter().map(async |member| {
-        let info = control::info(options.endpoint(member.client_address()), ANSWER)
+        let info = control::info(options.endpoint(member.client_address()), REQUEST_TIMEOUT)
             .await
             .map_err(|why| format!("{why:#}"));
         (member.node.clone(), info.and_then(|info| LoadReport::parse(&info)))
     });
     let survey = LoadSurvey {
         members: join_all(reports).await.into_iter().collect(),
-        change: under_way(&map),
+        change: pending_change(&map),
     };
     Ok((map, survey))
 }
 
 /// Describes the change that a cluster with this map has to complete, if any.
-fn under_way(map: &ClusterMap) -> Option<String> {
+fn pending_change(map: &ClusterMap) -> Option<String> {
     if let Some(change) = &map.change {
         return Some(format!("a membership change is in progress (phase `{}`)", change.phase));
     }

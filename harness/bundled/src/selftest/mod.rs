@@ -36,7 +36,7 @@ pub fn run_trials(
     let work = |trial: &SelftestTrial| trial.execute(search);
     let result = search.executor.for_each(trials, work, |trial, report| {
         done += 1;
-        let repeat = if report.is_as_expected() { String::new() } else { trial.repeat() };
+        let repeat = if report.is_as_expected() { String::new() } else { trial.repeat_hint() };
         print(&format!("{done}/{all}  {trial}: {report}{repeat}"));
         rows.entry(trial.bug).or_insert_with(|| SelftestRow::new(trial.bug)).add(&report);
         Ok(())

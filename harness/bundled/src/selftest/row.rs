@@ -68,8 +68,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bug_that_was_missed_once_and_a_twin_that_was_accused_are_failures_of_the_harness() {
-        let found = DetectionCost { runs: 1, took: Duration::ZERO, operations: 1, witness: 1 };
+    fn a_missed_bug_and_an_invalid_control_run_are_failures_of_the_harness() {
+        let found = DetectionCost {
+            runs: 1,
+            took: Duration::ZERO,
+            operations: 1,
+            counterexample_length: 1,
+        };
         let row = |reports: &[TrialReport]| {
             let mut row = SelftestRow::new(Bug::ALL[0]);
             for report in reports {

@@ -3,9 +3,9 @@
 use checker::Verdict;
 
 use super::row::SelftestRow;
-use super::trial::detector;
+use super::trial::expected_checker;
 
-const HEAD: [&str; 8] = [
+const HEADER: [&str; 8] = [
     "bug",
     "found",
     "median s",
@@ -18,8 +18,8 @@ const HEAD: [&str; 8] = [
 
 /// Returns the table with aligned columns.
 pub fn table(rows: &[SelftestRow]) -> String {
-    let head = HEAD.map(str::to_owned);
-    let lines: Vec<[String; 8]> = std::iter::once(head).chain(rows.iter().map(cells)).collect();
+    let header = HEADER.map(str::to_owned);
+    let lines: Vec<[String; 8]> = std::iter::once(header).chain(rows.iter().map(cells)).collect();
     results::align_columns("", &lines, 0..0).trim_end().to_owned()
 }
 
@@ -37,8 +37,8 @@ fn cells(row: &SelftestRow) -> [String; 8] {
         seconds(500),
         seconds(950),
         or_none(row.quantile(|it| it.operations, 500).map(|it| it.to_string())),
-        or_none(row.quantile(|it| it.witness, 500).map(|it| it.to_string())),
-        detector(row.bug),
+        or_none(row.quantile(|it| it.counterexample_length, 500).map(|it| it.to_string())),
+        expected_checker(row.bug),
         controls(row),
     ]
 }
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_bug_has_a_line_with_its_price() {
+    fn each_bug_has_a_line_with_its_detection_cost() {
         let mut row = SelftestRow::new(Bug::AckOneShort);
         for seconds in [3, 2, 9] {
             let took = Duration::from_secs(seconds);
@@ -70,7 +70,7 @@ mod tests {
                 runs: 1,
                 took,
                 operations: 100 * seconds,
-                witness: 3,
+                counterexample_length: 3,
             }));
         }
         row.add(&TrialReport::Missed { runs: 9 });

@@ -12,7 +12,7 @@ use store::Bug;
 
 /// Distance between the seeds of repeated runs, so that they do not overlap with those of other
 /// trials.
-const SEEDS_APART: u64 = 1_000_000;
+const SEED_STRIDE: u64 = 1_000_000;
 
 /// One trial.
 #[derive(Clone, Copy, Debug)]
@@ -41,7 +41,7 @@ pub(super) struct DetectionCost {
     pub(super) took: Duration,
     pub(super) operations: u64,
     /// Number of operations in the smallest counterexample.
-    pub(super) witness: usize,
+    pub(super) counterexample_length: usize,
 }
 
 impl TrialReport {
@@ -62,7 +62,7 @@ impl SelftestTrial {
     }
 
     /// Returns the command that repeats the trial.
-    pub(super) fn repeat(&self) -> String {
+    pub(super) fn repeat_hint(&self) -> String {
         let control = if self.is_control { " --control" } else { "" };
         format!("; repeat: schism run {} --seed {}{control}", self.bug, self.seed)
     }
@@ -83,7 +83,7 @@ struct TrialProgress {
 impl SearchProgress for TrialProgress {
     fn next_run(&self, search: &SeedSearch) -> Option<NextRun> {
         let TrialReport::Missed { runs } = self.report else { return None };
-        let seed = self.trial.seed.wrapping_add(runs * SEEDS_APART);
+        let seed = self.trial.seed.wrapping_add(runs * SEED_STRIDE);
         (runs == 0 || self.took < search.timeout)
             .then(|| NextRun { seed, directory_name: runs.to_string() })
     }
@@ -93,11 +93,14 @@ impl SearchProgress for TrialProgress {
         self.took += outcome.took;
         self.operations += outcome.operations;
         let (runs, took, operations) = (runs + 1, self.took, self.operations);
-        let detector = detector(self.trial.bug);
-        let sizes = outcome.anomalies_of(&detector).iter().map(|anomaly| anomaly.witness.len());
+        let expected_checker = expected_checker(self.trial.bug);
+        let sizes =
+            outcome.anomalies_of(&expected_checker).iter().map(|anomaly| anomaly.witness.len());
         self.report = match sizes.min() {
             _ if self.trial.is_control => TrialReport::Control(outcome.verdict),
-            Some(witness) => TrialReport::Found(DetectionCost { runs, took, operations, witness }),
+            Some(counterexample_length) => {
+                TrialReport::Found(DetectionCost { runs, took, operations, counterexample_length })
+            }
             None => TrialReport::Missed { runs },
         };
     }
@@ -108,7 +111,7 @@ impl SearchProgress for TrialProgress {
 }
 
 /// Returns the checker that must find `bug`.
-pub(super) fn detector(bug: Bug) -> String {
+pub(super) fn expected_checker(bug: Bug) -> String {
     suite_of(bug).found_by.expect("the embedded suite of a bug has `found-by`")
 }
 

@@ -25,7 +25,7 @@ use sandbox::disk::recording::Model;
 /// How many runs a point gets while their verdict is unknown.
 const ATTEMPTS: usize = 3;
 /// The row of the run that counts the operations, and crashes after them.
-const AT_THE_END: &str = "(the end)";
+const FINAL_CRASH_ROW: &str = "(the end)";
 
 /// The options of an enumeration.
 pub struct Enumeration {
@@ -60,7 +60,7 @@ pub struct EnumerationTally {
 impl Enumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
     pub fn execute(&self, plan: &Plan, tally: &mut EnumerationTally) -> Result<()> {
-        let begun = Instant::now();
+        let start = Instant::now();
         let first = self.try_point(plan, 1, None)?;
         let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
         *tally.seen.entry(first.shape.clone()).or_default() += 1;
@@ -88,7 +88,7 @@ impl Enumeration {
                 Ok(())
             },
             |ended, running| {
-                let seconds = begun.elapsed().as_secs();
+                let seconds = start.elapsed().as_secs();
                 status_line::update(LOG_INTERVAL, || {
                     format!("{seconds} s  {ended} of {total} done, {running} running")
                 });
@@ -108,7 +108,7 @@ impl Enumeration {
             trial.fault.evidence.get(CrashPointAct::STATES).and_then(serde_json::Value::as_u64);
         while trial.outcome.conclusion() == Verdict::Valid && Some(trial.states as u64) < count {
             let mut next = self.try_state(plan, number, point, trial.states)?;
-            next.known = merged(trial.known.iter().chain(&next.known));
+            next.known = merge_known(trial.known.iter().chain(&next.known));
             next.not_checked.append(&mut trial.not_checked);
             trial = next;
         }
@@ -162,7 +162,7 @@ impl Enumeration {
             let _ = std::fs::remove_dir_all(&directory);
         }
         Ok(CrashTrial {
-            shape: shape.unwrap_or(AT_THE_END).to_owned(),
+            shape: shape.unwrap_or(FINAL_CRASH_ROW).to_owned(),
             fault,
             known: outcome.known.clone(),
             outcome,
@@ -172,7 +172,7 @@ impl Enumeration {
     }
 }
 
-fn merged<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<KnownOutcome> {
+fn merge_known<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<KnownOutcome> {
     let mut all = outcomes.next()?.clone();
     outcomes.for_each(|it| all.merge(it));
     Some(all)
@@ -192,7 +192,7 @@ impl EnumerationTally {
     }
 
     pub fn known(&self) -> Option<KnownOutcome> {
-        merged(self.trials.iter().filter_map(|it| it.known.as_ref()))
+        merge_known(self.trials.iter().filter_map(|it| it.known.as_ref()))
     }
 
     /// Returns the verdict on everything but the known failures.
@@ -206,8 +206,8 @@ impl EnumerationTally {
 
     /// Returns a table with the results of each shape's points.
     pub fn table(&self) -> String {
-        let head = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
-        let mut rows = vec![head.map(str::to_owned).to_vec()];
+        let header = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
+        let mut rows = vec![header.map(str::to_owned).to_vec()];
         for (shape, &seen) in &self.seen {
             let mut counts = [0, 0, 0, 0, seen];
             for trial in self.trials.iter().filter(|it| it.shape == *shape) {
@@ -232,6 +232,6 @@ impl EnumerationTally {
                 [shape.clone()].into_iter().chain(counts.map(|it| it.to_string())).collect_vec(),
             );
         }
-        results::align_columns("", &rows, 1..head.len())
+        results::align_columns("", &rows, 1..header.len())
     }
 }

@@ -21,24 +21,24 @@ impl Server {
         let plan = self.plan.clone();
         let mut rule = FinalReadRule::new(&plan, &History::default());
         rule.drains = !matches!(steps, Steps::Recover | Steps::RecoverAndWrite);
-        let mut facts = FinalReadsBegin::default();
-        facts.target = TargetState::Restarted;
-        facts.recovery_ms = self.recovery_timeout().as_millis() as u64;
-        facts.members = vec![self.session.node.clone()];
-        let ending = shell::execute(&rule, &facts, self).await?;
-        if let Some(MissingAnswer { function, key, error, .. }) = ending.unanswered.first() {
-            if ending.has_undelivered {
+        let mut begin_note = FinalReadsBegin::default();
+        begin_note.target = TargetState::Restarted;
+        begin_note.recovery_ms = self.recovery_timeout().as_millis() as u64;
+        begin_note.members = vec![self.session.node.clone()];
+        let result = shell::execute(&rule, &begin_note, self).await?;
+        if let Some(MissingAnswer { function, key, error, .. }) = result.unanswered.first() {
+            if result.has_undelivered {
                 // Data that could not be read is not lost.
                 self.session.leave_final_reads();
             }
             bail!(CheckStopped::TimedOut(format!("every `{function}` of {key} failed: {error}")));
         }
-        ensure!(!ending.has_undelivered, CheckStopped::MissingData);
+        ensure!(!result.has_undelivered, CheckStopped::MissingData);
         Ok(())
     }
 
     /// Whether there is a violation that no later read can undo.
-    fn has_worse_than_missing_data(&self) -> Result<bool> {
+    fn has_permanent_violation(&self) -> Result<bool> {
         let history = self.session.history()?;
         let mut checkers =
             self.session.loads.iter().flat_map(|it| it.workload.checkers(1, &Budget::default()));
@@ -65,7 +65,7 @@ impl FinalReader for Server {
 
     async fn wait(&mut self, WaitReason { until, .. }: WaitReason) -> Result<()> {
         self.require_no_crash()?;
-        ensure!(!self.has_worse_than_missing_data()?, CheckStopped::WrongData);
+        ensure!(!self.has_permanent_violation()?, CheckStopped::WrongData);
         tokio::time::sleep(Duration::from_nanos(until.saturating_sub(self.session.now()))).await;
         Ok(())
     }

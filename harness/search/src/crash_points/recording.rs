@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 use super::server::{Server, write_events};
 
 impl Server {
-    pub(super) fn mounted(&mut self) -> Result<&MountedDisk> {
+    pub(super) fn mounted_disk(&mut self) -> Result<&MountedDisk> {
         self.cluster
             .local_instance(&self.session.node)?
             .data
@@ -33,8 +33,8 @@ impl Server {
         let (has_fault, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
-        let mut facts = Recorded {
-            first: self.mounted()?.mark()?,
+        let mut recorded = Recorded {
+            first: self.mounted_disk()?.mark()?,
             can_crash_recovery: true,
             is_repeatable: true,
             checks_durability: self.session.loads.iter().any(|it| checks_durability(&*it.workload)),
@@ -47,39 +47,40 @@ impl Server {
         );
         self.cluster.ready().await?;
         if self.plan.suite.cluster.settles() {
-            self.mounted()?.settle()?;
-            facts.first = self.mounted()?.mark()?;
+            self.mounted_disk()?.settle()?;
+            recorded.first = self.mounted_disk()?.mark()?;
         }
         self.set_up_workloads().await?;
         let setup = self.session.events.len();
-        facts.ready = self.mounted()?.mark()?;
-        self.run_workload(&recorder, &mut facts).await?;
+        recorded.ready = self.mounted_disk()?.mark()?;
+        self.run_workload(&recorder, &mut recorded).await?;
         // A server may exit when an fsync fails.
         if !has_fault {
             self.record_crash()?;
         }
         self.cluster.disk(&self.session.node)?.survey_files()?;
         self.kill().await?;
-        (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
-        facts.after_restart = self.verify(Steps::All).await?;
+        (recorded.restart, self.position) =
+            (self.mounted_disk()?.mark()?, self.session.events.len());
+        recorded.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
-        facts.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
-        self.require_update(setup, &mut facts)?;
-        self.require_data_on_disk(&mut facts)?;
+        recorded.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
+        self.require_update(setup, &mut recorded)?;
+        self.require_data_on_disk(&mut recorded)?;
         self.session.disconnect();
         self.cluster.node(&self.session.node)?.terminate().await?;
-        facts.last = facts.finish(self.mounted()?)?;
+        recorded.last = recorded.finish(self.mounted_disk()?)?;
         write_events(&acknowledged, &self.session.events)?;
-        Ok(facts)
+        Ok(recorded)
     }
 
     /// Starts the recording, whose positions count the events of the session and of the returned recorder.
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
-        let (counted, added) = (recorder.clone(), Arc::clone(&self.session.added));
+        let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
         let position = move || {
-            let EventCounts { invoked, ok, fail, info, .. } = counted.tally();
-            invoked + ok + fail + info + added.load(SeqCst)
+            let EventCounts { invoked, ok, fail, info, .. } = counter.tally();
+            invoked + ok + fail + info + added_events.load(SeqCst)
         };
         self.session.resume(&[]);
         let instance = self.cluster.local_instance(&self.session.node)?;
@@ -89,7 +90,7 @@ impl Server {
     }
 
     /// Runs the clients for the warm-up, and then for the window or during the fault's command.
-    async fn run_workload(&mut self, recorder: &Recorder, facts: &mut Recorded) -> Result<()> {
+    async fn run_workload(&mut self, recorder: &Recorder, recorded: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let Some(spec) = plan
             .suite
@@ -113,14 +114,14 @@ impl Server {
         } else {
             let node = Arc::clone(&self.cluster.node(&self.session.node)?.probe.node);
             let command = Templates::of(&node).command("run", &spec.run)?;
-            facts.first = self.mounted()?.mark()?;
-            facts.ready = facts.first;
+            recorded.first = self.mounted_disk()?.mark()?;
+            recorded.ready = recorded.first;
             let result = node.machine.run(&command, spec.lasting).await;
-            facts.unknown = result.err().map(|it| {
+            recorded.unknown = result.err().map(|it| {
                 Reason::CommandUnfinished
                     .because(format!("the command failed, or outlasted --window: {it:#}"))
             });
-            facts.gaps.push(Gap::scope(
+            recorded.gaps.push(Gap::scope(
                 "file operations long after the command's exit, such as background work",
             ));
         }
@@ -131,17 +132,18 @@ impl Server {
     }
 
     /// Makes the test unknown unless the workload had an update acknowledged after the `setup` events.
-    fn require_update(&self, setup: usize, facts: &mut Recorded) -> Result<()> {
+    fn require_update(&self, setup: usize, recorded: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
         let loads = self.session.loads.iter();
-        let firsts = loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
-        let first = firsts.min().unwrap_or(events.len());
-        facts.first_acknowledgement = first as u64 + 1;
+        let acknowledgements =
+            loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
+        let first = acknowledgements.min().unwrap_or(events.len());
+        recorded.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
             let error =
                 events.iter().rev().find_map(|it| it.error.as_deref()).unwrap_or("none was sent");
-            facts.unknown =
+            recorded.unknown =
                 Some(Reason::NothingToLose.because(format!(
                     "no update succeeded, so there was nothing to lose ({error})"
                 )));
@@ -150,14 +152,14 @@ impl Server {
     }
 
     /// Makes the test unknown if the server keeps data outside the recorded disk.
-    fn require_data_on_disk(&mut self, facts: &mut Recorded) -> Result<()> {
+    fn require_data_on_disk(&mut self, recorded: &mut Recorded) -> Result<()> {
         let location = self.cluster.disk(&self.session.node)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
-            facts.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(
+            recorded.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(
                 "the server keeps data in {file}, which is not recorded; move it to {{{{data}}}}, or list it in the target's `files` if it holds none"
             )));
         }
-        facts.gaps.extend(
+        recorded.gaps.extend(
             location
                 .written_elsewhere
                 .map(|it| Gap::scope(format!("files outside {{{{data}}}}, such as {it}"))),

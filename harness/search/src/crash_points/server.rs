@@ -93,7 +93,7 @@ impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
         // A recording beyond its limit fails the server's writes, and is then the cause of any other error.
-        self.server.mounted().map_or(Ok(0), sandbox::disk::MountedDisk::mark)?;
+        self.server.mounted_disk().map_or(Ok(0), sandbox::disk::MountedDisk::mark)?;
         recorded
     }
 
@@ -141,10 +141,10 @@ impl Server {
         instance.reset(&self.directory.path().join(STATE))?;
         let resumed = self.session.events.len();
         if let Some(options) = &check.recorder {
-            let added = Arc::clone(&self.session.added);
-            let before = added.load(SeqCst);
+            let added_events = Arc::clone(&self.session.added_events);
+            let before = added_events.load(SeqCst);
             let crash = self.position as u64;
-            let position = move || match added.load(SeqCst) - before {
+            let position = move || match added_events.load(SeqCst) - before {
                 0 => crash,
                 count => resumed as u64 + count,
             };
@@ -153,7 +153,7 @@ impl Server {
         let outcome = self.verify(check.steps).await?;
         self.kill().await?;
         if let Some(options) = &check.recorder {
-            self.mounted()?.mark()?;
+            self.mounted_disk()?.mark()?;
             self.session.exempt_reads(resumed);
             write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
         }

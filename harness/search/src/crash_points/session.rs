@@ -20,9 +20,9 @@ use workloads::{
 };
 
 /// Processes from here on send operations that no generator has made.
-const FIRST_OWN_PROCESS: u32 = 1 << 30;
+const FIRST_UNGENERATED_PROCESS: u32 = 1 << 30;
 /// Marks a completion that generators observe, but that checkers get as an unknown outcome.
-const EXEMPT: &str = "not checked, because a restart may read what a kill has left unsynced";
+const EXEMPT_ERROR: &str = "not checked, because a restart may read what a kill has left unsynced";
 
 pub(super) struct ClientLoad {
     pub(super) workload: Arc<dyn Workload>,
@@ -39,7 +39,7 @@ pub(super) struct ClientSession {
     /// Only those of clients.
     pub(super) events: Vec<Event>,
     /// How many events it has added itself.
-    pub(super) added: Arc<AtomicU64>,
+    pub(super) added_events: Arc<AtomicU64>,
     /// The first event of the final reads, unless updates have followed them.
     final_reads: Option<usize>,
     /// The notes of those reads, each with the number of client events before it.
@@ -64,7 +64,7 @@ impl ClientSession {
             node: plan.suite.node_names().remove(0),
             loads: clients.workloads.iter().enumerate().map(load).collect(),
             events: Vec::new(),
-            added: Arc::default(),
+            added_events: Arc::default(),
             final_reads: None,
             final_notes: Vec::new(),
             notes: Vec::new(),
@@ -134,7 +134,7 @@ impl ClientSession {
     /// Returns the worker whose generator has made the operation of `event`.
     fn worker_of(&self, event: &Event) -> Option<usize> {
         match event.process {
-            Process::Client(process @ ..FIRST_OWN_PROCESS) => {
+            Process::Client(process @ ..FIRST_UNGENERATED_PROCESS) => {
                 Some(process as usize % self.plan.clients.len())
             }
             _ => None,
@@ -157,7 +157,7 @@ impl ClientSession {
         event.time = self.events.last().map_or(0, |it| it.time) + elapsed.as_nanos() as u64;
         self.observe(&event);
         self.events.push(event);
-        self.added.fetch_add(1, SeqCst);
+        self.added_events.fetch_add(1, SeqCst);
     }
 
     /// Exempts all operations from the event `first` on from checks, except for acknowledged updates.
@@ -172,7 +172,7 @@ impl ClientSession {
             let is_acknowledged = reply.kind == Kind::Ok
                 && OperationKind::Update.is_shown_by(&request.f, &reply.value);
             if !is_acknowledged || !self.loads.iter().any(is_update) {
-                reply.error = Some(EXEMPT.to_owned());
+                reply.error = Some(EXEMPT_ERROR.to_owned());
             }
         }
     }
@@ -189,8 +189,9 @@ impl ClientSession {
         worker: Option<usize>,
     ) -> Result<Completion> {
         let count = self.events.len() + 1;
-        let process = worker
-            .map_or(FIRST_OWN_PROCESS as usize + count, |it| count * self.plan.clients.len() + it);
+        let process = worker.map_or(FIRST_UNGENERATED_PROCESS as usize + count, |it| {
+            count * self.plan.clients.len() + it
+        });
         let mut event = invoked(process as u32, &self.node, invocation);
         self.add(event.clone());
         let ClientLoad { client, connector, .. } = &mut self.loads[load];
@@ -228,7 +229,7 @@ impl ClientSession {
             // Checkers take every replica read for a final one.
             let is_final = self.final_reads.is_some_and(|first| index >= first);
             events.extend(next.filter(|it| is_final || it.f != Function::ReadReplica).map(|it| {
-                if it.error.as_deref() != Some(EXEMPT) {
+                if it.error.as_deref() != Some(EXEMPT_ERROR) {
                     return it.clone();
                 }
                 Event {

@@ -8,16 +8,21 @@ use results::printable::one_line;
 
 pub(super) const SUMMARY_CHARS: usize = 600;
 /// Separates the results in a summary.
-pub(super) const ALSO: &str = Symptom::SEPARATOR;
+pub(super) const SEPARATOR: &str = Symptom::SEPARATOR;
 
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
 pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
-    let invalid: Vec<_> = violations(findings).filter(|it| !is_about_server(it)).cloned().collect();
+    let invalid: Vec<_> =
+        violations(findings).filter(|it| !is_server_finding(it)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::kinds(&invalid);
     Some(Symptom {
         kind: SymptomKind::Violation,
-        summary: if kinds.is_empty() { first.summary.clone() } else { kinds.iter().join(ALSO) },
+        summary: if kinds.is_empty() {
+            first.summary.clone()
+        } else {
+            kinds.iter().join(SEPARATOR)
+        },
         detail: first.anomalies.first().map_or_default(|it| it.because.clone()),
         is_wrong_data: true,
     })
@@ -26,7 +31,7 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
 /// Returns the symptom of a server that did not serve, exited or failed an assertion. Where no
 /// finding holds that against it, the server has detected a corruption.
 pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
-    let violation = violations(findings).find(|it| is_about_server(it));
+    let violation = violations(findings).find(|it| is_server_finding(it));
     let error = history.notes_of::<CrashRecovery>().find_map(|it| it.error);
     let summary = error
         .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
@@ -55,6 +60,6 @@ fn violations(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|it| it.verdict() == Verdict::Invalid)
 }
 
-fn is_about_server(finding: &Finding) -> bool {
+fn is_server_finding(finding: &Finding) -> bool {
     [Recovery.name(), Crashes.name(), Assertions::default().name()].contains(&&*finding.checker)
 }

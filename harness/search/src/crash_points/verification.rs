@@ -18,10 +18,10 @@ use run::supervisor::assertions;
 use workloads::{Completion, Invocation, OperationKind};
 
 use super::server::{Server, write_events};
-use super::symptom::{self, ALSO, SUMMARY_CHARS};
+use super::symptom::{self, SEPARATOR, SUMMARY_CHARS};
 
 /// The updates of each workload after a recovery.
-const UPDATES: usize = 2;
+const UPDATES_PER_WORKLOAD: usize = 2;
 /// A generator that makes no update in this many operations has none.
 const DRAWS_MAX: usize = 1_000;
 const LOG_LINES: usize = 20;
@@ -45,17 +45,19 @@ impl Server {
     /// Carries out `steps` on a stopped server, which may be running afterwards.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.note(&CrashState { corrupted: matches!(steps, Steps::ReadCorrupted) });
-        let longest = self
+        let longest_timeout = self
             .plan
             .suite
             .workloads
             .iter()
-            .fold(self.plan.suite.connect_timeout(), |longest, it| longest.max(it.timeout));
+            .fold(self.plan.suite.connect_timeout(), |longest_timeout, it| {
+                longest_timeout.max(it.timeout)
+            });
         self.session.timeout =
-            self.timeout.unwrap_or(longest.max(self.plan.suite.recovery_timeout() / 4));
-        let (result, prefix) = match (self.first_start(steps).await, steps) {
+            self.timeout.unwrap_or(longest_timeout.max(self.plan.suite.recovery_timeout() / 4));
+        let (result, prefix) = match (self.verify_first_start(steps).await, steps) {
             (Ok(()), Steps::All) => {
-                (self.second_start().await, "after a further write and a restart, ")
+                (self.verify_second_start().await, "after a further write and a restart, ")
             }
             (result, _) => (result, ""),
         };
@@ -74,7 +76,8 @@ impl Server {
             Some(CheckStopped::WrongData | CheckStopped::MissingData) => {}
             Some(CheckStopped::Failed(why) | CheckStopped::TimedOut(why)) => {
                 // A long result must not hide the next.
-                let why = why.split(ALSO).map(|it| one_line(it, SUMMARY_CHARS)).join(ALSO);
+                let why =
+                    why.split(SEPARATOR).map(|it| one_line(it, SUMMARY_CHARS)).join(SEPARATOR);
                 let error = Some(format!("{prefix}{why}"));
                 self.session.note(&CrashRecovery { error });
             }
@@ -88,10 +91,10 @@ impl Server {
                 wrong.kind = SymptomKind::Timeout;
             }
             // The search does not confirm a shortened timeout beside wrong data.
-            if let Some(also) =
+            if let Some(failure) =
                 failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out)
             {
-                wrong.summary.extend([ALSO, &also.summary]);
+                wrong.summary.extend([SEPARATOR, &failure.summary]);
             }
             return Ok(Some(prefixed(wrong)));
         }
@@ -116,7 +119,7 @@ impl Server {
         Ok(history)
     }
 
-    async fn first_start(&mut self, steps: Steps) -> Result<()> {
+    async fn verify_first_start(&mut self, steps: Steps) -> Result<()> {
         self.start().await?;
         if self.position <= 2 * self.setup_operations().len() {
             // The crash may have interrupted the setup. If it has not, a second one may fail.
@@ -132,18 +135,18 @@ impl Server {
             }
         }
         if matches!(steps, Steps::RecoverAndWrite) {
-            self.mounted()?.mark()?;
+            self.mounted_disk()?.mark()?;
         }
         if matches!(steps, Steps::All | Steps::RecoverAndWrite) {
             self.session.leave_final_reads();
             for load in 0..self.session.loads.len() {
-                self.update(load).await?;
+                self.send_updates(load).await?;
             }
         }
         self.require_no_crash()
     }
 
-    async fn second_start(&mut self) -> Result<()> {
+    async fn verify_second_start(&mut self) -> Result<()> {
         self.kill().await?;
         self.start().await?;
         self.read_all(Steps::All).await?;
@@ -200,7 +203,11 @@ impl Server {
             failures.extend(note.failed.keys().map(|it| format!("an assertion failed: {it}")));
             self.session.note(&note);
         }
-        if failures.is_empty() { Ok(()) } else { bail!(CheckStopped::Failed(failures.join(ALSO))) }
+        if failures.is_empty() {
+            Ok(())
+        } else {
+            bail!(CheckStopped::Failed(failures.join(SEPARATOR)))
+        }
     }
 
     fn setup_operations(&self) -> Vec<(usize, Invocation)> {
@@ -224,7 +231,7 @@ impl Server {
     }
 
     /// Pauses before another attempt, or fails with `stop` if the server has had its time since `start`.
-    async fn retry(&mut self, start: Instant, stop: CheckStopped) -> Result<()> {
+    async fn wait_before_retry(&mut self, start: Instant, stop: CheckStopped) -> Result<()> {
         self.require_no_crash()?;
         if start.elapsed() > self.recovery_timeout() {
             bail!(stop);
@@ -251,14 +258,14 @@ impl Server {
                         invocation.f.name(),
                         invocation.key
                     );
-                    self.retry(start, CheckStopped::TimedOut(why)).await?;
+                    self.wait_before_retry(start, CheckStopped::TimedOut(why)).await?;
                 }
             }
         }
     }
 
     /// Sends what the generator makes, until enough updates have succeeded.
-    async fn update(&mut self, load: usize) -> Result<()> {
+    async fn send_updates(&mut self, load: usize) -> Result<()> {
         let (plan, mut start, mut updates) = (self.plan.clone(), Instant::now(), 0);
         let workers = (0..plan.clients.len()).filter(|it| plan.clients[*it].workload == load);
         for worker in workers.cycle().take(DRAWS_MAX) {
@@ -268,10 +275,10 @@ impl Server {
                 _ if kind != Some(OperationKind::Update) => {}
                 Completion::Ok(reply, _) if !OperationKind::Update.is_shown_by(&next.f, &reply) => {
                 }
-                Completion::Ok(..) if updates + 1 == UPDATES => break,
+                Completion::Ok(..) if updates + 1 == UPDATES_PER_WORKLOAD => break,
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    self.retry(
+                    self.wait_before_retry(
                         start,
                         CheckStopped::TimedOut(format!("every update failed: {error}")),
                     )

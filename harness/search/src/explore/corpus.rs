@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::explore::space::Recipe;
 
 /// The share of runs that are drawn anew, because bugs also lie where there is no mark.
-const FRESH: f64 = 0.5;
+const FRESH_RATIO: f64 = 0.5;
 /// All runs are drawn anew until so many have ended, because at first every mark is rare.
 const RUNS_MIN: u64 = 20;
 /// How many recipes are kept for a mark: the latest.
@@ -25,11 +25,11 @@ const MARKS_MAX: usize = 2000;
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Corpus {
     runs: u64,
-    marks: BTreeMap<String, Reached>,
+    marks: BTreeMap<String, MarkEntry>,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct Reached {
+struct MarkEntry {
     runs: u64,
     /// How many runs were varied from these recipes.
     #[serde(default)]
@@ -45,10 +45,10 @@ impl Corpus {
             if self.marks.len() >= MARKS_MAX && !self.marks.contains_key(mark) {
                 continue;
             }
-            let reached = self.marks.entry(mark.to_owned()).or_default();
-            reached.runs += 1;
-            reached.recipes.push_front(recipe.clone());
-            reached.recipes.truncate(RECIPES_MAX);
+            let entry = self.marks.entry(mark.to_owned()).or_default();
+            entry.runs += 1;
+            entry.recipes.push_front(recipe.clone());
+            entry.recipes.truncate(RECIPES_MAX);
         }
     }
 
@@ -82,8 +82,8 @@ impl Corpus {
     }
 
     /// Returns the recipe that the next run varies, or `None` if it is drawn anew.
-    pub(super) fn parent(&mut self, rng: &mut ChaCha8Rng) -> Option<&Recipe> {
-        if self.runs < RUNS_MIN || rng.random_bool(FRESH) {
+    pub(super) fn choose_parent(&mut self, rng: &mut ChaCha8Rng) -> Option<&Recipe> {
+        if self.runs < RUNS_MIN || rng.random_bool(FRESH_RATIO) {
             return None;
         }
         // A mark that most runs reach says nothing about a recipe.
@@ -91,9 +91,9 @@ impl Corpus {
         let chosen =
             rare.choose_weighted(rng, |(_, it)| ((it.runs + it.variations) as f64).recip());
         let mark = chosen.ok()?.0.clone();
-        let reached = self.marks.get_mut(&mark)?;
-        reached.variations += 1;
-        reached.recipes.iter().choose(rng)
+        let entry = self.marks.get_mut(&mark)?;
+        entry.variations += 1;
+        entry.recipes.iter().choose(rng)
     }
 }
 
@@ -112,7 +112,7 @@ mod tests {
         }
         let mut rng = Seed(seed).stream("test");
         std::iter::repeat_with(move || {
-            corpus.parent(&mut rng).map_or("anew", |it| &it["for"]).to_owned()
+            corpus.choose_parent(&mut rng).map_or("anew", |it| &it["for"]).to_owned()
         })
     }
 

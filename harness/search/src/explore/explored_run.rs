@@ -19,7 +19,7 @@ use super::{ExplorationState, Explorer, shapes};
 use crate::explore::space::Choices;
 
 /// How the directory of a run that did not complete begins.
-pub(super) const ERROR: &str = "error-";
+pub(super) const ERROR_PREFIX: &str = "error-";
 
 pub(super) struct ExploredRun {
     pub(super) plan: Plan,
@@ -43,8 +43,8 @@ impl ExploredRun {
         let unlisted = outcome.unlisted();
         let symptoms =
             BugSymptom::all(&target_of(&self.plan), &outcome.symptoms, &outcome.findings);
-        let open = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
-        let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
+        let not_valid = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
+        let reason = not_valid.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
             return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
@@ -91,8 +91,8 @@ impl ExploredRun {
         let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
         let words = cause.split(|it: char| !it.is_alphanumeric() && it != '_');
-        let constant: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
-        let name = format!("{ERROR}{:08x}", xxh3_64(constant.as_bytes()) >> 32);
+        let stable_words: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
+        let name = format!("{ERROR_PREFIX}{:08x}", xxh3_64(stable_words.as_bytes()) >> 32);
         self.count_undecided(
             &name,
             format!("the run did not complete: {cause}"),
@@ -128,13 +128,15 @@ impl ExploredRun {
         let bug = match BugSymptom::recognise(symptoms, &state.results.bugs) {
             Err(new) => Bug::named_after(new, symptoms),
             Ok(index) => {
-                let known = &mut state.results.bugs[index];
-                known.runs += 1;
-                known.anomalies.extend(symptoms.iter().map(|it| it.symptom.signature.to_string()));
+                let existing = &mut state.results.bugs[index];
+                existing.runs += 1;
+                existing
+                    .anomalies
+                    .extend(symptoms.iter().map(|it| it.symptom.signature.to_string()));
                 return Ok(());
             }
         };
-        let run = keep(&outcome.directory, &explorer.home.join(&bug.directory))?;
+        let run = keep_run(&outcome.directory, &explorer.home.join(&bug.directory))?;
         let repeat = explorer.replay_command(&run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
         results::render_with_known(
@@ -164,12 +166,13 @@ impl ExploredRun {
         state: &mut ExplorationState,
     ) -> Result<()> {
         let directory = format!("undecided/{name}");
-        if let Some(known) = state.results.undecided.iter_mut().find(|it| it.directory == directory)
+        if let Some(existing) =
+            state.results.undecided.iter_mut().find(|it| it.directory == directory)
         {
-            known.runs += 1;
+            existing.runs += 1;
             return Ok(());
         }
-        keep(&self.scratch, &explorer.home.join(&directory))?;
+        keep_run(&self.scratch, &explorer.home.join(&directory))?;
         state.results.undecided.push(Undecided {
             why,
             runs: 1,
@@ -187,7 +190,7 @@ pub(crate) fn target_of(plan: &Plan) -> String {
 }
 
 /// Moves a run out of the scratch directory.
-fn keep(run: &Path, to: &Path) -> Result<RunDirectory> {
+fn keep_run(run: &Path, to: &Path) -> Result<RunDirectory> {
     // A call that was killed before it saved its state may have left a run there.
     let _ = fs::remove_dir_all(to);
     let moved = fs::create_dir_all(to).and_then(|()| fs::rename(run, to));

@@ -16,7 +16,7 @@ const TRIES: usize = 3;
 /// The time for shrinking one bug. `schism shrink` can be given more.
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
 /// The shrunk plan, in the directory of its bug.
-const SMALLEST: &str = "smallest.yaml";
+const SMALLEST_PLAN_FILE: &str = "smallest.yaml";
 
 /// The result of one step.
 pub(super) enum FollowUp {
@@ -33,8 +33,8 @@ impl FollowUp {
     pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
         let explorer = &explorer.with_options_of(bug);
         let step = match bug.replays {
-            None => repeated(bug, explorer),
-            Some(replays) if is_frequent(replays) => shrunk(bug, explorer),
+            None => replay_bug(bug, explorer),
+            Some(replays) if is_frequent(replays) => shrink_bug(bug, explorer),
             Some(_) => Ok(FollowUp::NotShrunk("it recurs too rarely".to_owned())),
         };
         match step {
@@ -50,7 +50,7 @@ impl FollowUp {
     pub(super) fn apply_to(self, bug: &mut Bug, explorer: &Explorer) {
         match self {
             FollowUp::Repeated(replays) => bug.replays = Some(replays),
-            FollowUp::Shrunk(left) => bug.smallest = Some(left),
+            FollowUp::Shrunk(summary) => bug.smallest = Some(summary),
             FollowUp::NotShrunk(why) => bug.smallest = Some(format!("{}{why}", Bug::NOT_SHRUNK)),
         }
         bug.repeat = repeat_command(bug, explorer);
@@ -61,8 +61,11 @@ impl FollowUp {
 pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
     // The file alone proves nothing: `schism shrink` writes it too, perhaps for another anomaly.
     let directory = explorer.home.join(&bug.directory);
-    let plan =
-        if bug.is_shrunk() && directory.join(SMALLEST).exists() { SMALLEST } else { "plan.yaml" };
+    let plan = if bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists() {
+        SMALLEST_PLAN_FILE
+    } else {
+        "plan.yaml"
+    };
     let times = if bug.replays.is_none_or(is_frequent) { "" } else { " --times 10" };
     explorer.with_options_of(bug).replay_command(&directory.join(plan)) + times
 }
@@ -75,7 +78,7 @@ fn is_frequent(replays: Replays) -> bool {
     replays.shown * 2 > replays.of
 }
 
-fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
+fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
     // Replays side by side would slow the runs of the search, which have deadlines.
@@ -84,13 +87,13 @@ fn repeated(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
 }
 
-fn shrunk(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
+fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let shrink = Shrink {
         tries: TRIES,
         was_replayed: true,
         deadline: Instant::now() + SHRINK_BUDGET,
-        out: run.path().join(SMALLEST),
+        out: run.path().join(SMALLEST_PLAN_FILE),
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         executor: explorer.executor.clone(),
     };

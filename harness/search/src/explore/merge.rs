@@ -41,9 +41,9 @@ struct Part {
 impl ExplorationShards {
     /// Reads the explorations in the `directory` of a result. Returns an error for each that cannot be read.
     pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
-        let below = fs::read_dir(directory).into_iter().flatten().flatten();
-        let below = below.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
-        let homes = below.map(|it| it.path()).sorted().chain([directory.to_owned()]);
+        let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+        let entries = entries.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
+        let homes = entries.map(|it| it.path()).sorted().chain([directory.to_owned()]);
         let homes = homes.filter(|it| it.join(ExplorationState::FILE).exists());
         homes.filter_map(|home| self.add_state(home).err()).collect()
     }
@@ -54,8 +54,8 @@ impl ExplorationShards {
         if state.calls.is_empty() {
             return Ok(());
         }
-        let is_whole = state.base.iter().map(Box::as_ref).chain([&state]).all(is_well_formed);
-        ensure!(is_whole, "{} is corrupted", home.join(ExplorationState::FILE).display());
+        let is_intact = state.base.iter().map(Box::as_ref).chain([&state]).all(is_well_formed);
+        ensure!(is_intact, "{} is corrupted", home.join(ExplorationState::FILE).display());
         let group = self.0.entry(state.space_id()).or_default();
         group.homes.insert(home.clone());
         if let Some(base) = state.base.take() {
@@ -63,8 +63,8 @@ impl ExplorationShards {
             group.states.entry(base.calls.clone()).or_insert(Part { state: *base, home: None });
         }
         // Of two copies, one may have been taken while the call was running.
-        let known = group.states.get(&state.calls).filter(|it| it.home.is_some());
-        if known.is_none_or(|it| it.state.results.duration_ms < state.results.duration_ms) {
+        let existing = group.states.get(&state.calls).filter(|it| it.home.is_some());
+        if existing.is_none_or(|it| it.state.results.duration_ms < state.results.duration_ms) {
             group.states.insert(state.calls.clone(), Part { state, home: Some(home) });
         }
         Ok(())
@@ -103,39 +103,39 @@ impl ExplorationShards {
 fn is_well_formed(state: &ExplorationState) -> bool {
     let is_inside =
         |path: &str| Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
-    let is_sound = |bug: &Bug| {
+    let is_valid_bug = |bug: &Bug| {
         let mut fingerprints = bug.first_run.iter().map(|it| &it.fingerprint);
         is_inside(&bug.directory)
             && !bug.first_run.is_empty()
             && fingerprints.all(|it| is_inside(it))
     };
-    state.results.bugs.iter().all(is_sound)
+    state.results.bugs.iter().all(is_valid_bug)
         && state.results.undecided.iter().all(|it| is_inside(&it.directory))
 }
 
 impl Group {
     /// Returns the state of the whole, and copies the runs that it keeps to `home`.
     fn unite(self, home: &Path) -> Result<ExplorationState> {
-        let single: BTreeSet<String> =
+        let unmerged_calls: BTreeSet<String> =
             self.states.keys().filter(|it| it.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
         // A shard may have gone on after an earlier merge, so such a merge counts only if it has other calls too.
         parts.sort_by_key(|Part { state: ExplorationState { calls, .. }, .. }| {
-            (calls.len() > 1 && calls.is_subset(&single), Reverse(calls.len()))
+            (calls.len() > 1 && calls.is_subset(&unmerged_calls), Reverse(calls.len()))
         });
         let seed = parts.iter().map(|it| it.state.results.seed).min().unwrap_or_default();
-        let mut whole = ExplorationState::new(parts[0].state.space.clone(), seed, None);
+        let mut merged = ExplorationState::new(parts[0].state.space.clone(), seed, None);
         let mut reports = Vec::new();
         for Part { state, home } in parts {
-            let is_new = state.calls.is_disjoint(&whole.calls);
+            let is_new = state.calls.is_disjoint(&merged.calls);
             if state.results.seed == seed {
-                whole.numbers.add(&state.numbers);
+                merged.numbers.add(&state.numbers);
             }
             if is_new {
-                whole.results.add_runs(&state.results);
-                whole.corpus.merge(state.corpus);
+                merged.results.add_runs(&state.results);
+                merged.corpus.merge(state.corpus);
             }
-            whole.calls.extend(state.calls);
+            merged.calls.extend(state.calls);
             let report = |bug: Bug| {
                 let run = home.as_ref().map(|it| it.join(&bug.directory)).filter(|it| it.is_dir());
                 (Bug { runs: if is_new { bug.runs } else { 0 }, ..bug }, run)
@@ -144,12 +144,12 @@ impl Group {
         }
         for (bug, run) in Bug::unite(reports) {
             run.iter().try_for_each(|run| copy_run(run, &home.join(&bug.directory)))?;
-            whole.results.bugs.push(bug);
+            merged.results.bugs.push(bug);
         }
-        for name in whole.results.undecided.iter().map(|it| &it.directory) {
+        for name in merged.results.undecided.iter().map(|it| &it.directory) {
             let run = self.homes.iter().map(|it| it.join(name)).find(|it| it.is_dir());
             run.iter().try_for_each(|run| copy_run(run, &home.join(name)))?;
         }
-        Ok(whole)
+        Ok(merged)
     }
 }

@@ -47,9 +47,9 @@ pub use state::{ExplorationState, lock};
 pub(crate) use self::explored_run::target_of;
 
 /// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
-const IDLE_MIN: f64 = 0.15;
+const IDLE_CPU_MIN: f64 = 0.15;
 /// After so many runs in a row that did not complete, no later one is likely to.
-const ERRORS_MAX: usize = 5;
+const CONSECUTIVE_ERRORS_MAX: usize = 5;
 /// The time limit of the checkers in each run, so that a hard search does not hold up the others.
 const TIME_BUDGET: &str = "--time-budget=10s";
 
@@ -81,17 +81,22 @@ impl Explorer {
             state.numbers = RunNumbers::starting_at(seeds.first);
         }
         state.save(&self.home)?;
-        let (begun, earlier_ms) = (Instant::now(), state.results.duration_ms);
-        let ended =
-            Search { explorer: self, generate, state: Mutex::new(state), begun, earlier_ms }
-                .execute();
+        let (start, earlier_ms) = (Instant::now(), state.results.duration_ms);
+        let result = ActiveExploration {
+            explorer: self,
+            generate,
+            state: Mutex::new(state),
+            start,
+            earlier_ms,
+        }
+        .execute();
         if earlier_runs > 0 && state.results.runs() == earlier_runs {
             (self.report)(
                 "note: no run has finished in this invocation; all runs counted are earlier ones",
             );
         }
         let _ = fs::remove_dir_all(self.scratch());
-        state.save(&self.home).and(ended)
+        state.save(&self.home).and(result)
     }
 
     /// Writes the commands anew, because the exploration may have been moved, or begun in another working directory.
@@ -124,7 +129,7 @@ impl Explorer {
     /// Returns the executor for drawn plans and their replays.
     fn run_executor(&self) -> Executor {
         let mut executor = self.executor.clone();
-        executor.idle_min = IDLE_MIN;
+        executor.idle_min = IDLE_CPU_MIN;
         executor.options.push(TIME_BUDGET.to_owned());
         executor
     }
@@ -144,32 +149,32 @@ impl Explorer {
 }
 
 /// An exploration under way.
-struct Search<'s> {
+struct ActiveExploration<'s> {
     explorer: &'s Explorer,
     generate: SuiteGenerator,
     state: Mutex<&'s mut ExplorationState>,
-    begun: Instant,
+    start: Instant,
     /// The duration of earlier calls.
     earlier_ms: u64,
 }
 
-impl<'s> Search<'s> {
+impl<'s> ActiveExploration<'s> {
     /// Locks the state, and updates its duration.
     fn state(&self) -> MutexGuard<'_, &'s mut ExplorationState> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.results.duration_ms = self.earlier_ms + self.begun.elapsed().as_millis() as u64;
+        state.results.duration_ms = self.earlier_ms + self.start.elapsed().as_millis() as u64;
         state
     }
 
     fn execute(&self) -> Result<()> {
-        let opening = &InitialRuns::of(&self.state().space);
+        let initial_runs = &InitialRuns::of(&self.state().space);
         let mut scope = Scope::default();
-        scope.not_checked.clone_from(&opening.not_checked);
+        scope.not_checked.clone_from(&initial_runs.not_checked);
         self.state().results.scope.merge(&scope);
         let result = std::thread::scope(|scope| {
             let (run_ended, ended_runs) = mpsc::channel();
-            scope.spawn(move || self.follow_up(opening, &ended_runs));
-            let result = self.run_attempts(opening, &run_ended);
+            scope.spawn(move || self.follow_up(initial_runs, &ended_runs));
+            let result = self.execute_runs(initial_runs, &run_ended);
             status_line::clear();
             result
         });
@@ -187,32 +192,31 @@ impl<'s> Search<'s> {
         }
     }
 
-    fn run_attempts(&self, opening: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
+    fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
-        for note in &opening.notes {
+        for note in &initial_runs.notes {
             (explorer.report)(note);
         }
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
-        let attempts = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
-            let (number, plan, choices) = self.state().draw(opening, self.generate);
+        let runs = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
+            let (number, plan, choices) = self.state().draw(initial_runs, self.generate);
             ExploredRun { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
-        let work = |attempt: &ExploredRun| match executor.run_plan(&attempt.plan, &attempt.scratch)
-        {
+        let work = |run: &ExploredRun| match executor.run_plan(&run.plan, &run.scratch) {
             Err(error) if error.is::<Cancelled>() => Err(error),
             outcome => Ok(outcome),
         };
         let mut errors = 0;
-        let on_result = |attempt, outcome: Result<RunOutcome>| {
+        let on_result = |run, outcome: Result<RunOutcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
-            self.count(&attempt, outcome, run_ended)?;
+            self.count(&run, outcome, run_ended)?;
             ensure!(
-                errors < ERRORS_MAX,
-                "gave up after {ERRORS_MAX} runs in a row that did not complete"
+                errors < CONSECUTIVE_ERRORS_MAX,
+                "gave up after {CONSECUTIVE_ERRORS_MAX} runs in a row that did not complete"
             );
             Ok(())
         };
-        executor.for_each_with_status(attempts, work, on_result, |_, running| {
+        executor.for_each_with_status(runs, work, on_result, |_, running| {
             let results = &self.state().results;
             status_line::update(LOG_INTERVAL, || {
                 format!("{}; {running} running", results.progress())
@@ -222,18 +226,18 @@ impl<'s> Search<'s> {
 
     fn count(
         &self,
-        attempt: &ExploredRun,
+        run: &ExploredRun,
         outcome: Result<RunOutcome>,
         run_ended: &Sender<()>,
     ) -> Result<()> {
         let (explorer, mut state) = (self.explorer, self.state());
-        let known = state.results.bugs.len();
+        let known_bugs = state.results.bugs.len();
         match outcome {
-            Ok(outcome) => attempt.count(&outcome, explorer, &mut state)?,
-            Err(error) => attempt.count_error(&error, explorer, &mut state)?,
+            Ok(outcome) => run.count(&outcome, explorer, &mut state)?,
+            Err(error) => run.count_error(&error, explorer, &mut state)?,
         }
-        let _ = fs::remove_dir_all(&attempt.scratch);
-        if let Some(bug) = state.results.bugs.get(known) {
+        let _ = fs::remove_dir_all(&run.scratch);
+        if let Some(bug) = state.results.bugs.get(known_bugs) {
             (explorer.report)(&format!("found {}: {}", bug.title(), bug.repeat));
             if explorer.fail_fast {
                 explorer.executor.stop(Cancelled::Failure);
@@ -244,20 +248,21 @@ impl<'s> Search<'s> {
     }
 
     /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
-    fn follow_up(&self, opening: &InitialRuns, ended_runs: &Receiver<()>) {
+    fn follow_up(&self, initial_runs: &InitialRuns, ended_runs: &Receiver<()>) {
         // The opening finds the most bugs for its time, so it has the machine to itself.
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
-        let own = (0..opening.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
-        let is_opening = || self.state().corpus.runs() < own;
-        while is_opening() && ended_runs.recv().is_ok() {}
+        let initial_count =
+            (0..initial_runs.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
+        let has_initial_runs_left = || self.state().corpus.runs() < initial_count;
+        while has_initial_runs_left() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {
             let bugs = self.state().results.bugs.clone();
-            let open = bugs
+            let pending = bugs
                 .iter()
                 .enumerate()
                 .filter(|(_, bug)| bug.smallest.is_none() && self.explorer.has_files_of(bug));
             // To repeat a bug is quick, and so comes before shrinking another.
-            if let Some((index, bug)) = open.min_by_key(|(_, bug)| bug.replays.is_some()) {
+            if let Some((index, bug)) = pending.min_by_key(|(_, bug)| bug.replays.is_some()) {
                 let Some(step) = FollowUp::next(bug, self.explorer) else { return };
                 let mut state = self.state();
                 step.apply_to(&mut state.results.bugs[index], self.explorer);

@@ -66,11 +66,11 @@ impl ExplorationState {
     /// Reads the state in `home`. This machine need not be able to run its suites.
     pub(super) fn read(home: &Path) -> Result<ExplorationState> {
         #[derive(Deserialize)]
-        struct Head {
+        struct Header {
             format: u64,
         }
         let file = home.join(ExplorationState::FILE);
-        let Head { format } = read(&file)?;
+        let Header { format } = read(&file)?;
         ensure!(
             (1..=FORMAT).contains(&format),
             "{} has format {format}; this release reads formats up to {FORMAT}",
@@ -86,7 +86,9 @@ impl ExplorationState {
     /// Gives another chance to what failed in earlier calls, whose cause may be mended.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
-        self.results.undecided.retain(|it| !it.directory.contains(super::explored_run::ERROR));
+        self.results
+            .undecided
+            .retain(|it| !it.directory.contains(super::explored_run::ERROR_PREFIX));
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
             bug.smallest = None;
         }
@@ -103,18 +105,18 @@ impl ExplorationState {
     /// Draws the next run, and returns it with its number.
     pub(super) fn draw(
         &mut self,
-        opening: &InitialRuns,
+        initial_runs: &InitialRuns,
         generate: SuiteGenerator,
     ) -> (u64, Plan, Choices) {
         let number = self.numbers.take(self.shard.unwrap_or(Shard::WHOLE));
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
-        let mut choices = if let Some(recipe) = opening.recipes.get(number.wrapping_sub(1) as usize)
-        {
-            Choices::following(rng, recipe.clone())
-        } else {
-            let parent = self.corpus.parent(&mut rng);
-            Choices::new(rng, parent)
-        };
+        let mut choices =
+            if let Some(recipe) = initial_runs.recipes.get(number.wrapping_sub(1) as usize) {
+                Choices::following(rng, recipe.clone())
+            } else {
+                let parent = self.corpus.choose_parent(&mut rng);
+                Choices::new(rng, parent)
+            };
         (number, self.space.draw(generate, &mut choices), choices)
     }
 }

@@ -8,17 +8,17 @@ use results::KeyContext;
 use workloads::{Protocol, WorkloadSpec};
 
 use super::run_script::RunScript;
-use super::{COPIES, GAPS, Search};
+use super::{COPIES, IDLE_LIMITS, Shrinker};
 
 /// Number of short scripts that are tried.
-const WITNESSES_MAX: usize = 6;
+const COUNTEREXAMPLES_MAX: usize = 6;
 /// Each copy abandons its update at another moment, and few moments do harm.
 const ABANDONING_COPIES: u32 = 100;
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Returns the first story that shows the anomaly: the operations of a witness, those of its
     /// key, or all.
-    pub(super) fn first_that_shows(
+    pub(super) fn first_reproducing_script(
         &mut self,
         history: &History,
         anomalies: &[Anomaly],
@@ -30,29 +30,33 @@ impl Search<'_> {
         if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
-        let story = RunScript::of(&self.plan, history);
-        let witnesses =
-            anomalies.iter().take(WITNESSES_MAX).flat_map(|it| short_stories(&story, it, history));
-        let witnesses = witnesses.take(WITNESSES_MAX).collect_vec();
+        let script = RunScript::of(&self.plan, history);
+        let counterexamples = anomalies
+            .iter()
+            .take(COUNTEREXAMPLES_MAX)
+            .flat_map(|it| short_scripts(&script, it, history));
+        let counterexamples = counterexamples.take(COUNTEREXAMPLES_MAX).collect_vec();
         let starts_processes =
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
         if starts_processes {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
             (self.copies, self.is_reliable) = (1, true);
-            let safest = witnesses.iter().sorted_by_key(|it| Reverse(it.margin().min(GAPS[2])));
-            let mut short = safest.take(3).map(|it| it.hastened(GAPS[2]));
-            if let Some(found) = short.find(|it| self.shows_story(it) == Some(true)) {
+            let safest = counterexamples
+                .iter()
+                .sorted_by_key(|it| Reverse(it.race_margin().min(IDLE_LIMITS[2])));
+            let mut short = safest.take(3).map(|it| it.with_idle_limit(IDLE_LIMITS[2]));
+            if let Some(found) = short.find(|it| self.script_reproduces(it) == Some(true)) {
                 return Some(found);
             }
             self.is_reliable = false;
         }
-        for story in witnesses {
+        for script in counterexamples {
             let may_need_more =
-                !starts_processes && story.operations.iter().any(|it| it.is_abandoned);
+                !starts_processes && script.operations.iter().any(|it| it.is_abandoned);
             for copies in [COPIES].into_iter().chain(may_need_more.then_some(ABANDONING_COPIES)) {
                 self.copies = copies;
-                if self.shows_story(&story) == Some(true) {
-                    return Some(story);
+                if self.script_reproduces(&script) == Some(true) {
+                    return Some(script);
                 }
             }
         }
@@ -63,24 +67,26 @@ impl Search<'_> {
         // Many operations in one script need no copies.
         self.copies = 1;
         let key = anomalies.first().and_then(|anomaly| anomaly.key.as_ref());
-        let mut of_key = story.clone();
-        of_key.operations.retain(|told| key.is_none_or(|key| told.key == *key));
-        [of_key, story].into_iter().find(|part| self.shows_story(part) == Some(true))
+        let mut of_key = script.clone();
+        of_key.operations.retain(|it| key.is_none_or(|key| it.key == *key));
+        [of_key, script].into_iter().find(|part| self.script_reproduces(part) == Some(true))
     }
 }
 
 /// Returns the counterexample alone and with the indeterminate updates before it, the likelier one first.
-fn short_stories(story: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
+fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
     let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
-    let mut stories =
-        vec![story.only(&anomaly.witness), story.only(&[&anomaly.witness[..], suspects].concat())];
+    let mut scripts = vec![
+        script.only(&anomaly.witness),
+        script.only(&[&anomaly.witness[..], suspects].concat()),
+    ];
     if suspects.iter().any(Operation::is_abandoned) {
-        stories.reverse();
+        scripts.reverse();
     }
-    stories.dedup();
-    stories.retain(|it| !it.operations.is_empty());
-    stories
+    scripts.dedup();
+    scripts.retain(|it| !it.operations.is_empty());
+    scripts
 }
 
 #[cfg(test)]
@@ -115,9 +121,9 @@ mod tests {
         let finding = StaleReads::new("register").check(&history);
         let text = EmbeddedSuite::named("minio-abandoned-put").unwrap().text;
         let plan = Plan::resolve(Suite::parse("suite", text).unwrap(), 1);
-        let stories =
-            short_stories(&RunScript::of(&plan, &history), &finding.anomalies[0], &history);
-        let script = stories[0].plan(&plan, 1).script;
-        assert_eq!(script.iter().map(|it| it.abandon).collect_vec(), [false, true, false]);
+        let scripts =
+            short_scripts(&RunScript::of(&plan, &history), &finding.anomalies[0], &history);
+        let lines = scripts[0].plan(&plan, 1).script;
+        assert_eq!(lines.iter().map(|it| it.abandon).collect_vec(), [false, true, false]);
     }
 }

@@ -6,13 +6,13 @@
 use plan::Plan;
 use plan::schedule::PlannedFault;
 
-use super::Search;
+use super::Shrinker;
 use super::run_script::with_faults;
 
 /// With fewer faults, scripts are quick enough to try first.
 const FAULTS_MIN: usize = 20;
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Returns the shortest part of a long schedule that has shown the anomaly. Clients keep their generators.
     pub(super) fn halve(&mut self) -> Option<Plan> {
         let has_fixed_times = self.plan.faults.iter().all(|it| it.after_operations.is_none());
@@ -23,7 +23,7 @@ impl Search<'_> {
         while plan.faults.len() > 1 {
             let (early, late) = plan.faults.split_at(plan.faults.len() / 2);
             let mut halves = [early, late].map(|it| excerpt(&plan, it)).into_iter();
-            let Some(half) = halves.find(|it| self.shows_at_least(it, 1) == Some(true)) else {
+            let Some(half) = halves.find(|it| self.reproduces_at_least(it, 1) == Some(true)) else {
                 break;
             };
             plan = half;

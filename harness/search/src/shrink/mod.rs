@@ -51,7 +51,7 @@ use scenario::scenario_of;
 pub use self::rates::is_result;
 
 /// The longest idle times to try, shortest first.
-const GAPS: [Duration; 4] = [
+const IDLE_LIMITS: [Duration; 4] = [
     Duration::from_millis(5),
     Duration::from_millis(50),
     Duration::from_millis(300),
@@ -86,7 +86,7 @@ pub struct TargetAnomaly<'w> {
 
 impl TargetAnomaly<'_> {
     /// Returns the first of `all` that is wanted, if possible one of the `preferred` checker.
-    fn among<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
+    fn select<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
         let wanted = all.iter().filter(|own| {
             self.checker.is_none_or(|it| it == own.checker)
                 && self.signature.is_none_or(|it| it == *own)
@@ -110,8 +110,8 @@ pub struct SmallestPlan {
 pub struct NoViolation(String);
 
 /// The state of the search.
-struct Search<'s> {
-    how: &'s Shrink,
+struct Shrinker<'s> {
+    options: &'s Shrink,
     plan: Plan,
     kind: Signature,
     copies: u32,
@@ -120,7 +120,7 @@ struct Search<'s> {
     is_reliable: bool,
     /// The result of halving a long fault schedule.
     halved: Option<Plan>,
-    tell: &'s dyn Fn(&str),
+    report: &'s dyn Fn(&str),
     /// Each candidate, with the number of its runs that showed the anomaly.
     tried: Vec<(Plan, usize)>,
     /// The file of an earlier search, which may be better, until it has been copied.
@@ -135,7 +135,7 @@ impl Shrink {
         mut plan: Plan,
         directory: &RunDirectory,
         wanted: TargetAnomaly<'_>,
-        tell: &dyn Fn(&str),
+        report: &dyn Fn(&str),
     ) -> Result<SmallestPlan> {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = batch::read(&directory.findings())?;
@@ -144,25 +144,25 @@ impl Shrink {
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
         let kinds: Vec<_> = symptoms.into_iter().map(|it| it.signature).collect();
-        let Some(kind) = wanted.among(&kinds, plan.suite.found_by.as_deref()).cloned() else {
+        let Some(kind) = wanted.select(&kinds, plan.suite.found_by.as_deref()).cloned() else {
             let run = directory.path().display();
             return Err(
                 NoViolation(format!("{run} shows no violation{}", by(wanted.checker))).into()
             );
         };
         let unlisted = known.map_or_default(|it| it.unlisted(&findings));
-        let anomalies = alike(&findings, &unlisted, &kind);
-        tell(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
+        let anomalies = matching_anomalies(&findings, &unlisted, &kind);
+        report(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
         let has_scenario =
             plan.script.is_empty() && plan.faults.iter().any(|it| scenario_of(it).is_some());
-        let mut search = Search {
-            how: self,
+        let mut shrinker = Shrinker {
+            options: self,
             plan,
             kind,
             copies: COPIES,
             is_reliable: false,
             halved: None,
-            tell,
+            report,
             tried: Vec::new(),
             earlier_result: Cell::new(
                 self.out.is_file().then(|| fs::read(&self.out).ok()).flatten(),
@@ -170,20 +170,20 @@ impl Shrink {
             failure: None,
         };
         if !self.was_replayed {
-            search.measure(&search.plan.clone(), 1);
+            shrinker.measure(&shrinker.plan.clone(), 1);
         }
         let smallest = if has_scenario {
-            search.shrink_scenario(&history.faults(), &anomalies)
+            shrinker.shrink_scenario(&history.faults(), &anomalies)
         } else {
-            search.smallest(&history, &anomalies)
+            shrinker.minimize(&history, &anomalies)
         };
         // The error of a failed run refers to its files.
-        if search.failure.as_ref().is_none_or(anyhow::Error::is::<Cancelled>) {
+        if shrinker.failure.as_ref().is_none_or(anyhow::Error::is::<Cancelled>) {
             let _ = fs::remove_dir_all(&self.scratch);
         }
         // This fails, as intended, if another search still uses the directory.
         let _ = self.scratch.parent().map(fs::remove_dir);
-        search.conclude(smallest)
+        shrinker.conclude(smallest)
     }
 }
 
@@ -192,112 +192,117 @@ fn by(checker: Option<&str>) -> String {
 }
 
 /// Returns the anomalies of this kind, the `unlisted` ones and those with the fewest operations first.
-fn alike(findings: &[Finding], unlisted: &[Finding], kind: &Signature) -> Vec<Anomaly> {
+fn matching_anomalies(
+    findings: &[Finding],
+    unlisted: &[Finding],
+    kind: &Signature,
+) -> Vec<Anomaly> {
     let of_checker = findings.iter().filter(|finding| finding.checker == kind.checker);
     let anomalies = of_checker.flat_map(|finding| &finding.anomalies);
-    let mut alike: Vec<Anomaly> =
+    let mut matching: Vec<Anomaly> =
         anomalies.filter(|anomaly| kind.has_name_of(anomaly)).cloned().collect();
     let new: BTreeSet<_> =
         unlisted.iter().flat_map(|it| &it.anomalies).map(|it| &it.because).collect();
-    alike.sort_by_key(|anomaly| (!new.contains(&anomaly.because), anomaly.witness.len()));
-    alike
+    matching.sort_by_key(|anomaly| (!new.contains(&anomaly.because), anomaly.witness.len()));
+    matching
 }
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Saves the best plan. It is an error if no run has shown the anomaly.
     fn conclude(self, smallest: Option<Plan>) -> Result<SmallestPlan> {
         let smaller = smallest.filter(|it| *it != self.plan);
         let Some(plan) = smaller.or_else(|| self.most_frequent()) else {
-            let (kind, runs) = (&self.kind, self.tried.len() * self.how.tries);
+            let (kind, runs) = (&self.kind, self.tried.len() * self.options.tries);
             let option =
-                if Instant::now() < self.how.deadline { "--times" } else { "--time-limit" };
+                if Instant::now() < self.options.deadline { "--times" } else { "--time-limit" };
             return Err(self.failure.unwrap_or_else(|| {
                 anyhow!("{kind} was not reproduced in {runs} runs; raise {option}")
             }));
         };
         if let Some(why) = &self.failure {
-            (self.tell)(&format!("stopped early: {why:#}"));
+            (self.report)(&format!("stopped early: {why:#}"));
         }
         if plan == self.plan {
-            (self.tell)("no smaller plan has failed, so the result is the whole plan");
+            (self.report)("no smaller plan has failed, so the result is the whole plan");
         }
         self.save(&plan)?;
         Ok(SmallestPlan { rate: self.rate_of(&plan), plan, kind: self.kind })
     }
 
-    fn smallest(&mut self, history: &History, anomalies: &[Anomaly]) -> Option<Plan> {
+    fn minimize(&mut self, history: &History, anomalies: &[Anomaly]) -> Option<Plan> {
         self.halved = self.halve();
-        let Some(story) = self.first_that_shows(history, anomalies) else {
-            return self.halved.take().or_else(|| self.with_generators());
+        let Some(script) = self.first_reproducing_script(history, anomalies) else {
+            return self.halved.take().or_else(|| self.minimize_with_generators());
         };
-        let story = self.fewer_operations(&story);
-        let story = self.fewer_faults(&story);
-        if let Some(plan) = self.halved_if_better(&story.faults) {
+        let script = self.minimize_operations(&script);
+        let script = self.minimize_faults(&script);
+        if let Some(plan) = self.halved_if_better(&script.faults) {
             return Some(plan.clone());
         }
         // A reliable script is short already, and shorter gaps would race with its faults.
-        let gaps = if self.is_reliable { &[] } else { &GAPS[..] };
-        let hastened = gaps.iter().map(|&gap| story.hastened(gap));
-        let story = hastened
-            .into_iter()
-            .find(|hastened| self.shows_story(hastened) == Some(true))
-            .unwrap_or(story);
-        let plan = self.fewer_nodes(story.plan(&self.plan, self.copies));
+        let limits = if self.is_reliable { &[] } else { &IDLE_LIMITS[..] };
+        let mut shorter = limits.iter().map(|&limit| script.with_idle_limit(limit));
+        let script = shorter.find(|it| self.script_reproduces(it) == Some(true)).unwrap_or(script);
+        let plan = self.minimize_nodes(script.plan(&self.plan, self.copies));
         let alone = Plan { copies: 1, ..plan.clone() };
-        Some(if plan.copies == 1 || self.shows(&alone) == Some(true) { alone } else { plan })
+        Some(if plan.copies == 1 || self.reproduces(&alone) == Some(true) { alone } else { plan })
     }
 
-    fn fewer_operations(&mut self, story: &RunScript) -> RunScript {
+    fn minimize_operations(&mut self, script: &RunScript) -> RunScript {
         let with = |operations: &[ScriptedOperation]| RunScript {
             operations: operations.to_vec(),
-            ..story.clone()
+            ..script.clone()
         };
-        let fewest = minimal(&story.operations, |operations| self.shows_story(&with(operations)));
+        let fewest =
+            minimal(&script.operations, |operations| self.script_reproduces(&with(operations)));
         with(&fewest)
     }
 
-    fn fewer_faults(&mut self, story: &RunScript) -> RunScript {
-        let with = |faults: &[PlannedFault]| RunScript { faults: faults.to_vec(), ..story.clone() };
-        let faults = self.fewest(&story.faults, |search, faults| search.shows_story(&with(faults)));
+    fn minimize_faults(&mut self, script: &RunScript) -> RunScript {
+        let with =
+            |faults: &[PlannedFault]| RunScript { faults: faults.to_vec(), ..script.clone() };
+        let faults = self.needed_faults(&script.faults, |shrinker, faults| {
+            shrinker.script_reproduces(&with(faults))
+        });
         with(&faults)
     }
 
     /// Called if no script showed the anomaly. Clients keep their generators, and only faults are
     /// left out.
-    fn with_generators(&mut self) -> Option<Plan> {
+    fn minimize_with_generators(&mut self) -> Option<Plan> {
         let plan = self.plan.clone();
         let Rate { shown, runs } = self.rate_of(&plan);
         if shown * 2 <= runs {
-            self.shows(&plan).filter(|it| *it)?;
+            self.reproduces(&plan).filter(|it| *it)?;
         }
-        let faults = self.fewest(&plan.faults, |search, faults| {
-            search.shows(&with_faults(plan.clone(), faults))
+        let faults = self.needed_faults(&plan.faults, |shrinker, faults| {
+            shrinker.reproduces(&with_faults(plan.clone(), faults))
         });
         Some(if faults == plan.faults { plan } else { with_faults(plan, &faults) })
     }
 
     /// Returns a minimal set of faults that are needed, which may be empty.
-    fn fewest(
+    fn needed_faults(
         &mut self,
         faults: &[PlannedFault],
-        mut shows: impl FnMut(&mut Self, &[PlannedFault]) -> Option<bool>,
+        mut reproduces: impl FnMut(&mut Self, &[PlannedFault]) -> Option<bool>,
     ) -> Vec<PlannedFault> {
-        if faults.is_empty() || shows(self, &[]) == Some(true) {
+        if faults.is_empty() || reproduces(self, &[]) == Some(true) {
             return Vec::new();
         }
-        minimal(faults, |faults| shows(self, faults))
+        minimal(faults, |faults| reproduces(self, faults))
     }
 
     /// Removes nodes, the last first, because nodes are numbered. Each keyspace needs as many nodes
     /// as it has replicas.
-    fn fewer_nodes(&mut self, mut plan: Plan) -> Plan {
+    fn minimize_nodes(&mut self, mut plan: Plan) -> Plan {
         let keyspaces = plan.suite.cluster.keyspaces.values();
         let replicas = keyspaces.map(|keyspace| keyspace.n).max().unwrap_or(1);
         while plan.suite.cluster.nodes > replicas {
             let mut fewer = plan.clone();
             fewer.suite.cluster.remove_last_node();
             let text = serde_yaml::to_string(&fewer).unwrap_or_default();
-            if Plan::parse("fewer nodes", &text).is_err() || self.shows(&fewer) != Some(true) {
+            if Plan::parse("fewer nodes", &text).is_err() || self.reproduces(&fewer) != Some(true) {
                 break;
             }
             plan = fewer;
@@ -305,8 +310,8 @@ impl Search<'_> {
         plan
     }
 
-    fn shows_story(&mut self, story: &RunScript) -> Option<bool> {
-        self.shows(&story.plan(&self.plan, self.copies))
+    fn script_reproduces(&mut self, script: &RunScript) -> Option<bool> {
+        self.reproduces(&script.plan(&self.plan, self.copies))
     }
 }
 
@@ -352,7 +357,7 @@ mod tests {
             levels: Vec::new(),
         };
         let kind = Signature::new("crashes", "crash");
-        let sorted = alike(&[finding(&["known", "new"])], &[finding(&["new"])], &kind);
+        let sorted = matching_anomalies(&[finding(&["known", "new"])], &[finding(&["new"])], &kind);
         assert_eq!(sorted[0].because, "new");
     }
 
@@ -363,7 +368,7 @@ mod tests {
         let chosen = |checker, anomaly: Option<&str>, preferred| {
             let signature = kinds.iter().find(|it| Some(&*it.anomaly) == anomaly);
             TargetAnomaly { checker, signature }
-                .among(&kinds, preferred)
+                .select(&kinds, preferred)
                 .map(|kind| kind.anomaly.as_str())
         };
         assert_eq!(chosen(None, None, None), Some("x"));

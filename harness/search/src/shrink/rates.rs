@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use plan::{Plan, configuration};
 
 use super::run_script::with_faults;
-use super::{Search, faults_of, told};
+use super::{Shrinker, faults_of, told};
 
 /// How many runs of a plan have shown the anomaly.
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,15 +22,15 @@ impl fmt::Display for Rate {
     }
 }
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time left.
-    pub(super) fn shows(&mut self, plan: &Plan) -> Option<bool> {
-        let all = self.how.tries;
-        self.shows_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
+    pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
+        let all = self.options.tries;
+        self.reproduces_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
     }
 
     /// Measures `plan`, and saves it if it is the best so far.
-    pub(super) fn shows_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
+    pub(super) fn reproduces_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
         let is_shown = self.measure(plan, runs)?;
         if is_shown && self.halved_if_better(&plan.faults).is_none() {
             self.save(plan).map_err(|error| self.failure = Some(error)).ok()?;
@@ -40,24 +40,24 @@ impl Search<'_> {
 
     /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` if the search must end.
     pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
-        if self.failure.is_some() || Instant::now() >= self.how.deadline {
+        if self.failure.is_some() || Instant::now() >= self.options.deadline {
             return None;
         }
         if configuration::sequence(&plan.suite, &plan.faults).is_err() {
             // A reconfiguration depends on an earlier one that was left out.
             return Some(false);
         }
-        let (number, runs) = (self.tried.len() + 1, self.how.tries);
-        let result = self.how.executor.count_anomaly(
+        let (number, runs) = (self.tried.len() + 1, self.options.tries);
+        let result = self.options.executor.count_anomaly(
             plan,
             &self.kind,
             runs,
-            &self.how.scratch.join(number.to_string()),
+            &self.options.scratch.join(number.to_string()),
         );
         let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
-        (self.tell)(&format!(
+        (self.report)(&format!(
             "{number:>3}  {}, {}: {verdict} ({shown} of {runs})",
             told(plan),
             faults_of(plan)
@@ -68,7 +68,7 @@ impl Search<'_> {
     pub(super) fn rate_of(&self, plan: &Plan) -> Rate {
         let mut rate = Rate::default();
         for (_, shown) in self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan)) {
-            rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.how.tries };
+            rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.options.tries };
         }
         rate
     }
@@ -83,7 +83,7 @@ impl Search<'_> {
     /// Writes `plan` as the result, with its rate in a comment.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
         let (out, kind) =
-            (&self.how.out, results::printable::one_line(&self.kind.to_string(), 200));
+            (&self.options.out, results::printable::one_line(&self.kind.to_string(), 200));
         let text = format!(
             "# {} {RESULT_MARK} {kind}.\n{}",
             self.rate_of(plan),
@@ -95,7 +95,7 @@ impl Search<'_> {
                 .find(|it| !it.exists())
                 .expect("a name is free");
             results::write_atomically(&backup, &earlier)?;
-            (self.tell)(&format!("the earlier result is now {}", backup.display()));
+            (self.report)(&format!("the earlier result is now {}", backup.display()));
         }
         let written = out
             .parent()

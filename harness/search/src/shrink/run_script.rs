@@ -18,9 +18,9 @@ use plan::suite::{Phases, Placement};
 use plan::{Plan, PlannedClient};
 
 /// Time before the first operation or fault, in which clients connect.
-const LEAD: Duration = Duration::from_millis(50);
+const LEAD_TIME: Duration = Duration::from_millis(50);
 /// Time after the last operation and fault, in which clients continue.
-const TRAIL: Duration = Duration::from_millis(100);
+const TRAIL_TIME: Duration = Duration::from_millis(100);
 
 /// The operations and faults of a run, or a part of them.
 #[derive(Clone, Debug, PartialEq)]
@@ -48,7 +48,7 @@ pub(super) struct ScriptedOperation {
 
 impl ScriptedOperation {
     /// Returns whether this is the given operation of the history.
-    fn is(&self, operation: &Operation) -> bool {
+    fn matches(&self, operation: &Operation) -> bool {
         self.began == Duration::from_nanos(operation.began)
             && operation.key.as_ref() == Some(&self.key)
             && self.f == operation.f
@@ -64,12 +64,13 @@ impl RunScript {
             plan.suite.workloads.iter().position(|load| load.workload.keyspace() == prefix)
         };
         let phases = history.phases();
-        let over =
+        let quiesce_begin =
             phases.iter().find(|(name, ..)| name == Phase::QUIESCE).map(|(_, begin, _)| *begin);
-        let asked = history.operations().iter().filter(|operation| {
-            operation.is_coordinated() && over.is_none_or(|over| operation.began < over)
+        let requests = history.operations().iter().filter(|operation| {
+            operation.is_coordinated()
+                && quiesce_begin.is_none_or(|quiesce_begin| operation.began < quiesce_begin)
         });
-        let told = |operation: &Operation| {
+        let scripted = |operation: &Operation| {
             let key = operation.key.clone()?;
             let began = Duration::from_nanos(operation.began);
             Some(ScriptedOperation {
@@ -85,14 +86,14 @@ impl RunScript {
             })
         };
         RunScript {
-            operations: asked.filter_map(told).collect(),
-            faults: struck(plan, &history.faults()),
+            operations: requests.filter_map(scripted).collect(),
+            faults: injected_faults(plan, &history.faults()),
         }
     }
 
     /// Returns the story of `wanted` alone, without the faults that began after them.
     pub(super) fn only(&self, wanted: &[Operation]) -> RunScript {
-        let is_wanted = |told: &&ScriptedOperation| wanted.iter().any(|it| told.is(it));
+        let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|it| own.matches(it));
         let end = wanted.iter().map(|it| it.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
         let faults = self.faults.iter().filter(|it| it.at <= Duration::from_nanos(end));
         RunScript {
@@ -103,30 +104,31 @@ impl RunScript {
 
     /// Returns the least time between the start of an operation and the start or end of a fault. The
     /// smaller it is, the more often a replay gets them in another order.
-    pub(super) fn margin(&self) -> Duration {
+    pub(super) fn race_margin(&self) -> Duration {
         let edges = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
         let distances =
             edges.flat_map(|edge| self.operations.iter().map(move |it| it.began.abs_diff(edge)));
         distances.min().unwrap_or(Duration::MAX)
     }
 
-    /// Returns the story without idle times longer than `gap`. A time is idle if no operation is
+    /// Returns the story without idle times longer than `limit`. A time is idle if no operation is
     /// running, and no operation or fault begins or ends.
-    pub(super) fn hastened(&self, gap: Duration) -> RunScript {
+    pub(super) fn with_idle_limit(&self, limit: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
-        let operations = self.operations.iter().flat_map(|told| [told.began, told.ended]);
+        let operations =
+            self.operations.iter().flat_map(|operation| [operation.began, operation.ended]);
         let moments: BTreeSet<Duration> =
             operations.chain(self.faults.iter().flat_map(ends)).collect();
-        let under_way = |from: Duration, to: Duration| {
-            self.operations.iter().any(|told| told.began <= from && told.ended >= to)
+        let is_busy = |from: Duration, to: Duration| {
+            self.operations.iter().any(|operation| operation.began <= from && operation.ended >= to)
         };
         let (mut moved, mut before) =
             (Vec::with_capacity(moments.len()), None::<(Duration, Duration)>);
         for &at in &moments {
             let now = match before {
-                None => at.min(LEAD),
-                Some((last, now)) if under_way(last, at) => now + at.saturating_sub(last),
-                Some((last, now)) => now + at.saturating_sub(last).min(gap),
+                None => at.min(LEAD_TIME),
+                Some((last, now)) if is_busy(last, at) => now + at.saturating_sub(last),
+                Some((last, now)) => now + at.saturating_sub(last).min(limit),
             };
             moved.push((at, now));
             before = Some((at, now));
@@ -139,59 +141,61 @@ impl RunScript {
         let faults = self.faults.iter();
         RunScript {
             operations: operations
-                .map(|told| ScriptedOperation {
-                    began: to(told.began),
-                    ended: to(told.ended),
-                    ..told.clone()
+                .map(|operation| ScriptedOperation {
+                    began: to(operation.began),
+                    ended: to(operation.ended),
+                    ..operation.clone()
                 })
                 .collect(),
             faults: faults
                 .map(|fault| {
                     let (at, end) = (to(fault.at), to(fault.end()));
                     // A plan must not have a fault with a duration of zero.
-                    let lasting = whole(end.saturating_sub(at)).max(Duration::from_millis(1));
-                    PlannedFault { at: whole(at), lasting, ..fault.clone() }
+                    let lasting =
+                        round_to_millis(end.saturating_sub(at)).max(Duration::from_millis(1));
+                    PlannedFault { at: round_to_millis(at), lasting, ..fault.clone() }
                 })
                 .collect(),
         }
     }
 
     /// Returns the plan that runs this story in `copies` copies at once. The cluster is that of the
-    /// plan `of`.
-    pub(super) fn plan(&self, of: &Plan, copies: u32) -> Plan {
-        let mut seats: Vec<(u32, &str, usize)> = Vec::new();
-        let mut script = Vec::new();
-        for told in &self.operations {
-            let seat = (told.process, told.node.as_str(), told.workload);
-            let client = seats.iter().position(|taken| *taken == seat).unwrap_or_else(|| {
-                seats.push(seat);
-                seats.len() - 1
+    /// plan `original`.
+    pub(super) fn plan(&self, original: &Plan, copies: u32) -> Plan {
+        let mut slots: Vec<(u32, &str, usize)> = Vec::new();
+        let mut lines = Vec::new();
+        for operation in &self.operations {
+            let slot = (operation.process, operation.node.as_str(), operation.workload);
+            let client = slots.iter().position(|taken| *taken == slot).unwrap_or_else(|| {
+                slots.push(slot);
+                slots.len() - 1
             });
-            let before = self.operations.iter().filter(|other| other.ended <= told.began);
-            script.push(ScriptLine {
-                at: whole(told.began),
+            let before = self.operations.iter().filter(|other| other.ended <= operation.began);
+            lines.push(ScriptLine {
+                at: round_to_millis(operation.began),
                 after: before.count() as u64,
                 client: client as u32,
-                f: told.f.clone(),
-                key: told.key.clone(),
-                value: told.value.clone(),
-                abandon: told.is_abandoned,
+                f: operation.f.clone(),
+                key: operation.key.clone(),
+                value: operation.value.clone(),
+                abandon: operation.is_abandoned,
             });
         }
-        let seated = (0..).zip(&seats).map(|(client, &(_, node, workload))| PlannedClient {
+        let clients = (0..).zip(&slots).map(|(client, &(_, node, workload))| PlannedClient {
             client,
             workload,
             nodes: vec![node.to_owned()],
         });
-        let clients = seated.collect();
-        let mut plan = Plan { clients, unplaced: Vec::new(), script, copies, ..of.clone() };
-        let last = self.operations.iter().map(|told| told.ended);
+        let clients = clients.collect();
+        let mut plan =
+            Plan { clients, unplaced: Vec::new(), script: lines, copies, ..original.clone() };
+        let last = self.operations.iter().map(|operation| operation.ended);
         let last = last.chain(self.faults.iter().map(PlannedFault::end)).max().unwrap_or_default();
         plan.suite.phases = Phases {
             warm_up: Duration::ZERO,
-            faults: whole(last) + TRAIL,
+            faults: round_to_millis(last) + TRAIL_TIME,
             recovery: Duration::ZERO,
-            quiesce: of.suite.phases.quiesce,
+            quiesce: original.suite.phases.quiesce,
         };
         for load in &mut plan.suite.workloads {
             (load.clients, load.placement) = (1, Placement::Any);
@@ -204,7 +208,7 @@ impl RunScript {
 
 /// Rounds down to milliseconds, which keeps plans readable. The order of operations is preserved by
 /// other means.
-fn whole(time: Duration) -> Duration {
+fn round_to_millis(time: Duration) -> Duration {
     Duration::from_millis(time.as_millis() as u64)
 }
 
@@ -219,17 +223,17 @@ pub(super) fn with_faults(mut plan: Plan, faults: &[PlannedFault]) -> Plan {
 }
 
 /// Returns the faults of `plan` that were injected, with their actual times.
-fn struck(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
-    let struck = windows.iter().filter_map(|window| {
+fn injected_faults(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
+    let injected = windows.iter().filter_map(|window| {
         let planned = plan.faults.iter().find(|fault| fault.fault == window.fault)?;
-        let at = whole(Duration::from_nanos(window.asked.or(window.begin)?));
+        let at = round_to_millis(Duration::from_nanos(window.asked.or(window.begin)?));
         let end = window.recalled.or(window.end).map_or(at + planned.lasting, Duration::from_nanos);
-        let lasting = whole(end.saturating_sub(at)).max(Duration::from_millis(1));
+        let lasting = round_to_millis(end.saturating_sub(at)).max(Duration::from_millis(1));
         // The duration of a scenario is a time limit, which a replay may need in full.
         let lasting = if planned.act.scenario().is_some() { planned.lasting } else { lasting };
         Some(PlannedFault { at, lasting, after_operations: None, ..planned.clone() })
     });
-    struck.collect()
+    injected.collect()
 }
 
 #[cfg(test)]
@@ -242,7 +246,7 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    fn told(process: u32, began: u64, ended: u64) -> ScriptedOperation {
+    fn operation_at(process: u32, began: u64, ended: u64) -> ScriptedOperation {
         ScriptedOperation {
             workload: 0,
             process,
@@ -264,23 +268,24 @@ mod tests {
     #[test]
     fn waits_are_shortened_but_not_those_for_an_answer_and_the_order_stays() {
         let fault = PlannedFault { at: ms(900), lasting: ms(2000), ..plan().faults[0].clone() };
-        let story = RunScript {
-            operations: vec![told(0, 1000, 1300), told(1, 2500, 2501)],
+        let script = RunScript {
+            operations: vec![operation_at(0, 1000, 1300), operation_at(1, 2500, 2501)],
             faults: vec![fault],
         };
-        let hastened = story.hastened(ms(10));
-        let times = |told: &ScriptedOperation| (told.began, told.ended);
-        let seen: Vec<_> = hastened.operations.iter().map(times).collect();
-        assert_eq!(seen, [(ms(60), ms(360)), (ms(370), ms(371))]);
-        assert_eq!((hastened.faults[0].at, hastened.faults[0].end()), (ms(50), ms(381)));
+        let shorter = script.with_idle_limit(ms(10));
+        let times = |operation: &ScriptedOperation| (operation.began, operation.ended);
+        let detected_at: Vec<_> = shorter.operations.iter().map(times).collect();
+        assert_eq!(detected_at, [(ms(60), ms(360)), (ms(370), ms(371))]);
+        assert_eq!((shorter.faults[0].at, shorter.faults[0].end()), (ms(50), ms(381)));
     }
 
     #[test]
-    fn a_story_becomes_a_valid_plan_whose_lines_wait_for_those_that_had_ended() {
+    fn a_script_becomes_a_valid_plan_whose_lines_wait_for_those_that_had_ended() {
         let of = plan();
-        let operations = vec![told(0, 100, 110), told(1, 105, 130), told(0, 120, 140)];
-        let story = RunScript { operations, faults: of.faults[..1].to_vec() };
-        let plan = story.plan(&of, 7);
+        let operations =
+            vec![operation_at(0, 100, 110), operation_at(1, 105, 130), operation_at(0, 120, 140)];
+        let script = RunScript { operations, faults: of.faults[..1].to_vec() };
+        let plan = script.plan(&of, 7);
         assert_eq!(plan.script.iter().map(|line| line.after).collect::<Vec<_>>(), [0, 0, 1]);
         assert_eq!(plan.script.iter().map(|line| line.client).collect::<Vec<_>>(), [0, 1, 0]);
         let text = serde_yaml::to_string(&plan).expect("plain data");

@@ -12,14 +12,14 @@ use plan::fault::Act;
 use plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioStep};
 use plan::schedule::PlannedFault;
 
-use super::Search;
+use super::Shrinker;
 use super::rates::Rate;
 use super::run_script::with_faults;
 
 /// The longest warm-up and recovery of a cut plan.
 const PHASE_MAX: Duration = Duration::from_secs(1);
 /// A race gets this time to recur. It costs little more than the start of a cluster.
-const SHORT: Duration = Duration::from_secs(13);
+const SHORT_EXCERPT: Duration = Duration::from_secs(13);
 const BATCHES_MAX: usize = 4;
 
 /// A round of a scenario, as a history records it.
@@ -34,20 +34,20 @@ pub(super) fn scenario_of(fault: &PlannedFault) -> Option<&ScenarioAct> {
     fault.act.scenario()
 }
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Returns `None` if no candidate has shown the anomaly in most of its runs.
     pub(super) fn shrink_scenario(
         &mut self,
         windows: &[FaultWindow],
         anomalies: &[Anomaly],
     ) -> Option<Plan> {
-        let seen = anomalies
+        let detected_at = anomalies
             .iter()
             .filter_map(|it| it.witness.iter().map(|it| it.ended.unwrap_or(it.began)).max())
             .min();
-        let cuts = cuts(&self.plan, windows, seen.unwrap_or(u64::MAX));
-        let cut = cuts.into_iter().find(|it| self.shows_half_the_time(it));
-        let mut plan = cut.or_else(|| self.with_generators())?;
+        let excerpts = excerpts(&self.plan, windows, detected_at.unwrap_or(u64::MAX));
+        let excerpt = excerpts.into_iter().find(|it| self.reproduces_half_the_time(it));
+        let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
         for fault in 0..plan.faults.len() {
             // Faults go first, because they tell the most about the cause.
             for drops_faults in [true, false] {
@@ -57,9 +57,9 @@ impl Search<'_> {
                 {
                     let fewer = (step.fault().is_some() == drops_faults)
                         .then(|| without_step(&plan, fault, index));
-                    match fewer.filter(|it| self.shows_twice(it)) {
+                    match fewer.filter(|it| self.reproduces_twice(it)) {
                         Some(fewer) => {
-                            (self.tell)(&format!("     dropped {}", serde_json::json!(step)));
+                            (self.report)(&format!("     dropped {}", serde_json::json!(step)));
                             plan = fewer;
                         }
                         None => index += 1,
@@ -72,7 +72,7 @@ impl Search<'_> {
 
     /// Samples a cut until it is fairly clear whether half of its runs fail. A rejection is costly, because the next
     /// cut is longer.
-    fn shows_half_the_time(&mut self, plan: &Plan) -> bool {
+    fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
             let Rate { shown, runs } = self.rate_of(plan);
@@ -87,52 +87,60 @@ impl Search<'_> {
     }
 
     /// Requires a majority twice. Among many candidates, one that rarely fails would otherwise win by luck.
-    fn shows_twice(&mut self, plan: &Plan) -> bool {
+    fn reproduces_twice(&mut self, plan: &Plan) -> bool {
         let is_valid =
             Plan::parse("candidate", &serde_yaml::to_string(plan).unwrap_or_default()).is_ok();
-        let majority = self.how.tries / 2 + 1;
-        is_valid && self.measure(plan, majority) == Some(true) && self.shows(plan) == Some(true)
+        let majority = self.options.tries / 2 + 1;
+        is_valid
+            && self.measure(plan, majority) == Some(true)
+            && self.reproduces(plan) == Some(true)
     }
 }
 
-/// Returns plans with only the last scenario that began before the anomaly was `seen`, the shortest first.
-fn cuts(plan: &Plan, windows: &[FaultWindow], seen: u64) -> Vec<Plan> {
-    let mut begun = windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= seen));
+/// Returns plans with only the last scenario that began before the anomaly was `detected_at`, the shortest first.
+fn excerpts(plan: &Plan, windows: &[FaultWindow], detected_at: u64) -> Vec<Plan> {
+    let mut begun =
+        windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= detected_at));
     let last = begun.find_map(|window| {
         let fault = plan.faults.iter().find(|it| it.fault == window.fault)?;
         Some((window, fault, scenario_of(fault)?))
     });
     let Some((window, fault, act)) = last else { return Vec::new() };
-    let round = failing_round(window, windows, seen);
+    let round = failing_round(window, windows, detected_at);
     // A replay may be slower than the original.
     let once = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
-    let short = SHORT.max(once);
-    let mut cuts = Vec::new();
+    let short = SHORT_EXCERPT.max(once);
+    let mut excerpts = Vec::new();
     let first = if once * 3 < short { once } else { short };
     for (lasting, number) in
         [(first, round.number), (short, round.number), (short, None), (short * 2, None)]
     {
         let act = Act::new::<Scenario>(ScenarioAct { round: act.round.or(number), ..act.clone() });
         let (at, lasting) = (plan.suite.phases.warm_up.min(PHASE_MAX), lasting.min(fault.lasting));
-        let mut cut = with_faults(
+        let mut excerpt = with_faults(
             plan.clone(),
             &[PlannedFault { at, lasting, after_operations: None, act, ..fault.clone() }],
         );
-        let phases = &mut cut.suite.phases;
+        let phases = &mut excerpt.suite.phases;
         (phases.warm_up, phases.faults, phases.recovery) =
             (at, lasting, phases.recovery.min(PHASE_MAX));
-        if !cuts.contains(&cut) {
-            cuts.push(cut);
+        if !excerpts.contains(&excerpt) {
+            excerpts.push(excerpt);
         }
     }
-    cuts
+    excerpts
 }
 
-/// Returns the last round of `scenario` that had begun a fault at the time `seen`, with the mean length of a round.
-fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], seen: u64) -> RecordedRound {
-    let (begin, end) = (scenario.begin.unwrap_or(0), scenario.end.unwrap_or(seen));
-    let steps =
-        windows.iter().filter(|it| it.begin.is_some_and(|at| begin <= at && at <= seen.min(end)));
+/// Returns the last round of `scenario` that had begun a fault at the time `detected_at`, with the mean length of a round.
+fn failing_round(
+    scenario: &FaultWindow,
+    windows: &[FaultWindow],
+    detected_at: u64,
+) -> RecordedRound {
+    let (begin, end) = (scenario.begin.unwrap_or(0), scenario.end.unwrap_or(detected_at));
+    let steps = windows
+        .iter()
+        .filter(|it| it.begin.is_some_and(|at| begin <= at && at <= detected_at.min(end)));
     let number = steps.filter_map(|it| it.evidence.get(ROUND)?.as_u64()).next_back();
     let rounds =
         scenario.evidence.get(ROUNDS_COMPLETED).and_then(serde_json::Value::as_u64).unwrap_or(0);

@@ -104,8 +104,8 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         }
         (None, _) => create_exploration(arguments, reporter)?,
     };
-    let part = state.begin_call(arguments.execution.seeds);
-    reporter.recorder.set_exploration(part).map_err(Failure::harness)?;
+    let call = state.begin_call(arguments.execution.seeds);
+    reporter.recorder.set_exploration(call).map_err(Failure::harness)?;
     let page = home.join("report.html");
     let explorer = Explorer {
         home,
@@ -124,7 +124,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         state.results.seed,
         page.display()
     ));
-    let ended = explorer.execute(&mut state, draw_suite);
+    let result = explorer.execute(&mut state, draw_suite);
     let results = state.results;
     results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
     print_text(&format!(
@@ -134,7 +134,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         page.display(),
         results.resume
     ))?;
-    match ended {
+    match result {
         Err(error) if results.bugs.is_empty() => return Err(Failure::harness(error)),
         Err(error) => print_error(&format!("stopped early: {error:#}")),
         Ok(()) => {}

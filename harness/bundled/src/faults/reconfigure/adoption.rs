@@ -13,11 +13,11 @@ use tokio::time::sleep;
 
 use crate::keyspaces::has_adopted;
 
-const ASK_AGAIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What the evidence says of a node's configuration.
-pub(super) const THE_NEW_ONE: &str = "the new one";
-const ANOTHER_ONE: &str = "another one";
+pub(super) const NEW_CONFIGURATION: &str = "the new one";
+const OTHER_CONFIGURATION: &str = "another one";
 const UNKNOWN: &str = "unknown: it does not answer";
 
 /// Asks nodes in background tasks until they have a configuration. Dropping it stops the tasks.
@@ -36,8 +36,8 @@ impl Adoption {
         for (node, address) in nodes.clone() {
             let next = next.clone();
             tasks.spawn(async move {
-                while ask(&next, &node, address).await != THE_NEW_ONE {
-                    sleep(ASK_AGAIN).await;
+                while poll_configuration(&next, &node, address).await != NEW_CONFIGURATION {
+                    sleep(POLL_INTERVAL).await;
                 }
                 node
             });
@@ -50,19 +50,26 @@ impl Adoption {
     pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
         let Adoption { next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
-        let asked = nodes.iter().map(|(node, address)| async {
+        let polls = nodes.iter().map(|(node, address)| async {
             let is_known = adopted.contains(node);
-            (node.clone(), if is_known { THE_NEW_ONE } else { ask(next, node, *address).await })
+            (
+                node.clone(),
+                if is_known {
+                    NEW_CONFIGURATION
+                } else {
+                    poll_configuration(next, node, *address).await
+                },
+            )
         });
-        join_all(asked).await.into_iter().collect()
+        join_all(polls).await.into_iter().collect()
     }
 }
 
 /// Asks `node` whether it has the configuration `next`.
-async fn ask(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
+async fn poll_configuration(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
     match has_adopted(next, node, address).await {
-        Ok(true) => THE_NEW_ONE,
-        Ok(false) => ANOTHER_ONE,
+        Ok(true) => NEW_CONFIGURATION,
+        Ok(false) => OTHER_CONFIGURATION,
         Err(_) => UNKNOWN,
     }
 }
@@ -109,7 +116,7 @@ mod tests {
     async fn known(adoption: &mut Adoption) -> &'static str {
         for _ in 0..200 {
             match adoption.by_node().await["n1"] {
-                UNKNOWN => sleep(ASK_AGAIN).await,
+                UNKNOWN => sleep(POLL_INTERVAL).await,
                 reported => return reported,
             }
         }
@@ -119,7 +126,7 @@ mod tests {
     #[tokio::test]
     async fn replica_sets_tell_which_configuration_a_node_has() {
         let (before, after) = before_and_after();
-        for (has, reported) in [(&before, ANOTHER_ONE), (&after, THE_NEW_ONE)] {
+        for (has, reported) in [(&before, OTHER_CONFIGURATION), (&after, NEW_CONFIGURATION)] {
             let (address, _node) = n1_with(has).await;
             let mut adoption = Adoption::watch(after.clone(), [("n1".to_owned(), address)].into());
             assert_eq!(known(&mut adoption).await, reported);
@@ -132,13 +139,13 @@ mod tests {
         let (address, node) = n1_with(&after).await;
         let mut adoption = Adoption::watch(after, [("n1".to_owned(), address)].into());
         for _ in 0..1_000 {
-            if adoption.by_node().await["n1"] == THE_NEW_ONE && !adoption.adopted.is_empty() {
+            if adoption.by_node().await["n1"] == NEW_CONFIGURATION && !adoption.adopted.is_empty() {
                 break;
             }
-            sleep(ASK_AGAIN).await;
+            sleep(POLL_INTERVAL).await;
         }
         node.abort();
         assert!(node.await.is_err());
-        assert_eq!(adoption.by_node().await["n1"], THE_NEW_ONE);
+        assert_eq!(adoption.by_node().await["n1"], NEW_CONFIGURATION);
     }
 }

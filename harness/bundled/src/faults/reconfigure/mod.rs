@@ -23,7 +23,7 @@ use plan::schedule::PlannedFault;
 use plan::suite::known_keyspace;
 use plan::targets::keyspaces::ConfigEdit;
 
-use self::adoption::{Adoption, THE_NEW_ONE};
+use self::adoption::{Adoption, NEW_CONFIGURATION};
 
 fault_options! {
     /// Parameters of a change of every node's configuration.
@@ -134,16 +134,17 @@ impl Fault for Reconfigure {
     /// before impossible.
     fn draw(
         spec: &ReconfigureSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(scene, rng).is_empty() {
+        if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(context, rng).is_empty()
+        {
             return Vec::new();
         }
-        let timed = scene.whole(spec.change(scene.suite));
-        let (at, act) = (scene.window.at, Act::new::<Self>(timed.act.clone()));
+        let timed = context.whole(spec.change(context.suite));
+        let (at, act) = (context.window.at, Act::new::<Self>(timed.act.clone()));
         let lasting = timed.lasting;
-        let this = PlannedFault {
+        let planned_change = PlannedFault {
             fault: 0,
             spec: 0,
             at,
@@ -153,8 +154,8 @@ impl Fault for Reconfigure {
             role: None,
             act,
         };
-        let planned = [scene.planned, &[this]].concat();
-        let is_possible = configuration::sequence(scene.suite, &planned).is_ok();
+        let planned = [context.planned, &[planned_change]].concat();
+        let is_possible = configuration::sequence(context.suite, &planned).is_ok();
         if is_possible { vec![timed] } else { Vec::new() }
     }
 
@@ -225,11 +226,11 @@ impl Nemesis for Reconfigure {
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let Some(adoption) = &mut self.adoption else { return Ok(()) };
-        let shown = adoption.by_node().await;
-        let all_returned = self.stopped.len() == self.members.len();
-        let all_changed = shown.values().all(|it| *it == THE_NEW_ONE);
-        cx.evidence.set_effective(all_returned && all_changed);
-        cx.evidence.note_each("configuration", &shown);
+        let reported = adoption.by_node().await;
+        let all_restarted = self.stopped.len() == self.members.len();
+        let all_changed = reported.values().all(|it| *it == NEW_CONFIGURATION);
+        cx.evidence.set_effective(all_restarted && all_changed);
+        cx.evidence.note_each("configuration", &reported);
         Ok(())
     }
 }
@@ -286,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_judged_by_what_those_before_it_left() {
+    fn a_change_is_validated_against_the_result_of_earlier_ones() {
         let weights = "  weights: { n4: 0, n5: 0 }\n";
         let five = "reconfigure: { keyspaces: { register: { n: 5 } }, at: 5s, lasting: 1s }";
         let join =

@@ -18,58 +18,62 @@ use super::Choices;
 use super::faults::{self, FaultCandidate};
 
 /// When the first fault begins, so that nodes have data by then.
-const BEGIN: Duration = Duration::from_millis(500);
+const FIRST_FAULT_AT: Duration = Duration::from_millis(500);
 /// How long an outage lasts: a node is believed down after a second.
 const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
 /// How long after an outage hints are under way, and a node has yet to catch up.
-const REPAIR: Duration = Duration::from_millis(150);
+const REPAIR_DELAY: Duration = Duration::from_millis(150);
 
 /// Whether a chain can be drawn. Changes of members take longer than a whole chain.
-pub fn is_possible(suite: &Suite, offers: &[FaultCandidate]) -> bool {
+pub fn is_possible(suite: &Suite, candidates: &[FaultCandidate]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
-        && offers.iter().any(|it| it.spec.describe().is_outage)
+        && candidates.iter().any(|it| it.spec.describe().is_outage)
 }
 
 /// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
-pub fn add(suite: &mut Suite, offers: &[FaultCandidate], victim: &str, choices: &mut Choices) {
-    suite.phases.faults = BEGIN;
+pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choices: &mut Choices) {
+    suite.phases.faults = FIRST_FAULT_AT;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
-        let (fault, lasting) = draw_fault(slot, offers, choices);
+        let (fault, lasting) = draw_fault(slot, candidates, choices);
         let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
         // Only keyspaces say which guarantees hold under two faults of one kind at once.
-        let is_own_kind = |it: &&FaultSpec| {
+        let is_same_kind = |it: &&FaultSpec| {
             it.kind() == fault.kind()
                 && !suite.cluster.supports(plan::targets::Capability::Placement)
         };
-        let ends = suite.faults.iter().filter(is_own_kind).map(FaultSpec::pace);
+        let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::pace);
         let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();
-        let timed: Vec<_> = begins(suite)
+        let timed: Vec<_> = start_times(suite)
             .into_iter()
             .filter(|(_, at)| Some(*at) >= earliest)
-            .map(|(label, at)| (label, faults::at_pace(&fault, faults::once(at, lasting))))
-            .filter(|(_, fault)| faults::has_room(&faults::with(suite, fault.clone())))
+            .map(|(label, at)| (label, faults::with_pace(&fault, faults::once(at, lasting))))
+            .filter(|(_, fault)| faults::is_schedulable(&faults::with_fault(suite, fault.clone())))
             .collect();
         if timed.is_empty() {
             continue;
         }
-        *suite = faults::with(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
+        *suite =
+            faults::with_fault(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
     }
 }
 
 /// Draws a fault and its duration.
 fn draw_fault<'o>(
     slot: usize,
-    offers: &'o [FaultCandidate],
+    candidates: &'o [FaultCandidate],
     choices: &mut Choices,
 ) -> (&'o FaultSpec, Duration) {
     if slot.is_multiple_of(2) {
-        let outage =
-            faults::choose(slot, offers.iter().filter(|it| it.spec.describe().is_outage), choices);
+        let outage = faults::choose(
+            slot,
+            candidates.iter().filter(|it| it.spec.describe().is_outage),
+            choices,
+        );
         let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }
-    let repeatable = offers.iter().filter(|it| it.spec.pace().every.is_some());
+    let repeatable = candidates.iter().filter(|it| it.spec.pace().every.is_some());
     let fault = &faults::choose(slot, repeatable, choices).spec;
     (fault, fault.pace().lasting)
 }
@@ -80,19 +84,19 @@ fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -
     let steps = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];
     let steps =
         if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), steps) };
-    let circle = suite.node_names().into_iter().cycle();
-    circle.skip_while(|node| node != victim).skip(steps).take(count).collect()
+    let ring = suite.node_names().into_iter().cycle();
+    ring.skip_while(|node| node != victim).skip(steps).take(count).collect()
 }
 
 /// Returns the times at which the next fault may begin. At the last of them all nodes are free.
-fn begins(suite: &Suite) -> Vec<(&'static str, Duration)> {
+fn start_times(suite: &Suite) -> Vec<(&'static str, Duration)> {
     let Some(last) = suite.faults.last().map(FaultSpec::pace) else {
-        return vec![("first", BEGIN)];
+        return vec![("first", FIRST_FAULT_AT)];
     };
     let (begun, healed) = (last.at.unwrap_or_default(), suite.phases.faults);
     vec![
         ("during the last fault", begun + last.lasting * 2 / 3),
         ("as all heals", healed),
-        ("during the repair", healed + REPAIR),
+        ("during the repair", healed + REPAIR_DELAY),
     ]
 }

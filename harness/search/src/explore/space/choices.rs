@@ -13,7 +13,7 @@ use rand::rngs::ChaCha8Rng;
 pub type Recipe = BTreeMap<String, String>;
 
 /// The share of its parent's choices that a variation draws anew.
-const MUTATION: f64 = 0.25;
+const MUTATION_RATIO: f64 = 0.25;
 
 /// Makes the choices of one run.
 pub struct Choices {
@@ -29,7 +29,7 @@ impl Choices {
     /// Begins a run that is like `parent` in most choices, or one that is drawn anew.
     pub fn new(mut rng: ChaCha8Rng, parent: Option<&Recipe>) -> Choices {
         let mut inherited = parent.cloned().unwrap_or_default();
-        inherited.retain(|_, _| !rng.random_bool(MUTATION));
+        inherited.retain(|_, _| !rng.random_bool(MUTATION_RATIO));
         Choices { rng, inherited, taken: Recipe::new(), offered: BTreeSet::new() }
     }
 

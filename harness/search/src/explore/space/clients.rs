@@ -14,9 +14,9 @@ use workloads::{Datatype, Variation};
 use super::Choices;
 
 /// Requests a second of a workload without a rate. Many more would leave no processor for other runs.
-const RATE: f64 = 400.0;
+const DEFAULT_RATE: f64 = 400.0;
 /// The share of updates that clients abandon. Each stays indeterminate, so many more would weaken the checks.
-const ABANDONED: f64 = 0.05;
+const ABANDON_RATIO: f64 = 0.05;
 /// Each may cost the start of a client process.
 const ABANDONED_PER_SECOND_MAX: f64 = 2.0;
 
@@ -73,8 +73,8 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
 pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     let mut abandoning = suite.clone();
     for load in &mut abandoning.workloads {
-        let rate = load.rate.as_ref().map_or(RATE, Rate::highest);
-        load.abandon.get_or_insert(ABANDONED.min(ABANDONED_PER_SECOND_MAX / rate));
+        let rate = load.rate.as_ref().map_or(DEFAULT_RATE, Rate::highest);
+        load.abandon.get_or_insert(ABANDON_RATIO.min(ABANDONED_PER_SECOND_MAX / rate));
     }
     if validate_suite(&abandoning).is_ok() && choices.one_in("clients abandon requests", 4) {
         *suite = abandoning;
@@ -100,11 +100,12 @@ fn vary_load(
     load.workload.vary(&mut variation);
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
     // Few clients soon all wait for a node that is cut off. But a search over 40 on one key would not end.
-    let crowd = (has_keyspaces && !is_searched).then_some(40);
-    load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(crowd));
-    let usual = load.rate.as_ref().map_or(RATE / requests, |it| it.highest_since(warm_up));
+    let many_clients = (has_keyspaces && !is_searched).then_some(40);
+    load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
+    let base_rate =
+        load.rate.as_ref().map_or(DEFAULT_RATE / requests, |it| it.highest_since(warm_up));
     let factor = choices.one_of(&name("factor of the rate"), [0.4, 1.0, 1.0, 4.0]);
-    load.rate = Some(Rate::Constant((usual * factor).clamp(1.0, HIGHEST_OPEN)));
+    load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, HIGHEST_OPEN)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
     if has_keyspaces

@@ -13,7 +13,7 @@ use plan::suite::{Suite, validate_faults};
 use plan::targets::Capability;
 use plan::{registry, schedule};
 
-use super::{Choices, parsed};
+use super::{Choices, parse_entry};
 
 /// A fault that a run may draw.
 #[derive(Clone)]
@@ -28,17 +28,17 @@ pub struct FaultCandidate {
 
 /// Returns the faults for runs that take none from a suite.
 pub fn catalogue() -> Vec<FaultCandidate> {
-    static OFFERS: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
-        let offers = registry::faults().flat_map(|fault| {
+    static CATALOGUE: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
+        let candidates = registry::faults().flat_map(|fault| {
             fault.info.offers.iter().map(|&(label, weight, keys)| {
                 let entry = serde_yaml::from_str(&format!("{}: {{ {keys} }}", fault.info.name));
-                let spec = parsed(entry.expect("tests draw every offer"));
+                let spec = parse_entry(entry.expect("tests draw every offer"));
                 FaultCandidate { label: label.to_owned(), weight, spec }
             })
         });
-        offers.collect()
+        candidates.collect()
     });
-    OFFERS.clone()
+    CATALOGUE.clone()
 }
 
 /// Returns the kinds of faults in the catalogue.
@@ -47,33 +47,33 @@ pub fn kinds() -> Vec<&'static str> {
 }
 
 pub(super) fn of_suite(suite: &Suite) -> Vec<FaultCandidate> {
-    let offers = suite.faults.iter().enumerate().map(|(index, spec)| FaultCandidate {
+    let candidates = suite.faults.iter().enumerate().map(|(index, spec)| FaultCandidate {
         label: format!("{} (faults[{index}] of {})", spec.kind(), suite.suite),
         weight: 1,
         spec: spec.clone(),
     });
-    offers.collect()
+    candidates.collect()
 }
 
 /// Adds up to four of the offers that fit the cluster.
-pub fn add(suite: &mut Suite, mut offers: Vec<FaultCandidate>, choices: &mut Choices) {
+pub fn add(suite: &mut Suite, mut candidates: Vec<FaultCandidate>, choices: &mut Choices) {
     for slot in 0..choices.one_of("number of faults", [1, 1, 2, 2, 2, 3, 3, 4]) {
-        offers.retain(|offer| fits(suite, &offer.spec));
-        if offers.is_empty() {
+        candidates.retain(|candidate| fits(suite, &candidate.spec));
+        if candidates.is_empty() {
             return;
         }
-        let FaultCandidate { label, spec, .. } = choose(slot, &offers, choices).clone();
-        offers.retain(|offer| offer.label != label);
-        let spec = at_leader(suite, &spec)
+        let FaultCandidate { label, spec, .. } = choose(slot, &candidates, choices).clone();
+        candidates.retain(|candidate| candidate.label != label);
+        let spec = aimed_at_leader(suite, &spec)
             .filter(|_| choices.one_in(&format!("aims at the leader#{slot}"), 2))
             .unwrap_or(spec);
         let paces = paces(suite, &spec);
-        *suite = with(suite, choices.labelled(&format!("pace#{slot}"), paces));
+        *suite = with_fault(suite, choices.labelled(&format!("pace#{slot}"), paces));
     }
 }
 
 /// Returns `fault` with the leader among its victims, if it may hit any node and the target has a leader.
-fn at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
+fn aimed_at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
     if !suite.cluster.supports(Capability::Leader) || !fault.affects_any() {
         return None;
     }
@@ -85,26 +85,26 @@ fn at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
 /// Takes one of the offers by their weights, as the fault number `slot` of the run.
 pub(super) fn choose<'o>(
     slot: usize,
-    offers: impl IntoIterator<Item = &'o FaultCandidate>,
+    candidates: impl IntoIterator<Item = &'o FaultCandidate>,
     choices: &mut Choices,
 ) -> &'o FaultCandidate {
-    let weighted = offers.into_iter().flat_map(|it| vec![(&it.label, it); it.weight]);
+    let weighted = candidates.into_iter().flat_map(|it| vec![(&it.label, it); it.weight]);
     choices.labelled(&format!("fault#{slot}"), weighted)
 }
 
 /// Whether `suite` is valid, and each of its faults finds free nodes. That is certain only if all faults name their
 /// nodes and times; otherwise it depends on the seed.
-pub fn has_room(suite: &Suite) -> bool {
+pub fn is_schedulable(suite: &Suite) -> bool {
     validate_faults(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
 }
 
 /// Whether `fault` can be added to `suite`.
 pub fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
-    validate_faults(&with(suite, fault.clone())).is_ok()
+    validate_faults(&with_fault(suite, fault.clone())).is_ok()
 }
 
 /// Returns `suite` with `fault`, and with a faults phase that is long enough for it.
-pub fn with(suite: &Suite, fault: FaultSpec) -> Suite {
+pub fn with_fault(suite: &Suite, fault: FaultSpec) -> Suite {
     let Pace { every, at, lasting, .. } = fault.pace();
     let needed = every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
     let mut suite = suite.clone();
@@ -115,22 +115,25 @@ pub fn with(suite: &Suite, fault: FaultSpec) -> Suite {
 
 /// Returns `fault` at each pace that it can have. One that comes once stays as it is.
 fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
-    let (usual, phase) = (fault.pace(), suite.phases.faults);
-    if usual.every.is_none() || fault.changes_members() {
+    let (default_pace, phase) = (fault.pace(), suite.phases.faults);
+    if default_pace.every.is_none() || fault.changes_members() {
         return vec![("usual", fault.clone())];
     }
     let mut paces = vec![
-        ("usual", usual),
-        ("usual", usual),
-        ("twice as fast", usual.hastened(2.0)),
-        ("five times as fast", usual.hastened(5.0)),
+        ("usual", default_pace),
+        ("usual", default_pace),
+        ("twice as fast", default_pace.hastened(2.0)),
+        ("five times as fast", default_pace.hastened(5.0)),
         // Later writes would hide what the fault has done.
-        ("once, at the end", once(phase.saturating_sub(usual.lasting), usual.lasting)),
+        (
+            "once, at the end",
+            once(phase.saturating_sub(default_pace.lasting), default_pace.lasting),
+        ),
     ];
     if suite.cluster.nodes > 1 {
         paces.push(("once, for long", once(phase / 5, phase * 4 / 5)));
     }
-    let all = paces.into_iter().map(|(label, pace)| (label, at_pace(fault, pace)));
+    let all = paces.into_iter().map(|(label, pace)| (label, with_pace(fault, pace)));
     all.filter(|(_, fault)| fits(suite, fault)).collect()
 }
 
@@ -140,7 +143,7 @@ pub(super) fn once(at: Duration, lasting: Duration) -> Pace {
 }
 
 /// Returns `fault` at another pace, in whole microseconds.
-pub(super) fn at_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
+pub(super) fn with_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
     let (mut fault, round) =
         (fault.clone(), |time: Duration| Duration::from_micros(time.as_micros() as u64));
     fault.set_pace(Pace {

@@ -15,29 +15,33 @@ use plan::suite::Suite;
 use serde_json::json;
 
 use super::faults::{self, FaultCandidate};
-use super::{Choices, SearchSpace, clients, parsed};
+use super::{Choices, SearchSpace, clients, parse_entry};
 
-/// Returns the faults of `given`, some replaced by one that they imply, and its admin commands.
-/// Adding them instead would take down more nodes at once than `given` does.
-pub(super) fn offers(
+/// Returns the faults of `original`, some replaced by one that they imply, and its admin commands.
+/// Adding them instead would take down more nodes at once than `original` does.
+pub(super) fn draw_candidates(
     space: &SearchSpace,
-    given: &Suite,
+    original: &Suite,
     suite: &Suite,
     choices: &mut Choices,
 ) -> Vec<FaultCandidate> {
-    let mut offers = faults::of_suite(given);
-    for FaultCandidate { spec, .. } in offers.iter_mut().filter(|_| clients::is_leaderless(suite)) {
+    let mut candidates = faults::of_suite(original);
+    for FaultCandidate { spec, .. } in
+        candidates.iter_mut().filter(|_| clients::is_leaderless(suite))
+    {
         // A fault late in a long suite would leave most of the run idle.
         let pace = spec.pace();
         if pace.every.is_none() && pace.at > Some(suite.phases.faults) {
             spec.set_pace(faults::once(suite.phases.faults / 5, pace.lasting));
         }
     }
-    for (index, offer) in offers.iter_mut().enumerate().filter(|(_, it)| it.spec.affects_any()) {
-        let alone = Suite { faults: vec![offer.spec.clone()], ..given.clone() };
+    for (index, candidate) in
+        candidates.iter_mut().enumerate().filter(|(_, it)| it.spec.affects_any())
+    {
+        let alone = Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
         let mut implied = faults::catalogue();
         implied.retain(|it| {
-            it.spec.kind() != offer.spec.kind()
+            it.spec.kind() != candidate.spec.kind()
                 && it.spec.pace().every.is_some()
                 && !space.lacks_fuse_for(suite, &it.spec)
                 && is_implied(&it.spec, &alone)
@@ -45,37 +49,43 @@ pub(super) fn offers(
         });
         if !implied.is_empty() && choices.one_in(&format!("a fault is replaced#{index}"), 3) {
             let labelled = implied.into_iter().map(|it| (it.label, it.spec));
-            offer.spec = choices.labelled(&format!("implied fault#{index}"), labelled);
+            candidate.spec = choices.labelled(&format!("implied fault#{index}"), labelled);
         }
     }
-    let spec = parsed(json!({ "command": { "action": "any", "every": "2s", "lasting": "500ms" } }));
-    if is_implied(&spec, given) {
-        offers.push(FaultCandidate { label: "admin command".to_owned(), weight: 1, spec });
+    let spec =
+        parse_entry(json!({ "command": { "action": "any", "every": "2s", "lasting": "500ms" } }));
+    if is_implied(&spec, original) {
+        candidates.push(FaultCandidate { label: "admin command".to_owned(), weight: 1, spec });
     }
-    offers
+    candidates
 }
 
-pub(super) fn is_implied(fault: &FaultSpec, given: &Suite) -> bool {
-    missing(fault, given).is_empty()
+pub(super) fn is_implied(fault: &FaultSpec, original: &Suite) -> bool {
+    missing_faults(fault, original).is_empty()
 }
 
-/// Returns the entries that `given` lacks to imply `fault`, such as "`wipe`".
-pub(super) fn missing(fault: &FaultSpec, given: &Suite) -> Vec<String> {
-    let own =
-        given.faults.iter().flat_map(parts).filter(|it| may_hit_any_node(it, given)).collect_vec();
+/// Returns the entries that `original` lacks to imply `fault`, such as "`wipe`".
+pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String> {
+    let own = original
+        .faults
+        .iter()
+        .flat_map(component_faults)
+        .filter(|it| may_hit_any_node(it, original))
+        .collect_vec();
     // Of each kind, the entry with the most victims covers the others.
-    let needed = parts(fault).into_iter().sorted_by_key(|it| Reverse(extent(it) as u8));
+    let needed =
+        component_faults(fault).into_iter().sorted_by_key(|it| Reverse(victim_count(it) as u8));
     let lacking = needed.unique_by(|it| implying_kinds(it)).filter_map(|part| {
         // The target declares its actions as safe.
         if part.kind() == "command" {
-            return given.faults.is_empty().then(|| "any fault".to_owned());
+            return original.faults.is_empty().then(|| "any fault".to_owned());
         }
         let kinds = implying_kinds(part);
-        let at_once = extent(part);
+        let at_once = victim_count(part);
         let implies = |it: &&FaultSpec| {
             // A crash of more nodes at once can lose what replication would have kept.
             kinds.contains(&it.kind())
-                && (it.kind() == "partition" || extent(it) as u8 >= at_once as u8)
+                && (it.kind() == "partition" || victim_count(it) as u8 >= at_once as u8)
         };
         let kind = kinds[0];
         (!own.iter().any(implies)).then(|| match json!(at_once).as_str() {
@@ -107,7 +117,7 @@ fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
 
 /// Returns the faults of a built-in scenario, or else `fault` itself. Those of the user's own scenario may be safe
 /// only in their order.
-fn parts(fault: &FaultSpec) -> Vec<&FaultSpec> {
+fn component_faults(fault: &FaultSpec) -> Vec<&FaultSpec> {
     match fault.options::<Scenario>() {
         Some(it)
             if fault.common().nodes.is_empty()
@@ -119,17 +129,17 @@ fn parts(fault: &FaultSpec) -> Vec<&FaultSpec> {
     }
 }
 
-fn may_hit_any_node(fault: &FaultSpec, given: &Suite) -> bool {
-    let words = fault.selector_words();
+fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
+    let selectors = fault.selector_words();
     fault.affects_any()
-        || fault.changes_members() && words.is_empty()
-        || words.iter().any(|it| it == "first" || it == "all")
+        || fault.changes_members() && selectors.is_empty()
+        || selectors.iter().any(|it| it == "first" || it == "all")
         // Another role, such as a cache, may have no leader and survive no crash.
-        || words.iter().any(|it| it == "leader") && given.groups().len() == 1
+        || selectors.iter().any(|it| it == "leader") && original.groups().len() == 1
 }
 
 /// Returns how much of the cluster `fault` hits at once. `at-once` alone refers to the selected nodes.
-fn extent(fault: &FaultSpec) -> AtOnce {
+fn victim_count(fault: &FaultSpec) -> AtOnce {
     let ProcessSpec { nodes, at_once, .. } = fault.common();
     let selects = |word: &str| nodes.iter().any(|it| it == word);
     if nodes.is_empty() || selects("all") || fault.is_drawn_around_leader() {

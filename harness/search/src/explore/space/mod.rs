@@ -34,11 +34,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
-const FAULTS_PHASE: Duration = Duration::from_secs(15);
+const FAULTS_PHASE_MAX: Duration = Duration::from_secs(15);
 /// The longest recovery phase of a varied suite. A run waits for its servers afterwards anyway.
-const RECOVERY_PHASE: Duration = Duration::from_secs(2);
+const RECOVERY_PHASE_MAX: Duration = Duration::from_secs(2);
 /// The shortest warm-up of an external cluster, in which each node must show that it serves clients.
-const WARM_UP: Duration = Duration::from_secs(3);
+const WARM_UP_MIN: Duration = Duration::from_secs(3);
 /// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
 const DRAWS_MAX: usize = 300;
 
@@ -76,8 +76,8 @@ impl SearchSpace {
             let name = &suite.suite;
             for &nodes in self.nodes_of(suite) {
                 let fits = validate(&self.without_faults(suite, nodes));
-                fits.map_err(|mistake| {
-                    anyhow!("cannot explore {name} with `nodes: {nodes}`: {mistake}")
+                fits.map_err(|error| {
+                    anyhow!("cannot explore {name} with `nodes: {nodes}`: {error}")
                 })?;
             }
             for fault in
@@ -120,45 +120,46 @@ impl SearchSpace {
     }
 
     fn vary(&self, choices: &mut Choices) -> Suite {
-        let given = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
-        let mut suite = self.without_faults(given, *choices.one_of("nodes", self.nodes_of(given)));
-        suite.phases.faults = given.phases.faults.clamp(FAULTS_PHASE / 5, FAULTS_PHASE);
+        let original = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
+        let mut suite =
+            self.without_faults(original, *choices.one_of("nodes", self.nodes_of(original)));
+        suite.phases.faults = original.phases.faults.clamp(FAULTS_PHASE_MAX / 5, FAULTS_PHASE_MAX);
         // With `must-recover`, the phase is part of a deadline.
-        if !given.must_recover {
-            suite.phases.recovery = given.phases.recovery.min(RECOVERY_PHASE);
+        if !original.must_recover {
+            suite.phases.recovery = original.phases.recovery.min(RECOVERY_PHASE_MAX);
         }
         let others = std::mem::take(&mut suite.explore_workloads);
         if !others.is_empty() && choices.one_in("another workload", 2) {
             let labelled = others.into_iter().map(|it| (it.workload.keyspace().to_owned(), it));
             suite.workloads = vec![choices.labelled("workload", labelled)];
         }
-        self.add_faults(&mut suite, given, choices);
+        self.add_faults(&mut suite, original, choices);
         clients::vary(&mut suite, choices);
         clients::abandon_requests(&mut suite, choices);
         require_recovery(&mut suite);
         suite
     }
 
-    fn add_faults(&self, suite: &mut Suite, given: &Suite, choices: &mut Choices) {
-        let offers = if self.faults.is_empty() {
-            let scenarios = scenarios::implied_by(self, given, suite);
+    fn add_faults(&self, suite: &mut Suite, original: &Suite, choices: &mut Choices) {
+        let candidates = if self.faults.is_empty() {
+            let scenarios = scenarios::implied_by(self, original, suite);
             if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 2) {
-                return scenarios::add_adapted(suite, given, &scenarios, choices);
+                return scenarios::add_adapted(suite, original, &scenarios, choices);
             }
-            implied::offers(self, given, suite, choices)
+            implied::draw_candidates(self, original, suite, choices)
         } else {
             faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
         };
         // A chain chooses the nodes and times of its faults.
-        let mut free = offers.clone();
-        free.retain(|it| {
+        let mut chainable = candidates.clone();
+        chainable.retain(|it| {
             it.spec.affects_any() && it.spec.pace().every.is_some() && faults::fits(suite, &it.spec)
         });
-        if chain::is_possible(suite, &free) && choices.one_in("faults form a chain", 4) {
+        if chain::is_possible(suite, &chainable) && choices.one_in("faults form a chain", 4) {
             let victim = choices.one_of("victim", suite.node_names());
-            return chain::add(suite, &free, &victim, choices);
+            return chain::add(suite, &chainable, &victim, choices);
         }
-        faults::add(suite, offers, choices);
+        faults::add(suite, candidates, choices);
     }
 
     fn nodes_of<'s>(&'s self, suite: &'s Suite) -> &'s [usize] {
@@ -176,11 +177,11 @@ impl SearchSpace {
             && suite.cluster.supports(Capability::FileOperations)
     }
 
-    fn without_faults(&self, given: &Suite, nodes: usize) -> Suite {
-        let bug = self.bug.or(given.bug);
+    fn without_faults(&self, original: &Suite, nodes: usize) -> Suite {
+        let bug = self.bug.or(original.bug);
         let mut suite =
-            Suite { bug, found_by: None, swarm: false, faults: Vec::new(), ..given.clone() };
-        suite.about = format!("A variation of {}.", given.suite);
+            Suite { bug, found_by: None, swarm: false, faults: Vec::new(), ..original.clone() };
+        suite.about = format!("A variation of {}.", original.suite);
         (suite.cluster.nodes, suite.cluster.scale) = (nodes, None);
         suite
     }
@@ -196,7 +197,7 @@ fn require_recovery(suite: &mut Suite) {
     }
     let starts_slowly = !suite.cluster.target().info.is_lightweight;
     if starts_slowly && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {
-        strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP);
+        strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP_MIN);
     }
     if validate(&strict).is_ok() {
         *suite = strict;
@@ -205,6 +206,6 @@ fn require_recovery(suite: &mut Suite) {
 
 /// Reads a part of a suite that is written as in a file.
 #[expect(clippy::needless_pass_by_value, reason = "callers build the value in place")]
-pub fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
+pub fn parse_entry<T: DeserializeOwned>(value: serde_json::Value) -> T {
     plan::through_yaml::parse_entry(&value).expect("tests draw every option")
 }

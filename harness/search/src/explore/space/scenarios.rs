@@ -10,76 +10,84 @@ use plan::targets::Capability;
 use serde_json::json;
 
 use super::faults::{self, FaultCandidate};
-use super::{Choices, Recipe, SearchSpace, clients, implied, parsed};
+use super::{Choices, Recipe, SearchSpace, clients, implied, parse_entry};
 
 /// The choice of the rare file operation before which a node crashes.
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
 /// The opening has a run for each of the first rare operations. Replacing a file takes up to five, and
 /// frequent operations before them may add up to one.
-const OPENING_DEPTH: u64 = 6;
+const INITIAL_DEPTH: u64 = 6;
 /// The keys of the first runs without a leader. There a later write hides the loss of an earlier one, and
 /// most defects need no exact order of events.
-const RANDOM_OPENING: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
+const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
-pub fn fitting(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
-    let mut offers = all(suite, nodes);
-    offers.retain(|it| faults::fits(suite, &it.spec));
-    offers
+pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
+    let mut candidates = built_in(suite, nodes);
+    candidates.retain(|it| faults::fits(suite, &it.spec));
+    candidates
 }
 
-fn all(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
+fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     // Other servers need seconds for an election or a restart.
     let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
-    let offers = LIBRARY.keys().map(|name| {
+    let candidates = LIBRARY.keys().map(|name| {
         let keys =
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });
-        FaultCandidate { label: name.clone(), weight: 1, spec: parsed(json!({ "scenario": keys })) }
+        FaultCandidate {
+            label: name.clone(),
+            weight: 1,
+            spec: parse_entry(json!({ "scenario": keys })),
+        }
     });
-    offers.collect()
+    candidates.collect()
 }
 
-/// Adds one of `offers`, and ends the faults phase with it. *Requires* at least one.
-pub fn add(suite: &mut Suite, offers: &[FaultCandidate], choices: &mut Choices) {
-    let scenario = choices.labelled("scenario", offers.iter().map(|it| (&it.label, &it.spec)));
+/// Adds one of `candidates`, and ends the faults phase with it. *Requires* at least one.
+pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], choices: &mut Choices) {
+    let scenario = choices.labelled("scenario", candidates.iter().map(|it| (&it.label, &it.spec)));
     suite.phases.faults = Duration::ZERO;
-    *suite = faults::with(suite, scenario.clone());
+    *suite = faults::with_fault(suite, scenario.clone());
 }
 
-/// Returns the scenarios that `given` implies, and that can run on its variation `suite`.
-pub(super) fn implied_by(space: &SearchSpace, given: &Suite, suite: &Suite) -> Vec<FaultCandidate> {
-    let mut offers = all(suite, &[]);
-    offers.retain(|it| obstacle(space, given, suite, &it.spec).is_none());
-    offers
+/// Returns the scenarios that `original` implies, and that can run on its variation `suite`.
+pub(super) fn implied_by(
+    space: &SearchSpace,
+    original: &Suite,
+    suite: &Suite,
+) -> Vec<FaultCandidate> {
+    let mut candidates = built_in(suite, &[]);
+    candidates.retain(|it| skip_reason(space, original, suite, &it.spec).is_none());
+    candidates
 }
 
 /// Says what is missing for `scenario`.
-fn obstacle(
+fn skip_reason(
     space: &SearchSpace,
-    given: &Suite,
+    original: &Suite,
     suite: &Suite,
     scenario: &FaultSpec,
 ) -> Option<String> {
-    let missing = implied::missing(scenario, given);
-    let obstacles = [
+    let missing = implied::missing_faults(scenario, original);
+    let reasons = [
         (!missing.is_empty()).then(|| format!("the suite's faults lack {}", missing.join(" and "))),
-        validate_faults(&faults::with(suite, scenario.clone())).err().map(|it| it.message),
+        validate_faults(&faults::with_fault(suite, scenario.clone())).err().map(|it| it.message),
         space.lacks_fuse_for(suite, scenario).then(|| "needs access to /dev/fuse".to_owned()),
     ];
-    Some(obstacles.into_iter().flatten().join("; ")).filter(|it| !it.is_empty())
+    Some(reasons.into_iter().flatten().join("; ")).filter(|it| !it.is_empty())
 }
 
-/// Like [`add`], but adapts the scenario to the servers and the request rate of `given`.
+/// Like [`add`], but adapts the scenario to the servers and the request rate of `original`.
 pub(super) fn add_adapted(
     suite: &mut Suite,
-    given: &Suite,
-    offers: &[FaultCandidate],
+    original: &Suite,
+    candidates: &[FaultCandidate],
     choices: &mut Choices,
 ) {
     let FaultCandidate { label, spec, .. } =
-        choices.labelled("scenario", offers.iter().map(|it| (&it.label, it)));
-    let lasting = spec.pace().lasting.max(time_for_failovers(given));
+        choices.labelled("scenario", candidates.iter().map(|it| (&it.label, it)));
+    let lasting = spec.pace().lasting.max(time_for_failovers(original));
     let mut steps = LIBRARY[label].clone();
     limit_waits(&mut steps, lasting * 4 / 5);
     for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
@@ -103,12 +111,12 @@ pub(super) fn add_adapted(
     });
     pin_clients(suite);
     suite.phases.faults = Duration::ZERO;
-    *suite = faults::with(suite, parsed(json!({ "scenario": keys })));
+    *suite = faults::with_fault(suite, parse_entry(json!({ "scenario": keys })));
 }
 
 /// Long repeated faults in a suite suggest a server that reacts slowly.
-fn time_for_failovers(given: &Suite) -> Duration {
-    let repeated = given.faults.iter().map(FaultSpec::pace).filter(|it| it.every.is_some());
+fn time_for_failovers(original: &Suite) -> Duration {
+    let repeated = original.faults.iter().map(FaultSpec::pace).filter(|it| it.every.is_some());
     repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
 }
 
@@ -151,43 +159,45 @@ pub(crate) struct InitialRuns {
 
 impl InitialRuns {
     pub(crate) fn of(space: &SearchSpace) -> InitialRuns {
-        let mut opening = InitialRuns::default();
+        let mut runs = InitialRuns::default();
         for suite in space.suites.iter().filter(|_| space.faults.is_empty()) {
             let nodes = space.nodes_of(suite).iter().copied().max().unwrap_or(1);
             let base = space.without_faults(suite, nodes);
             if clients::is_leaderless(&base) && !suite.faults.is_empty() {
-                let random = RANDOM_OPENING.map(|keys| random_recipe(&suite.suite, nodes, keys));
-                opening.recipes.extend(random);
-                opening.notes.push("first   random faults on many keys, with deletes".to_owned());
+                let random =
+                    INITIAL_KEY_PATTERNS.map(|keys| random_recipe(&suite.suite, nodes, keys));
+                runs.recipes.extend(random);
+                runs.notes.push("first   random faults on many keys, with deletes".to_owned());
             }
             let mut local = base.clone();
             local.cluster.hosts.clear();
-            let capable = SearchSpace { lacks_fuse: false, ..space.clone() };
-            let mut tried = Vec::new();
-            for FaultCandidate { label, spec, .. } in all(&base, &[]) {
-                match obstacle(space, suite, &base, &spec) {
+            let with_fuse = SearchSpace { lacks_fuse: false, ..space.clone() };
+            let mut supported = Vec::new();
+            for FaultCandidate { label, spec, .. } in built_in(&base, &[]) {
+                match skip_reason(space, suite, &base, &spec) {
                     Some(why) => {
-                        opening.notes.push(format!("skips   {label}: {why}"));
-                        if obstacle(&capable, suite, &local, &spec).is_none() {
-                            opening.not_checked.push(format!("the scenario {label}: {why}"));
+                        runs.notes.push(format!("skips   {label}: {why}"));
+                        if skip_reason(&with_fuse, suite, &local, &spec).is_none() {
+                            runs.not_checked.push(format!("the scenario {label}: {why}"));
                         }
                     }
-                    None => tried.push(label),
+                    None => supported.push(label),
                 }
             }
             // Elections have the most races.
-            tried.sort_by_key(|it| !LIBRARY[it].contains(&ScenarioStep::Await(Trigger::NewLeader)));
-            for nth in 1..=OPENING_DEPTH {
+            supported
+                .sort_by_key(|it| !LIBRARY[it].contains(&ScenarioStep::Await(Trigger::NewLeader)));
+            for nth in 1..=INITIAL_DEPTH {
                 let is_due =
                     |it: &&String| nth == 1 || LIBRARY[*it].iter().any(prefers_rare_operations);
-                let due = tried.iter().filter(is_due);
-                opening.recipes.extend(due.map(|name| recipe(&suite.suite, nodes, name, nth)));
+                let due = supported.iter().filter(is_due);
+                runs.recipes.extend(due.map(|name| recipe(&suite.suite, nodes, name, nth)));
             }
-            opening
-                .notes
-                .extend((!tried.is_empty()).then(|| format!("first   {}", tried.join(", "))));
+            runs.notes.extend(
+                (!supported.is_empty()).then(|| format!("first   {}", supported.join(", "))),
+            );
         }
-        opening
+        runs
     }
 }
 

@@ -31,14 +31,14 @@ fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
         space.validate(no_generator).unwrap();
         let InitialRuns { recipes, .. } = InitialRuns::of(&space);
         for seed in 0..3 {
-            let (given, varied) = (&space.suites[0], drawn(&space, seed).0.suite);
-            assert_eq!(varied.cluster.keyspaces, given.cluster.keyspaces);
-            assert_eq!(varied.faults.is_empty(), given.faults.is_empty(), "{}", embedded.name);
+            let (original, varied) = (&space.suites[0], drawn(&space, seed).0.suite);
+            assert_eq!(varied.cluster.keyspaces, original.cluster.keyspaces);
+            assert_eq!(varied.faults.is_empty(), original.faults.is_empty(), "{}", embedded.name);
             for fault in &varied.faults {
                 let name = &json!(fault)["scenario"]["name"];
                 assert!(
-                    given.faults.iter().any(|own| own.kind() == fault.kind())
-                        || implied::is_implied(fault, given)
+                    original.faults.iter().any(|own| own.kind() == fault.kind())
+                        || implied::is_implied(fault, original)
                         || recipes.iter().any(|it| it.get("scenario").is_some_and(|it| name == it))
                 );
             }
@@ -72,7 +72,8 @@ fn etcd_with(faults: &[(&str, &str)]) -> SearchSpace {
     let mut space = of("etcd");
     let entries =
         faults.iter().map(|(kind, keys)| format!("{kind}: {{ every: 2s, lasting: 1s, {keys} }}"));
-    space.suites[0].faults = entries.map(|it| parsed(serde_yaml::from_str(&it).unwrap())).collect();
+    space.suites[0].faults =
+        entries.map(|it| parse_entry(serde_yaml::from_str(&it).unwrap())).collect();
     space
 }
 
@@ -112,7 +113,7 @@ fn a_scenario_that_only_the_machines_rule_out_is_not_checked() {
 
 #[test]
 fn a_fault_on_the_leader_implies_none_on_other_roles() {
-    let kill = parsed(json!({ "kill": { "every": "2s", "lasting": "1s" } }));
+    let kill = parse_entry(json!({ "kill": { "every": "2s", "lasting": "1s" } }));
     let mut suite = etcd_with(&[("kill", "nodes: leader")]).suites.remove(0);
     assert!(implied::is_implied(&kill, &suite));
     suite.cluster = of("mongodb-sharded").suites.remove(0).cluster;
@@ -173,6 +174,6 @@ fn a_run_must_recover_unless_its_suite_expects_no_recovery() {
 #[test]
 fn a_burst_in_the_warm_up_does_not_set_the_rate_of_a_run() {
     let mut space = of("consul");
-    space.suites[0].workloads[0].rate = Some(parsed(json!({ "0s": 2000, "1s": 30 })));
+    space.suites[0].workloads[0].rate = Some(parse_entry(json!({ "0s": 2000, "1s": 30 })));
     assert!(drawn(&space, 1).0.suite.workloads[0].rate.as_ref().unwrap().highest() < 121.0);
 }
