@@ -1,5 +1,5 @@
 //! Requests that the harness sends to nodes besides the workload: whether they answer, whether they
-//! are at rest, and their wall clock.
+//! are quiescent, and their wall clock.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -19,14 +19,14 @@ pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
     }
 }
 
-/// Background work that a node reports. A node is at rest when all numbers are zero.
+/// Background work that a node reports. A node is quiescent when all numbers are zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackgroundWork {
     /// Hints not yet delivered to their owners.
     pub hints_pending: u64,
     /// Outstanding replies that may still lead to hints or repairs.
     pub late_tasks: u64,
-    /// Members that the node believes to be down.
+    /// Members that the node has marked down.
     pub nodes_down: u64,
     /// Replicas with which the node has yet to compare its copies before it answers reads.
     pub catching_up: u64,

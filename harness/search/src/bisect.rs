@@ -25,7 +25,7 @@ pub struct BuildResult {
 }
 
 impl BuildResult {
-    /// Runs `build` so many `times` with each seed, below `home`. Fails only if `executor` stops.
+    /// Runs `build` `times` times with each seed, in directories below `home`. Fails only if `executor` stops.
     pub fn of(
         build: &RunSubject,
         seeds: Seeds,

@@ -39,7 +39,7 @@ impl From<RequestError> for FailedStep {
     }
 }
 
-/// Opens clients that use the protocol `M`.
+/// Opens clients that use the mapping `M`.
 pub(super) struct RespConnector<M>(pub(super) M);
 
 struct RespClient<M> {

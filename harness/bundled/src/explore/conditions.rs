@@ -1,6 +1,6 @@
 //! Draws the conditions of a run: mild faults that last for the whole faults phase.
 //!
-//! A wrong clock, a slow link or a slow disk stops no node, so it hides no other fault. It widens races, and overlaps
+//! Clock skew, a slow link or a slow disk stops no node, so it hides no other fault. It widens races, and overlaps
 //! with every fault of the run. Drawn as one of the few faults, it would meet a given other one in a run of hundreds.
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Draws a cluster of the bundled store, the faults that it must survive, and what it promises under them.
+//! Draws a cluster of the bundled store, the faults that it must survive, and the properties that must hold.
 
 mod conditions;
 #[cfg(test)]
@@ -109,7 +109,7 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     if suite.cluster.nodes > 1 {
         limits.push(("1 kB", (Some(1000), None)));
     }
-    // A stand-in without room refuses a write, but a hint that expires may be its only copy.
+    // A fallback replica without room refuses a write, but a hint that expires may be its only copy.
     if quorums.n > 1 && !quorums.is_sloppy {
         limits.push(("100 ms", (None, Some(Duration::from_millis(100)))));
     }
@@ -224,7 +224,7 @@ fn weight_factor(quorums: Quorums, fault: &FaultSpec) -> usize {
     if quorums.is_sloppy && fault.has(FaultTag::CausesTimeouts) { 3 } else { 1 }
 }
 
-/// Whether `fault` can take effect, and a correct store keeps the promises of `suite` under it.
+/// Whether `fault` can take effect, and a correct store satisfies the properties of `suite` under it.
 fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let cluster = &suite.cluster;
     let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));

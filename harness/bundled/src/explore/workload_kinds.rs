@@ -26,9 +26,9 @@ struct WorkloadKind {
     workload: &'static str,
     policies: &'static [&'static str],
     deletes: bool,
-    /// What it promises with any quorums.
+    /// The properties that hold with any quorums.
     properties: &'static [KeyProperty],
-    /// What it promises besides, if quorums overlap.
+    /// The properties that also hold if quorums overlap.
     overlap_properties: &'static [KeyProperty],
 }
 
@@ -40,7 +40,7 @@ const REGISTER: WorkloadKind = WorkloadKind {
     overlap_properties: &[Linearizability, StaleReads, LostWrites],
 };
 
-/// All usages, by the name of their keyspace.
+/// All kinds of workloads, by the name of their keyspace.
 const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
     ("register", REGISTER),
     (
@@ -100,7 +100,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         let fits = |(name, kind): &(&str, WorkloadKind)| match (overlap, slot) {
             _ if suite.cluster.keyspaces.contains_key(*name) => false,
             (true, _) => true,
-            // The others would promise little more than convergence.
+            // The others would guarantee little more than convergence.
             (false, 0) => kind.properties.contains(&LostWrites),
             (false, _) => kind.workload != "pipeline",
         };

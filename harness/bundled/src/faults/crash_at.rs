@@ -58,14 +58,14 @@ impl std::fmt::Display for Crash {
 
 affects!(Crash.node);
 
-/// A node that is ordered to end at a point.
+/// The nemesis that makes a node crash at a point.
 pub struct CrashAt {
     crash: Crash,
-    /// Number of such ends that the node's disk had counted before.
+    /// How many such crashes the node's disk had counted before this fault.
     crashes_before: u64,
     /// Whether the node stops at its point, and waits for its power to be cut.
     stops_at_point: bool,
-    /// How it has ended there.
+    /// How the process exited at that point.
     exit: Option<ExitEvidence>,
 }
 

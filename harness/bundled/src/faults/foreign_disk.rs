@@ -15,6 +15,7 @@ use crate::target::DISK_IDENTITY;
 
 const OUTCOME_LABEL: &str = "on the foreign directory";
 
+/// A node that is started on another cluster's data directory.
 pub struct ForeignDisk {
     node: String,
     is_injected: bool,

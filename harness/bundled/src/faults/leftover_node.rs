@@ -13,6 +13,7 @@ use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
+/// A node with a new disk that members of an earlier cluster dial.
 pub struct LeftoverNode {
     node: String,
     stop_leftover: Option<StopLeftover>,

@@ -3,7 +3,7 @@
 //! In production this happens when an operator mounts the wrong volume, or a container gets the
 //! volume claim of another. A store that notices refuses to start, its operator swaps the disks
 //! back, and nothing is lost. A store that starts anyway answers for keys that its disk never held.
-//! Then the disks stay swapped, as they would in production, and the checkers judge the result.
+//! Then the disks stay swapped, as they would in production, and the checkers decide.
 //!
 //! The fault waits up to 3 s for both nodes to answer, because a node that is still starting may not have
 //! claimed its empty directory, which the other would then legitimately take. No other fault begins or ends

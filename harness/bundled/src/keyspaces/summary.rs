@@ -1,4 +1,4 @@
-//! The settings of a cluster in words, for the heads of reports.
+//! The settings of a cluster in words, for the headers of reports.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use plan::{Plan, configuration};
 use store::Level;
 use store::config::overlap;
 
-/// Returns the replication settings of each keyspace for the head of the report. If faults of the
+/// Returns the replication settings of each keyspace for the header of the report. If faults of the
 /// plan reconfigure a keyspace, its settings are listed in order.
 pub(super) fn of_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
@@ -47,7 +47,7 @@ fn describe_keyspace(keyspace: &store::Keyspace, replicas_by_centre: &[usize]) -
 }
 
 /// Returns which acknowledged writes a read may miss, because quorums need not overlap. Then only
-/// convergence is promised.
+/// convergence is guaranteed.
 fn overlap_warning(r: Level, w: Level, replicas_by_centre: &[usize]) -> &'static str {
     let is_single_centre = replicas_by_centre.len() < 2;
     match overlap((r, replicas_by_centre), (w, replicas_by_centre)) {

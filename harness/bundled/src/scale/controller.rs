@@ -26,9 +26,9 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Watches one cluster.
 pub struct ScaleController {
-    /// Where the policy says that members are reached.
+    /// The addresses of members that the policy names.
     seed_addresses: BTreeSet<Address>,
-    /// Where members were reached last. An address of a former member may be that of another cluster now.
+    /// The addresses in the latest map. An address of a former member may be that of another cluster now.
     member_addresses: BTreeSet<Address>,
     nodes: BTreeMap<String, SocketAddr>,
     options: ConnectOptions,

@@ -1,4 +1,4 @@
-//! Asks the members of a cluster for what its scaling depends on. Works with any cluster of the bundled
+//! Asks the members of a cluster for their load, on which its scaling depends. Works with any cluster of the bundled
 //! store, whoever started it.
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! The selftest: does the harness find planted bugs, and report nothing for a healthy store?
+//! The selftest: does the harness find planted bugs, and report nothing for a correct store?
 //!
 //! Each planted bug has a suite in which a given checker must find it. The control run is the same
 //! suite without the bug, and must be valid with the same seeds. A harness that has never found a
@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! bug × seed ─┬─► search: runs until the checker finds it, or time is up ─► seconds and operations it took
-//!             └─► control run ─► valid?                                   ─► a Row of the table
+//!             └─► control run ─► valid?                                   ─► a row of the table
 //! ```
 
 mod row;

@@ -9,6 +9,7 @@ use super::trial::{DetectionCost, TrialReport};
 /// runs.
 #[derive(Clone, Debug)]
 pub struct SelftestRow {
+    /// The planted bug.
     pub bug: Bug,
     pub(super) found: Vec<DetectionCost>,
     pub(super) missed: usize,

@@ -31,16 +31,20 @@ const FINAL_CRASH_ROW: &str = "(the end)";
 pub struct Enumeration {
     /// How many operations of each shape are tried.
     pub depth: u64,
+    /// Which states a crash can leave on the disk.
     pub model: Model,
     /// The directory of the runs. Valid ones are removed.
     pub home: PathBuf,
+    /// Runs the plans.
     pub executor: Executor,
 }
 
 /// The last run for one point.
 pub struct CrashTrial {
     shape: String,
+    /// The crash, with its evidence.
     pub fault: FaultWindow,
+    /// The result of the run.
     pub outcome: RunOutcome,
     not_checked: Vec<String>,
     /// The known failures of all its runs.
@@ -54,6 +58,7 @@ pub struct CrashTrial {
 pub struct EnumerationTally {
     /// The number of operations by shape.
     pub seen: BTreeMap<String, u64>,
+    /// One trial for each point that was tried.
     pub trials: Vec<CrashTrial>,
 }
 
@@ -191,6 +196,7 @@ impl EnumerationTally {
         self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())
     }
 
+    /// Returns the known failures of all trials together.
     pub fn known(&self) -> Option<KnownOutcome> {
         merge_known(self.trials.iter().filter_map(|it| it.known.as_ref()))
     }
@@ -200,6 +206,7 @@ impl EnumerationTally {
         self.worst().map_or(Verdict::Unknown, |it| it.outcome.conclusion())
     }
 
+    /// Returns what any trial has left unchecked.
     pub fn not_checked(&self) -> BTreeSet<&String> {
         self.trials.iter().flat_map(|it| &it.not_checked).collect()
     }

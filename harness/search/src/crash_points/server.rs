@@ -23,7 +23,7 @@ use workloads::Datatype;
 
 use super::session::ClientSession;
 
-/// Marks the summary of a crash state, in all releases.
+/// The network mode in the summary of a crash state. All releases recognize such a state by it.
 pub const NETWORK_MODE: &str = "a recorded crash state";
 
 /// Returns why the crash states of `suite` need live runs, if they do.
@@ -49,7 +49,7 @@ pub(super) struct Server {
     pub(super) directory: RunDirectory,
     /// Shortens the suite's timeouts.
     pub(super) timeout: Option<Duration>,
-    /// Those of the last check.
+    /// The findings of the last check.
     pub(super) findings: Vec<Finding>,
     /// How many events preceded the last crash.
     pub(super) position: usize,

@@ -36,9 +36,9 @@ pub(super) struct ClientSession {
     pub(super) node: String,
     pub(super) loads: Vec<ClientLoad>,
     pub(super) clients: Clients,
-    /// Only those of clients.
+    /// The events of clients, without notes.
     pub(super) events: Vec<Event>,
-    /// How many events it has added itself.
+    /// How many events this session has added to those it resumed from.
     pub(super) added_events: Arc<AtomicU64>,
     /// The first event of the final reads, unless updates have followed them.
     final_reads: Option<usize>,

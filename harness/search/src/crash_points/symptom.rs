@@ -28,8 +28,8 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
     })
 }
 
-/// Returns the symptom of a server that did not serve, exited or failed an assertion. Where no
-/// finding holds that against it, the server has detected a corruption.
+/// Returns the symptom of a server that did not serve, exited or failed an assertion. If no
+/// checker reports that as a violation, the server has detected a corruption.
 pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
     let violation = violations(findings).find(|it| is_server_finding(it));
     let error = history.notes_of::<CrashRecovery>().find_map(|it| it.error);

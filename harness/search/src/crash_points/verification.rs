@@ -20,7 +20,7 @@ use workloads::{Completion, Invocation, OperationKind};
 use super::server::{Server, write_events};
 use super::symptom::{self, SEPARATOR, SUMMARY_CHARS};
 
-/// The updates of each workload after a recovery.
+/// How many updates of each workload must succeed after a recovery.
 const UPDATES_PER_WORKLOAD: usize = 2;
 /// A generator that makes no update in this many operations has none.
 const DRAWS_MAX: usize = 1_000;

@@ -67,7 +67,7 @@ impl Corpus {
         }
     }
 
-    /// Adds the runs of `other`. Its recipes take turns with those that are here.
+    /// Adds the runs of `other`. The recipes of both are interleaved.
     pub(super) fn merge(&mut self, other: Corpus) {
         self.runs += other.runs;
         for (mark, added) in other.marks {

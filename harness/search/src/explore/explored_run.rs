@@ -18,7 +18,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{ExplorationState, Explorer, shapes};
 use crate::explore::space::Choices;
 
-/// How the directory of a run that did not complete begins.
+/// The prefix of the directory of a run that did not complete.
 pub(super) const ERROR_PREFIX: &str = "error-";
 
 pub(super) struct ExploredRun {
@@ -191,7 +191,7 @@ pub(crate) fn target_of(plan: &Plan) -> String {
 
 /// Moves a run out of the scratch directory.
 fn keep_run(run: &Path, to: &Path) -> Result<RunDirectory> {
-    // A call that was killed before it saved its state may have left a run there.
+    // An invocation that was killed before it saved its state may have left a run there.
     let _ = fs::remove_dir_all(to);
     let moved = fs::create_dir_all(to).and_then(|()| fs::rename(run, to));
     moved.with_context(|| format!("failed to move a run to {}", to.display()))?;

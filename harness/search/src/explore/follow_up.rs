@@ -28,8 +28,8 @@ pub(super) enum FollowUp {
 }
 
 impl FollowUp {
-    /// Takes the next step for `bug`. Returns `None` if the exploration has ended meanwhile: the next call of it takes
-    /// the step again.
+    /// Takes the next step for `bug`. Returns `None` if the exploration has ended meanwhile: the next invocation
+    /// repeats the step.
     pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
         let explorer = &explorer.with_options_of(bug);
         let step = match bug.replays {
@@ -57,7 +57,7 @@ impl FollowUp {
     }
 }
 
-/// Returns the command that shows `bug` again from the working directory of this call.
+/// Returns the command that shows `bug` again from the working directory of this invocation.
 pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
     // The file alone proves nothing: `schism shrink` writes it too, perhaps for another anomaly.
     let directory = explorer.home.join(&bug.directory);

@@ -1,7 +1,7 @@
 //! Unites the explorations of equal suites that `schism merge` finds, into one that can be resumed.
 //!
 //! A directory may hold shards, an earlier merge of them, and shards that continue that merge. The runs of each call
-//! are counted once. No bug is dropped, whichever part has it.
+//! (an invocation of `schism explore`) are counted once. No bug is dropped, whichever part has it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

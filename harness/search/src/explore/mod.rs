@@ -1,14 +1,14 @@
 //! Explores: runs random plans until the time is up, and learns from the marks that they reach.
 //!
 //! ```text
-//! State -draw-> Attempt -run-> Outcome -count-> State -save-> explore.json, page
+//! state -draw-> ExploredRun -run-> RunOutcome -count-> state -save-> explore.json, page
 //!                                 a new bug -> FollowUp: repeat, shrink
 //! ```
 //!
 //! A second thread follows up one bug at a time, so that the search for others goes on.
 //!
-//! The built-in scenarios come first. Half of the later runs are generated afresh. The others keep three quarters of the choices of a run that reached a
-//! rare mark. A mark becomes less rare with each run that reaches it or is mutated for it. Random faults often
+//! The built-in scenarios come first. Half of the later runs are generated afresh. The others keep three
+//! quarters of the choices of a run that reached a rare coverage mark (see `corpus`). Random faults often
 //! miss, so runs that are unknown only because of `faults` or `reaping` count as valid for the exit code. The
 //! exit code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
 //! if a run was incomplete, at least half were unknown, or no fault ever took effect.
@@ -46,18 +46,19 @@ pub use state::{ExplorationState, lock};
 
 pub(crate) use self::explored_run::target_of;
 
-/// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
+/// The share of idle CPU above which another run starts. No run checks latency, so little is enough.
 const IDLE_CPU_MIN: f64 = 0.15;
 /// After so many runs in a row that did not complete, no later one is likely to.
 const CONSECUTIVE_ERRORS_MAX: usize = 5;
 /// The time limit of the checkers in each run, so that a hard search does not hold up the others.
 const TIME_BUDGET: &str = "--time-budget=10s";
 
-/// The parameters of one call.
+/// The parameters of one invocation of `schism explore`.
 #[derive(Clone)]
 pub struct Explorer {
     /// The directory of the exploration.
     pub home: PathBuf,
+    /// Runs the plans, and enforces the time limit.
     pub executor: Executor,
     /// The numbers of the runs to draw. `None`: all that follow those drawn before.
     pub seeds: Option<Seeds>,
@@ -72,7 +73,7 @@ pub struct Explorer {
 impl Explorer {
     /// Explores until the time is up. `state` is saved after each run, and however this ends.
     pub fn execute(&self, state: &mut ExplorationState, generate: SuiteGenerator) -> Result<()> {
-        // A call that was killed has left its unfinished runs.
+        // An invocation that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
         self.update_commands(state);
@@ -99,7 +100,7 @@ impl Explorer {
         state.save(&self.home).and(result)
     }
 
-    /// Writes the commands anew, because the exploration may have been moved, or begun in another working directory.
+    /// Rewrites the repeat and resume commands, because the exploration or the working directory may have changed.
     fn update_commands(&self, state: &mut ExplorationState) {
         state.results.resume = self.command_for("explore --resume", &self.home);
         for bug in state.results.bugs.iter_mut().filter(|it| self.has_files_of(it)) {
@@ -112,7 +113,7 @@ impl Explorer {
         self.home.join(&bug.directory).is_dir()
     }
 
-    /// Returns this call with the options under which `bug` was found. On another network mode, it may not return.
+    /// Returns this explorer with the options under which `bug` was found. On another network mode, it may not recur.
     fn with_options_of(&self, bug: &Bug) -> Explorer {
         let mut explorer = self.clone();
         explorer
@@ -154,7 +155,7 @@ struct ActiveExploration<'s> {
     generate: SuiteGenerator,
     state: Mutex<&'s mut ExplorationState>,
     start: Instant,
-    /// The duration of earlier calls.
+    /// The duration of earlier invocations.
     earlier_ms: u64,
 }
 
@@ -249,7 +250,7 @@ impl<'s> ActiveExploration<'s> {
 
     /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
     fn follow_up(&self, initial_runs: &InitialRuns, ended_runs: &Receiver<()>) {
-        // The opening finds the most bugs for its time, so it has the machine to itself.
+        // The initial runs find the most bugs for their time, so they have the machine to themselves.
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
         let initial_count =
             (0..initial_runs.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;

@@ -1,6 +1,6 @@
 //! Which runs of an exploration have been drawn.
 //!
-//! Numbers are dealt to the shards in turn, so the opening scenarios are divided too. Shards differ in speed, and the
+//! Numbers are dealt to the shards in turn, so the initial scenarios are divided too. Shards differ in speed, and the
 //! next round begins with the numbers that the slower ones have left.
 
 use std::collections::BTreeSet;
@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 /// The numbers of the runs that were drawn, finished or not.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RunNumbers {
-    /// All numbers up to this one.
+    /// All numbers up to this one were drawn.
     drawn: u64,
-    /// The later ones.
+    /// The higher numbers that were drawn.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ahead: BTreeSet<u64>,
 }

@@ -1,4 +1,4 @@
-//! All that an exploration knows, as its directory keeps it between two calls.
+//! All that an exploration knows, as its directory keeps it between two invocations.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -28,9 +28,9 @@ pub struct ExplorationState {
     pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
-    /// It includes that of `base`.
+    /// The recipes by coverage mark, including those of `base`.
     pub(super) corpus: Corpus,
-    /// The IDs of the calls whose runs `results` counts, by which a merge counts each once.
+    /// The IDs of the invocations whose runs `results` counts, by which a merge counts each once.
     #[serde(default)]
     pub(super) calls: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,8 +41,10 @@ pub struct ExplorationState {
 }
 
 impl ExplorationState {
+    /// The name of the file in the exploration's directory.
     pub const FILE: &str = "explore.json";
 
+    /// Returns the state of an exploration without runs.
     pub fn new(space: SearchSpace, seed: u64, shard: Option<Shard>) -> ExplorationState {
         ExplorationState {
             results: Exploration { name: space.name(), seed, ..Exploration::default() },
@@ -83,7 +85,7 @@ impl ExplorationState {
         serde_json::from_value(state).with_context(|| format!("{} is corrupted", file.display()))
     }
 
-    /// Gives another chance to what failed in earlier calls, whose cause may be mended.
+    /// Forgets the errors of earlier invocations, because their cause may have been fixed.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
         self.results

@@ -16,7 +16,7 @@ const COUNTEREXAMPLES_MAX: usize = 6;
 const ABANDONING_COPIES: u32 = 100;
 
 impl Shrinker<'_> {
-    /// Returns the first story that shows the anomaly: the operations of a witness, those of its
+    /// Returns the first script that shows the anomaly: the operations of a counterexample, those of its
     /// key, or all.
     pub(super) fn first_reproducing_script(
         &mut self,

@@ -5,7 +5,7 @@
 //! as the same checker still finds the same anomaly in most of the runs:
 //!
 //! ```text
-//! a witness alone? | its key? | all of it?  ─► fewer operations ─► fewer faults ─► less waiting ─► fewer nodes
+//! counterexample? | its key? | all of it?  ─► fewer operations ─► fewer faults ─► less waiting ─► fewer nodes
 //! ```
 //!
 //! Operations are removed before faults, because an anomaly that is certain with a partition may
@@ -74,13 +74,16 @@ pub struct Shrink {
     pub out: PathBuf,
     /// Directory for the runs of candidates, which is removed afterwards.
     pub scratch: PathBuf,
+    /// Runs the candidates.
     pub executor: Executor,
 }
 
 /// Which anomaly of a run to shrink. `None` stands for any.
 #[derive(Clone, Copy, Debug)]
 pub struct TargetAnomaly<'w> {
+    /// The checker that reported the anomaly.
     pub checker: Option<&'w str>,
+    /// The kind of anomaly.
     pub signature: Option<&'w Signature>,
 }
 
@@ -98,9 +101,11 @@ impl TargetAnomaly<'_> {
 /// The smallest plan that was found.
 #[derive(Clone, Debug)]
 pub struct SmallestPlan {
+    /// The plan, which is also saved in [`Shrink::out`].
     pub plan: Plan,
     /// The anomaly that the plan shows.
     pub kind: Signature,
+    /// How often its replays have shown the anomaly.
     pub rate: Rate,
 }
 

@@ -4,7 +4,7 @@
 //! preserved when parts are left out:
 //!
 //! ```text
-//! history ─► Story ─with fewer operations, fewer faults, less waiting─► Story ─► Plan with a script
+//! history ─► RunScript ─fewer operations, fewer faults, less waiting─► RunScript ─► Plan
 //! ```
 
 use std::collections::BTreeSet;
@@ -91,7 +91,7 @@ impl RunScript {
         }
     }
 
-    /// Returns the story of `wanted` alone, without the faults that began after them.
+    /// Returns the script of `wanted` alone, without the faults that began after them.
     pub(super) fn only(&self, wanted: &[Operation]) -> RunScript {
         let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|it| own.matches(it));
         let end = wanted.iter().map(|it| it.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
@@ -111,7 +111,7 @@ impl RunScript {
         distances.min().unwrap_or(Duration::MAX)
     }
 
-    /// Returns the story without idle times longer than `limit`. A time is idle if no operation is
+    /// Returns the script without idle times longer than `limit`. A time is idle if no operation is
     /// running, and no operation or fault begins or ends.
     pub(super) fn with_idle_limit(&self, limit: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
@@ -159,7 +159,7 @@ impl RunScript {
         }
     }
 
-    /// Returns the plan that runs this story in `copies` copies at once. The cluster is that of the
+    /// Returns the plan that runs this script in `copies` copies at once. The cluster is that of the
     /// plan `original`.
     pub(super) fn plan(&self, original: &Plan, copies: u32) -> Plan {
         let mut slots: Vec<(u32, &str, usize)> = Vec::new();

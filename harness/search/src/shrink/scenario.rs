@@ -16,7 +16,7 @@ use super::Shrinker;
 use super::rates::Rate;
 use super::run_script::with_faults;
 
-/// The longest warm-up and recovery of a cut plan.
+/// The longest warm-up and recovery of an excerpt.
 const PHASE_MAX: Duration = Duration::from_secs(1);
 /// A race gets this time to recur. It costs little more than the start of a cluster.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
@@ -70,8 +70,8 @@ impl Shrinker<'_> {
         Some(plan)
     }
 
-    /// Samples a cut until it is fairly clear whether half of its runs fail. A rejection is costly, because the next
-    /// cut is longer.
+    /// Replays an excerpt until it is fairly clear whether half of its runs fail. A rejection is costly, because the
+    /// next excerpt is longer.
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
@@ -97,7 +97,7 @@ impl Shrinker<'_> {
     }
 }
 
-/// Returns plans with only the last scenario that began before the anomaly was `detected_at`, the shortest first.
+/// Returns plans with only the last scenario that began before the anomaly was detected, the shortest first.
 fn excerpts(plan: &Plan, windows: &[FaultWindow], detected_at: u64) -> Vec<Plan> {
     let mut begun =
         windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= detected_at));
@@ -131,7 +131,7 @@ fn excerpts(plan: &Plan, windows: &[FaultWindow], detected_at: u64) -> Vec<Plan>
     excerpts
 }
 
-/// Returns the last round of `scenario` that had begun a fault at the time `detected_at`, with the mean length of a round.
+/// Returns the last round of `scenario` that had begun a fault by `detected_at`, with the mean length of a round.
 fn failing_round(
     scenario: &FaultWindow,
     windows: &[FaultWindow],

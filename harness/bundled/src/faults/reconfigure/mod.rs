@@ -6,7 +6,7 @@
 //! correct store notices this and fetches these keys before it answers reads of them.
 //!
 //! Nodes join and leave by their weight: a node of weight 0 holds no keys. Changes add up, and the
-//! last configuration stays in force after the faults phase. No change begins before the nodes have
+//! last configuration stays active after the faults phase. No change begins before the nodes have
 //! caught up with the previous one, because no store could keep keys whose old replicas are gone
 //! before the new ones have a copy.
 

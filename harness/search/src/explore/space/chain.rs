@@ -19,12 +19,12 @@ use super::faults::{self, FaultCandidate};
 
 /// When the first fault begins, so that nodes have data by then.
 const FIRST_FAULT_AT: Duration = Duration::from_millis(500);
-/// How long an outage lasts: a node is believed down after a second.
+/// How long an outage lasts: a node is marked down after a second.
 const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
 /// How long after an outage hints are under way, and a node has yet to catch up.
 const REPAIR_DELAY: Duration = Duration::from_millis(150);
 
-/// Whether a chain can be drawn. Changes of members take longer than a whole chain.
+/// Whether a chain can be drawn. Membership changes take longer than a whole chain.
 pub fn is_possible(suite: &Suite, candidates: &[FaultCandidate]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
@@ -78,7 +78,7 @@ fn draw_fault<'o>(
     (fault, fault.pace().lasting)
 }
 
-/// Returns all nodes in a circle that begins at the victim, or at one of its neighbours.
+/// Returns all nodes in a ring that begins at the victim, or at one of its neighbours.
 fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> Vec<String> {
     let count = suite.cluster.nodes;
     let steps = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];

@@ -13,14 +13,14 @@ use workloads::{Datatype, Variation};
 
 use super::Choices;
 
-/// Requests a second of a workload without a rate. Many more would leave no processor for other runs.
+/// Requests per second of a workload without a rate. Many more would leave no CPU for other runs.
 const DEFAULT_RATE: f64 = 400.0;
 /// The share of updates that clients abandon. Each stays indeterminate, so many more would weaken the checks.
 const ABANDON_RATIO: f64 = 0.05;
-/// Each may cost the start of a client process.
+/// Each abandoned request may cost the start of a client process.
 const ABANDONED_PER_SECOND_MAX: f64 = 2.0;
 
-/// Refuses a suite with a workload of whose promises none would be checked.
+/// Refuses a suite with a workload that has no property that an exploration checks.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in suite.workloads.iter().chain(&suite.explore_workloads) {
         let workload = load.workload.build();
@@ -45,7 +45,7 @@ pub(super) fn is_leaderless(suite: &Suite) -> bool {
     suite.cluster.nodes > 1 && lacks(Capability::Leader) && lacks(Capability::Placement)
 }
 
-/// Varies all workloads of `suite`, within what it promises.
+/// Varies all workloads of `suite`, so that their properties must still hold.
 pub fn vary(suite: &mut Suite, choices: &mut Choices) {
     let target = suite.cluster.target();
     let equivalents = target.info.protocol.as_ref().map_or(&[][..], |it| it.equivalents());

@@ -1,7 +1,7 @@
-//! Draws the faults of a run: a few of those on offer, each at a pace of its own.
+//! Draws the faults of a run: a few of the candidates, each at a pace of its own.
 //!
 //! Many faults at once hide each other's effects (Groce et al., "Swarm Testing", ISSTA 2012). Paces decide how the few
-//! overlap: a long cut with fast kills strikes a stand-in again and again.
+//! overlap: a long partition with frequent kills hits a fallback replica again and again.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -55,7 +55,7 @@ pub(super) fn of_suite(suite: &Suite) -> Vec<FaultCandidate> {
     candidates.collect()
 }
 
-/// Adds up to four of the offers that fit the cluster.
+/// Adds up to four of the candidates that fit the cluster.
 pub fn add(suite: &mut Suite, mut candidates: Vec<FaultCandidate>, choices: &mut Choices) {
     for slot in 0..choices.one_of("number of faults", [1, 1, 2, 2, 2, 3, 3, 4]) {
         candidates.retain(|candidate| fits(suite, &candidate.spec));
@@ -82,7 +82,7 @@ fn aimed_at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
     fits(suite, &aimed).then_some(aimed)
 }
 
-/// Takes one of the offers by their weights, as the fault number `slot` of the run.
+/// Takes one of the candidates by their weights, as the fault number `slot` of the run.
 pub(super) fn choose<'o>(
     slot: usize,
     candidates: impl IntoIterator<Item = &'o FaultCandidate>,

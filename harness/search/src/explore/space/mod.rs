@@ -204,7 +204,7 @@ fn require_recovery(suite: &mut Suite) {
     }
 }
 
-/// Reads a part of a suite that is written as in a file.
+/// Parses a part of a suite, given in the syntax of suite files. *Panics* if it is invalid.
 #[expect(clippy::needless_pass_by_value, reason = "callers build the value in place")]
 pub fn parse_entry<T: DeserializeOwned>(value: serde_json::Value) -> T {
     plan::through_yaml::parse_entry(&value).expect("tests draw every option")

@@ -15,10 +15,10 @@ use super::{Choices, Recipe, SearchSpace, clients, implied, parse_entry};
 /// The choice of the rare file operation before which a node crashes.
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
-/// The opening has a run for each of the first rare operations. Replacing a file takes up to five, and
+/// There is an initial run for each of the first rare operations. Replacing a file takes up to five, and
 /// frequent operations before them may add up to one.
 const INITIAL_DEPTH: u64 = 6;
-/// The keys of the first runs without a leader. There a later write hides the loss of an earlier one, and
+/// The key patterns of the first runs without a leader. There a later write hides the loss of an earlier one, and
 /// most defects need no exact order of events.
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
@@ -62,7 +62,7 @@ pub(super) fn implied_by(
     candidates
 }
 
-/// Says what is missing for `scenario`.
+/// Returns why `scenario` cannot run, if it cannot.
 fn skip_reason(
     space: &SearchSpace,
     original: &Suite,
