@@ -33,7 +33,7 @@ pub struct BackgroundWork {
 }
 
 /// Asks a node for its background work.
-pub async fn background_work(node: SocketAddr, timeout: Duration) -> Result<BackgroundWork> {
+pub(crate) async fn background_work(node: SocketAddr, timeout: Duration) -> Result<BackgroundWork> {
     BackgroundWork::of(&info(node, timeout).await?)
 }
 
@@ -72,11 +72,6 @@ pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status
         degraded: work.pending(),
         tombstones_reaped: field(&info, "tombstones_reaped").ok(),
     })
-}
-
-/// Returns how many tombstones a node has removed since it was started.
-pub async fn tombstones_reaped(node: SocketAddr, timeout: Duration) -> Result<u64> {
-    field(&info(node, timeout).await?, "tombstones_reaped")
 }
 
 /// Returns the map that a node uses.

@@ -17,8 +17,8 @@ use plan::targets::inspection::Inspector;
 use plan::targets::keyspaces::{CONFIG_FILE, Keyspaces};
 use plan::targets::membership::MembershipApi;
 use plan::targets::{
-    Capability, ClientEnvironment, Launch, NodeContext, ReplicaState, Replicas, Status, Target,
-    TargetInfo,
+    Capability, ClientEnvironment, Launch, NodeContext, Quorums, ReplicaState, Replicas, Status,
+    Target, TargetInfo,
 };
 use store::Bug;
 use store_cli::INSECURE_VARIABLE;
@@ -45,39 +45,44 @@ pub struct Bundled;
 #[async_trait]
 impl Target for Bundled {
     fn describe(&self, _: &[String]) -> TargetInfo {
-        let mut info = TargetInfo::new(NAME, Arc::new(StoreDriver));
-        info.protocol = Some(Protocol::Resp);
-        info.environment = Some(Arc::new(Bundled));
-        info.ports = vec![CLIENT_PORT, PEER_PORT];
-        info.interactive_port = Some(REDIS_PORT);
-        info.capabilities.extend([
-            Capability::Digests,
-            Capability::BackgroundWork,
-            Capability::Upgrade,
-            CRASH_POINTS,
-            DISK_IDENTITY,
-            PLANTED_BUGS,
-        ]);
-        info.needs_sandbox = false;
-        info.is_lightweight = true;
-        info.is_own_program = true;
-        info.refuses_foreign_data = true;
-        info.quorums.strict = true;
-        info.quorums.failure_detection = Some(FAILURE_DETECTION);
-        info.quorums.rate = Some(SWEEP_RATE);
-        info
+        let quorums = Quorums {
+            strict: true,
+            failure_detection: Some(FAILURE_DETECTION),
+            rate: Some(SWEEP_RATE),
+            ..Quorums::default()
+        };
+        TargetInfo {
+            protocol: Some(Protocol::Resp),
+            environment: Some(Arc::new(Bundled)),
+            ports: vec![CLIENT_PORT, PEER_PORT],
+            interactive_port: Some(REDIS_PORT),
+            capabilities: vec![
+                Capability::ReplicaReads,
+                Capability::Digests,
+                Capability::BackgroundWork,
+                Capability::Upgrade,
+                CRASH_POINTS,
+                DISK_IDENTITY,
+                PLANTED_BUGS,
+            ],
+            needs_sandbox: false,
+            is_lightweight: true,
+            is_own_program: true,
+            refuses_foreign_data: true,
+            quorums,
+            ..TargetInfo::new(NAME, Arc::new(StoreDriver))
+        }
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
         let (schism, path) = (node.schism.to_string_lossy(), node.home.join(CONFIG_FILE));
         let mut launch = Launch::new([&*schism, "node", "--config", &path.to_string_lossy()]);
-        launch
-            .command
-            .extend(plan.suite.bug.iter().flat_map(|bug| ["--bug".to_owned(), bug.to_string()]));
+        if let Some(bug) = plan.suite.bug {
+            launch.command.extend(["--bug".to_owned(), bug.to_string()]);
+        }
         let config = serde_yaml::to_string(&config::of_node(plan, node));
-        launch
-            .files
-            .insert(CONFIG_FILE.to_owned(), config.context("failed to write its configuration")?);
+        let config = config.context("failed to write its configuration")?;
+        launch.files.insert(CONFIG_FILE.to_owned(), config);
         let mut environment = marks::environment(&node.home);
         environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
         Ok(Launch { environment, startup: node.timeouts.startup(), ..launch })

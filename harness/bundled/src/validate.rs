@@ -37,16 +37,14 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
     }
     validate_weights(suite, &cluster.weights, steps!["cluster", "weights"])?;
     for (name, keyspace) in &cluster.keyspaces {
-        let at = |field: &str| {
-            vec!["cluster".into(), "keyspaces".into(), name.as_str().into(), field.into()]
-        };
         if name.is_empty() || name.contains(':') {
             let message =
                 format!("a keyspace's name is a prefix of keys, without `:`, not `{name}`");
             return Err(ValidationError::at(steps!["cluster", "keyspaces"], message));
         }
         if let Some((field, why)) = keyspace.contradictions().into_iter().next() {
-            return Err(ValidationError::at(&at(field), why));
+            let at = steps!["cluster", "keyspaces", name.as_str(), field];
+            return Err(ValidationError::at(at, why));
         }
     }
     validate_atomicity(suite)?;
@@ -76,21 +74,19 @@ fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
 fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
     for load in &suite.workloads {
         let workload = load.workload.build();
-        let needs_atomicity = match workload.describe().datatype {
-            Datatype::Register => workload.describe().operations.contains(&Function::Cas),
+        let info = workload.describe();
+        let needs_atomicity = match info.datatype {
+            Datatype::Register => info.operations.contains(&Function::Cas),
             other => matches!(other, Datatype::Counter | Datatype::Lock),
         };
-        let is_atomic =
-            suite.cluster.keyspaces.get(workload.describe().keyspace).is_none_or(|it| {
-                it.policy == Policy::Consensus
-                    || (suite.cluster.nodes == 1 && it.policy != Policy::Siblings)
-            });
+        let is_atomic = suite.cluster.keyspaces.get(info.keyspace).is_none_or(|it| {
+            it.policy == Policy::Consensus
+                || (suite.cluster.nodes == 1 && it.policy != Policy::Siblings)
+        });
         if needs_atomicity && !is_atomic {
-            let message = format!("`{}` needs policy `consensus`", workload.describe().name);
-            return Err(ValidationError::at(
-                steps!["cluster", "keyspaces", workload.describe().keyspace, "policy"],
-                message,
-            ));
+            let message = format!("`{}` needs policy `consensus`", info.name);
+            let at = steps!["cluster", "keyspaces", info.keyspace, "policy"];
+            return Err(ValidationError::at(at, message));
         }
     }
     Ok(())

@@ -34,9 +34,8 @@ impl BuildResult {
         home: &Path,
     ) -> Result<BuildResult> {
         let mut result = BuildResult::default();
-        let jobs = iproduct!(1..=times, seeds.iter()).map(|(repetition, seed)| {
-            build.job(seed, home.join(format!("seed-{seed}-{repetition}")))
-        });
+        let jobs = iproduct!(1..=times, seeds.iter())
+            .map(|(repeat, seed)| build.job(seed, home.join(format!("seed-{seed}-{repeat}"))));
         let work = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
         executor.for_each(jobs, work, |_, outcome| {
             match outcome {

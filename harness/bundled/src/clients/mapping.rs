@@ -3,6 +3,7 @@
 //! Each datatype has a [`RespMapping`], which defines the requests of an operation and how to read the
 //! replies. Errors are handled alike for all workloads, by [`classify`].
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -17,11 +18,11 @@ use workloads::{Invocation, elements};
 pub(super) trait RespMapping: Clone + Send + Sync + 'static {
     /// Carries out `invocation`. An error says which [`FailedStep`] failed, because only some steps can
     /// have had an effect.
-    fn execute<'a>(
-        &'a mut self,
-        connection: &'a mut Connection,
-        invocation: &'a Invocation,
-    ) -> impl Future<Output = Result<Answer, FailedStep>> + Send + 'a;
+    fn execute(
+        &mut self,
+        connection: &mut Connection,
+        invocation: &Invocation,
+    ) -> impl Future<Output = Result<Answer, FailedStep>> + Send;
 }
 
 /// The step of an operation that failed.
@@ -83,9 +84,8 @@ impl<M: RespMapping> Client for RespClient<M> {
 
 /// Returns the error for a function that the workload does not have, which only a bug can cause.
 pub(super) fn unsupported(f: &Function) -> FailedStep {
-    FailedStep::PriorRead(RequestError::Refused(format!(
-        "ERR this workload has no operation {f:?}"
-    )))
+    let reply = format!("ERR this workload has no operation {f:?}");
+    FailedStep::PriorRead(RequestError::Refused(reply))
 }
 
 /// Reads one node's own copy of a key: its values, and their version.
@@ -131,6 +131,23 @@ fn text(reply: &Reply) -> Option<Vec<u8>> {
 }
 
 /// Returns the distinct elements of all siblings, ascending.
-pub(super) fn union(siblings: &[Vec<u8>]) -> std::collections::BTreeSet<i64> {
+pub(super) fn union(siblings: &[Vec<u8>]) -> BTreeSet<i64> {
     siblings.iter().flat_map(|text| elements::decode(text)).collect()
+}
+
+/// Sends a write with the causal `context` of an earlier read. Returns the context for the next write.
+pub(super) async fn write_with_context(
+    connection: &mut Connection,
+    request: &[&[u8]],
+    context: &[u8],
+) -> Result<Vec<u8>, FailedStep> {
+    let mut request = request.to_vec();
+    if !context.is_empty() {
+        request.extend([&b"CONTEXT"[..], context]);
+    }
+    match connection.request(&request).await? {
+        Reply::Bulk(context) => Ok(context.to_vec()),
+        Reply::Simple(_) => Ok(Vec::new()),
+        other => Err(garbled(&other).into()),
+    }
 }

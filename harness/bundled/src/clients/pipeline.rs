@@ -1,6 +1,7 @@
 //! Pipelines on the bundled store: the commands of one operation go into one packet.
 
 use checker::{Function, Pipelines, Value};
+use itertools::Itertools as _;
 use resp::Reply;
 use workloads::Invocation;
 use workloads::client::Answer;
@@ -43,8 +44,7 @@ impl RespMapping for PipelineMapping {
                 }
                 let successful =
                     replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
-                let texts: Vec<String> = successful.map(text).collect();
-                Ok((Value::Text(texts.join(Pipelines::SEPARATOR)), None))
+                Ok((Value::Text(successful.map(text).join(Pipelines::SEPARATOR)), None))
             }
             Invocation { f, .. } => Err(unsupported(f)),
         }
@@ -64,7 +64,7 @@ fn text(reply: &Reply) -> String {
         Reply::Integer(number) => number.to_string(),
         Reply::Bulk(bytes) => bytes.escape_ascii().to_string(),
         Reply::Nil => "nil".to_owned(),
-        Reply::Array(replies) => replies.iter().map(text).collect::<Vec<_>>().join(" "),
+        Reply::Array(replies) => replies.iter().map(text).join(" "),
         Reply::Error(_) | Reply::Map(_) => format!("{reply:?}"),
     }
 }

@@ -8,10 +8,9 @@
 //! | `read` | `GET key` | the integer, or nil |
 //! | `read-replica` | `KV.REPLICA key` | the integer or nil; several integers if the node keeps siblings |
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use checker::{Function, Value};
+use itertools::Itertools as _;
 use resp::Reply;
 use workloads::client::Answer;
 use workloads::connection::Connection;
@@ -76,11 +75,9 @@ impl RespMapping for RegisterMapping {
                 let value = match values.as_slice() {
                     [] => Value::Nil,
                     [one] => Value::Int(self.number(one)),
-                    several => {
-                        let integers: BTreeSet<i64> =
-                            several.iter().map(|it| self.number(it)).collect();
-                        Value::Set(integers.into_iter().collect())
-                    }
+                    several => Value::Set(
+                        several.iter().map(|it| self.number(it)).sorted().dedup().collect(),
+                    ),
                 };
                 Ok((value, Some(version)))
             }

@@ -9,13 +9,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Function, Value};
-use resp::Reply;
 use workloads::client::Answer;
 use workloads::connection::Connection;
-use workloads::request_error::garbled;
 use workloads::{Adds, Invocation, elements};
 
-use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, union, unsupported};
+use super::mapping::{
+    FailedStep, RespMapping, read_replica, read_siblings, union, unsupported, write_with_context,
+};
 
 /// Adds of multiples of this number always read first, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
@@ -72,7 +72,9 @@ impl SetMapping {
             last.unwrap_or_default()
         };
         set.insert(element);
-        let context = put(connection, key, &set, &context).await?;
+        let text = elements::encode(&set);
+        let request = [b"KV.PUT", key.as_bytes(), text.as_bytes()];
+        let context = write_with_context(connection, &request, &context).await?;
         if self.adds == Adds::Chained {
             if self.written.len() >= REMEMBERED_MAX {
                 self.written.clear();
@@ -80,24 +82,5 @@ impl SetMapping {
             self.written.insert(key.to_owned(), (context, set));
         }
         Ok(())
-    }
-}
-
-/// Writes `set` in place of the siblings that `context` covers. Returns the context for the next write.
-async fn put(
-    connection: &mut Connection,
-    key: &str,
-    set: &BTreeSet<i64>,
-    context: &[u8],
-) -> Result<Vec<u8>, FailedStep> {
-    let text = elements::encode(set);
-    let mut request: Vec<&[u8]> = vec![b"KV.PUT", key.as_bytes(), text.as_bytes()];
-    if !context.is_empty() {
-        request.extend([&b"CONTEXT"[..], context]);
-    }
-    match connection.request(&request).await? {
-        Reply::Bulk(context) => Ok(context.to_vec()),
-        Reply::Simple(_) => Ok(Vec::new()),
-        other => Err(garbled(&other).into()),
     }
 }

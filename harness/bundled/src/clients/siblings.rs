@@ -12,17 +12,16 @@
 //! then correct, but a later read may still see the value. `KV.DEL` always writes its context to W
 //! replicas.
 
-use std::collections::BTreeSet;
-
 use checker::{Function, Value};
-use resp::Reply;
+use itertools::Itertools as _;
 use workloads::Invocation;
 use workloads::client::Answer;
 use workloads::connection::Connection;
 use workloads::elements::integer;
-use workloads::request_error::garbled;
 
-use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, unsupported};
+use super::mapping::{
+    FailedStep, RespMapping, read_replica, read_siblings, unsupported, write_with_context,
+};
 
 #[derive(Clone)]
 pub(super) struct MvRegisterMapping;
@@ -57,18 +56,11 @@ impl RespMapping for MvRegisterMapping {
 async fn update(connection: &mut Connection, request: &[&[u8]]) -> Result<Answer, FailedStep> {
     let key = String::from_utf8_lossy(request[1]);
     let (context, siblings) = read_siblings(connection, &key).await?;
-    let mut request = request.to_vec();
-    if !context.is_empty() {
-        request.extend([&b"CONTEXT"[..], &context]);
-    }
-    match connection.request(&request).await? {
-        Reply::Bulk(_) | Reply::Simple(_) => Ok((values(&siblings), None)),
-        other => Err(garbled(&other).into()),
-    }
+    write_with_context(connection, request, &context).await?;
+    Ok((values(&siblings), None))
 }
 
 /// Returns the distinct numbers of all siblings, ascending.
 fn values(siblings: &[Vec<u8>]) -> Value {
-    let numbers: BTreeSet<i64> = siblings.iter().map(|text| integer(text)).collect();
-    Value::Set(numbers.into_iter().collect())
+    Value::Set(siblings.iter().map(|text| integer(text)).sorted().dedup().collect())
 }

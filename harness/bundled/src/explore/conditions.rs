@@ -28,21 +28,16 @@ pub(super) fn add(
     let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
     let disk = |delay| json!({ "nodes": [bystander], "error": { "slow-syncs": delay } });
     let late = ("an hour late", clock("-1h"));
+    let clocks = vec![late.clone(), late, ("an hour early", clock("1h"))];
+    let slow_links = vec![
+        ("some take 3 ms", links("random", "3ms")),
+        ("those of a node take 20 ms", links("isolate", "20ms")),
+    ];
+    let slow_disks = vec![("take 5 ms", disk("5ms")), ("take 40 ms", disk("40ms"))];
     let conditions = [
-        ("clock of the victim", "clock", vec![late.clone(), late, ("an hour early", clock("1h"))]),
-        (
-            "links",
-            "impair",
-            vec![
-                ("some take 3 ms", links("random", "3ms")),
-                ("those of a node take 20 ms", links("isolate", "20ms")),
-            ],
-        ),
-        (
-            "fsyncs of a node",
-            "disk",
-            vec![("take 5 ms", disk("5ms")), ("take 40 ms", disk("40ms"))],
-        ),
+        ("clock of the victim", "clock", clocks),
+        ("links", "impair", slow_links),
+        ("fsyncs of a node", "disk", slow_disks),
     ];
     for (name, kind, options) in conditions {
         let is_new = suite.faults.iter().all(|it| it.kind() != kind);
@@ -52,10 +47,8 @@ pub(super) fn add(
             .filter(|(_, it)| is_new && is_allowed(it))
             .map(|(label, it)| (label, with_first(suite, it)))
             .filter(|(_, suite)| faults::is_schedulable(suite));
-        *suite = choices.labelled(
-            name,
-            std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT).chain(possible),
-        );
+        let unchanged = std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT);
+        *suite = choices.labelled(name, unchanged.chain(possible));
     }
 }
 

@@ -35,8 +35,8 @@ struct Quorums {
 
 /// Draws a suite within the limits of `space`. This is the `SuiteGenerator` of `schism explore`.
 pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
-    let members = *choices
-        .one_of("nodes", if space.nodes.is_empty() { &NODE_COUNTS } else { &space.nodes[..] });
+    let counts = if space.nodes.is_empty() { &NODE_COUNTS } else { &space.nodes[..] };
+    let members = *choices.one_of("nodes", counts);
     let mut suite = Suite { bug: space.bug, ..empty_suite(members, choices) };
     let quorums = if members >= 4 && choices.one_in("two data centres", 6) {
         if space.faults.is_empty() && choices.one_in("a third data centre, and one is lost", 2) {
@@ -134,9 +134,8 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     if chain::is_possible(suite, &candidates) && choices.one_in("faults form a chain", 2) {
         chain::add(suite, &candidates, &victim, choices);
     } else {
-        suite.phases.faults = Duration::from_secs(
-            choices.labelled("faults phase", [("3s", 3), ("3s", 3), ("6s", 6)]),
-        );
+        let seconds = choices.labelled("faults phase", [("3s", 3), ("3s", 3), ("6s", 6)]);
+        suite.phases.faults = Duration::from_secs(seconds);
         faults::add(suite, candidates, choices);
     }
     conditions::add(suite, &victim, is_allowed, choices);

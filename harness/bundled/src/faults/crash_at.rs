@@ -11,6 +11,8 @@
 //! is full (64 MiB by default), which a run of a few minutes never reaches: their points need a
 //! suite with smaller memtables.
 
+use std::fmt;
+
 use faults::power_loss::discard_unsynced;
 use faults::prelude::*;
 use plan::fault::Point;
@@ -49,8 +51,8 @@ pub struct Crash {
 }
 
 /// Shows node and point: `n1: log synced and not acknowledged, with power loss`.
-impl std::fmt::Display for Crash {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl fmt::Display for Crash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Crash { node, point, power_loss } = self;
         write!(f, "{node}: {point}{}", if *power_loss { ", with power loss" } else { "" })
     }

@@ -13,8 +13,6 @@ use super::foreign_cluster;
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-const OUTCOME_LABEL: &str = "on the foreign directory";
-
 /// A node that is started on another cluster's data directory.
 pub struct ForeignDisk {
     node: String,
@@ -76,13 +74,12 @@ impl Nemesis for ForeignDisk {
         cx.evidence.note("keys deleted in the other cluster", deleted);
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
         cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
-        match start {
-            Some(StartOutcome::Refused(why)) => {
-                cx.evidence.note(OUTCOME_LABEL, format!("refused: {why}"))
-            }
-            Some(StartOutcome::Runs) => cx.evidence.note(OUTCOME_LABEL, "it started, and answers"),
-            _ => cx.evidence.note(OUTCOME_LABEL, "neither answered nor refused"),
-        }
+        let outcome = match start {
+            Some(StartOutcome::Refused(why)) => format!("refused: {why}"),
+            Some(StartOutcome::Runs) => "it started, and answers".to_owned(),
+            _ => "neither answered nor refused".to_owned(),
+        };
+        cx.evidence.note("on the foreign directory", outcome);
         Ok(())
     }
 

@@ -49,7 +49,6 @@ impl Fault for SwapDisks {
         nodes_help: "Two of these, or a single one and any other; default: any two.",
         tags: &[FaultTag::HoldsNodes, FaultTag::NeedsOneMachine, FaultTag::AssumesFixedMembers],
         offers: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
-        ..FaultInfo::DEFAULT
     };
 
     fn validate(_: &SwapSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {

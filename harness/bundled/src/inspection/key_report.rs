@@ -75,22 +75,16 @@ impl<'a> Actors<'a> {
 
     fn name(&self, actor: &str) -> String {
         let node = actor.split('/').next().unwrap_or(actor);
-        match self
-            .0
-            .iter()
-            .filter(|it| it.split('/').next() == Some(node))
-            .position(|it| *it == actor)
-        {
+        let mut of_node = self.0.iter().filter(|it| it.split('/').next() == Some(node));
+        match of_node.position(|it| *it == actor) {
             None | Some(0) => node.to_owned(),
             Some(index) => format!("{node}#{}", index + 1),
         }
     }
 
     fn counters(&self, counters: &Counters, separator: &str) -> String {
-        counters
-            .iter()
-            .map(|(actor, counter)| format!("{}:{counter}", self.name(actor)))
-            .join(separator)
+        let describe = |(actor, counter): (&String, _)| format!("{}:{counter}", self.name(actor));
+        counters.iter().map(describe).join(separator)
     }
 
     fn record(&self, record: &RecordState) -> String {

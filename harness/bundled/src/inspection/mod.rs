@@ -28,12 +28,9 @@ impl Inspector for Bundled {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<KeyReport>> {
         Box::pin(async move {
-            let mut requests = Vec::new();
-            for node in nodes {
-                requests.push(async move {
-                    NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
-                });
-            }
+            let requests = nodes.iter().map(|node| async move {
+                NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
+            });
             key_report::build(key, &join_all(requests).await)
         })
     }

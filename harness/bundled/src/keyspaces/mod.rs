@@ -39,10 +39,8 @@ impl Keyspaces for Bundled {
             (it.node.clone(), configuration::Site { datacentre, rack })
         };
         let sites = members.iter().map(site).collect();
-        let seeds = members
-            .iter()
-            .filter_map(|it| Some((it.node.clone(), it.token_seed.clone()?)))
-            .collect();
+        let seed = |it: &store::Member| Some((it.node.clone(), it.token_seed.clone()?));
+        let seeds = members.iter().filter_map(seed).collect();
         let weights = members.into_iter().map(|member| (member.node, member.weight)).collect();
         Ok(Configuration { keyspaces, weights, sites, seeds })
     }
@@ -75,9 +73,8 @@ impl Keyspaces for Bundled {
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey> {
         Box::pin(async {
             let nodes = nodes.into_iter().map(Into::into).collect();
-            survey::collect(&nodes, &ConnectOptions::default())
-                .await
-                .map_or_default(|(_, survey)| survey)
+            let result = survey::collect(&nodes, &ConnectOptions::default()).await;
+            result.map_or_default(|(_, survey)| survey)
         })
     }
 }
@@ -96,11 +93,8 @@ fn ring(Configuration { weights, sites, seeds, .. }: &Configuration) -> Ring {
         (id(node), Site { datacentre: it.datacentre.clone(), rack: it.rack.clone() })
     });
     let seeds = seeds.iter().map(|(node, seed)| (id(node), seed.clone())).collect();
-    Ring::with_seeds(
-        weights.iter().map(|(node, weight)| (id(node), *weight)),
-        sites.collect(),
-        &seeds,
-    )
+    let weights = weights.iter().map(|(node, weight)| (id(node), *weight));
+    Ring::with_seeds(weights, sites.collect(), &seeds)
 }
 
 /// Returns the replica sets of `node`, named as in its Merkle roots: `accounts/n1,n2,n3`.

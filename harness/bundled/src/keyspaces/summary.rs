@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools as _;
 use plan::{Plan, configuration};
 use store::Level;
 use store::config::overlap;
@@ -15,16 +16,14 @@ pub(super) fn of_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
             let keyspace = configuration.keyspaces.get(name)?;
             Some(describe_keyspace(keyspace, &configuration.replicas(keyspace.n)))
         });
-        let mut history: Vec<String> = settings.collect();
-        history.dedup();
-        history.join(", then ")
+        settings.dedup().join(", then ")
     };
     plan.suite.cluster.keyspaces.keys().map(|name| (name.clone(), describe(name))).collect()
 }
 
 /// Returns the replication settings of a keyspace in one line, without those that are the default.
-/// `replicas_by_centre` are the numbers of its replicas in each data centre.
-fn describe_keyspace(keyspace: &store::Keyspace, replicas_by_centre: &[usize]) -> String {
+/// `replicas` are the numbers of its replicas in each data centre.
+fn describe_keyspace(keyspace: &store::Keyspace, replicas: &[usize]) -> String {
     let store::Keyspace { policy, n, r, w, quorum, .. } = keyspace;
     let store::Keyspace { causality, vector_limit, max_siblings, .. } = keyspace;
     let quorum = if quorum.is_default() { None } else { Some(quorum.to_string()) };
@@ -38,19 +37,19 @@ fn describe_keyspace(keyspace: &store::Keyspace, replicas_by_centre: &[usize]) -
     ];
     let options =
         options.into_iter().filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
-    let places = match replicas_by_centre.len() {
+    let places = match replicas.len() {
         0 | 1 => String::new(),
         count => format!(" in each of {count} data centres"),
     };
-    let warning = overlap_warning(*r, *w, replicas_by_centre);
+    let warning = overlap_warning(*r, *w, replicas);
     format!("{policy} N={n}{places} R={r} W={w}{}{warning}", options.collect::<String>())
 }
 
 /// Returns which acknowledged writes a read may miss, because quorums need not overlap. Then only
 /// convergence is guaranteed.
-fn overlap_warning(r: Level, w: Level, replicas_by_centre: &[usize]) -> &'static str {
-    let is_single_centre = replicas_by_centre.len() < 2;
-    match overlap((r, replicas_by_centre), (w, replicas_by_centre)) {
+fn overlap_warning(r: Level, w: Level, replicas: &[usize]) -> &'static str {
+    let is_single_centre = replicas.len() < 2;
+    match overlap((r, replicas), (w, replicas)) {
         true if is_single_centre || !(r.is_local() && w.is_local()) => "",
         true => ", and a read may miss what was written in another data centre",
         false if is_single_centre => ", and R + W ≤ N: a read may miss acknowledged writes",
@@ -77,12 +76,10 @@ mod tests {
 
     #[test]
     fn a_keyspace_says_which_writes_its_reads_may_miss() {
-        let missed = |levels: &str, replicas_by_centre: &[usize]| {
+        let missed = |levels: &str, replicas: &[usize]| {
             let settings = format!("{{policy: register, n: 2, {levels}}}");
-            let line = describe_keyspace(
-                &serde_yaml::from_str(&settings).expect("valid"),
-                replicas_by_centre,
-            );
+            let line =
+                describe_keyspace(&serde_yaml::from_str(&settings).expect("valid"), replicas);
             line.split_once(", and ").map_or_default(|(_, missed)| missed.to_owned())
         };
         let three = &[2, 2, 2];

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use plan::scale::{LoadSurvey, Meter, Scaler, ScalingAction};
 use plan::targets::membership::{Change, ChangeError};
 use store::client::ConnectOptions;
@@ -52,7 +52,7 @@ impl ScaleController {
         print: fn(&str) -> Result<()>,
         is_dry_run: bool,
     ) -> Result<ScaleController> {
-        let definition = policy.definition().map_err(|error| anyhow::anyhow!(error.message))?;
+        let definition = policy.definition().map_err(|error| anyhow!(error.message))?;
         let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
         Ok(ScaleController {
             seed_addresses: cluster.into_iter().collect(),
@@ -143,9 +143,7 @@ impl ScaleController {
         else {
             return Ok(());
         };
-        let joining =
-            starter::start(&self.definition, &self.directory, (node, number, client), map);
-        match joining {
+        match starter::start(&self.definition, &self.directory, (node, number, client), map) {
             Ok(joining) => {
                 self.joining = Some(joining);
                 self.log.record_event(node, &format!("was started, and joins at {client}"))
@@ -158,15 +156,11 @@ impl ScaleController {
     async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
         let is_member = |node: &&String| map.has_member(node);
         let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
+        let leave = Change::Leave { node: node.clone() };
         let (mut refusal, mut indeterminate) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {
-            match membership::request(
-                self.options.endpoint(member.client_address()),
-                &Change::Leave { node: node.clone() },
-                CHANGE_TIMEOUT,
-            )
-            .await
-            {
+            let endpoint = self.options.endpoint(member.client_address());
+            match membership::request(endpoint, &leave, CHANGE_TIMEOUT).await {
                 Ok(()) => return self.log.record_event(&node, "leaves"),
                 Err(ChangeError::Refused(why)) => refusal = why,
                 Err(ChangeError::Indeterminate(why)) => indeterminate = Some(why),

@@ -5,14 +5,16 @@
 //! {"time":"2026-01-05T10:00:00Z","node":"n4","event":"started"}
 //! ```
 
-use std::fs::{File, OpenOptions};
-use std::io::Write as _;
+use std::fs::File;
+use std::io::{Read as _, Write as _};
 use std::path::Path;
 
 use anyhow::{Context, Result};
 use jiff::{Timestamp, Unit};
 use plan::scale::{Decision, Observation};
 use serde_json::{Value, json};
+
+use super::starter::open_for_append;
 
 /// Writes to the terminal and the log file.
 pub(super) struct DecisionLog {
@@ -25,15 +27,13 @@ pub(super) struct DecisionLog {
 /// Whether the file at `path` begins like a log of decisions.
 pub fn is_log(path: &Path) -> bool {
     let mut first = [0];
-    File::open(path).and_then(|mut file| std::io::Read::read_exact(&mut file, &mut first)).is_ok()
-        && first == *b"{"
+    File::open(path).and_then(|mut file| file.read_exact(&mut first)).is_ok() && first == *b"{"
 }
 
 impl DecisionLog {
     /// Opens the log file, and creates it with its directory if it does not exist.
     pub(super) fn open(path: &Path, print: fn(&str) -> Result<()>) -> Result<DecisionLog> {
-        let created = path.parent().map_or(Ok(()), std::fs::create_dir_all);
-        let log = created.and_then(|()| OpenOptions::new().create(true).append(true).open(path));
+        let log = open_for_append(path);
         let log = log.with_context(|| format!("failed to open {}", path.display()))?;
         Ok(DecisionLog { log, print, last_printed: String::new() })
     }
@@ -58,10 +58,8 @@ impl DecisionLog {
 
     /// Reports what became of a node.
     pub(super) fn record_event(&mut self, node: &str, event: &str) -> Result<()> {
-        self.write(
-            Some(&format!("        {node} {event}")),
-            json!({ "node": node, "event": event }),
-        )
+        let text = format!("        {node} {event}");
+        self.write(Some(&text), json!({ "node": node, "event": event }))
     }
 
     fn write(&mut self, text: Option<&String>, mut line: Value) -> Result<()> {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plan::scale::Policy;
-use plan::suite::{SuiteError, ValidationError, steps};
+use plan::suite::{Places, SuiteError, ValidationError, steps};
 use plan::targets::Description;
 use serde::Deserialize;
 use targets::yaml::{Addresses, Definition, TemplateNode, TemplateVariables};
@@ -47,8 +47,7 @@ impl PolicyFile {
     fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {
         let file: PolicyFile =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
-        let checked = file.validate();
-        checked.map_err(|error| SuiteError::meaning(name, text, error))?;
+        file.validate().map_err(|error| SuiteError::meaning(name, text, error))?;
         Ok(file)
     }
 
@@ -61,9 +60,7 @@ impl PolicyFile {
             return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
         }
         let definition = self.definition()?;
-        self.nodes
-            .iter()
-            .try_for_each(|(node, &client)| validate_node_config(&definition, node, client))
+        self.nodes.iter().try_for_each(|(node, &client)| validate_node(&definition, node, client))
     }
 
     /// Returns how nodes are started.
@@ -75,7 +72,7 @@ impl PolicyFile {
 
 /// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
 /// its own, and serve clients without their data.
-fn validate_node_config(
+fn validate_node(
     definition: &Definition,
     node: &str,
     client: SocketAddr,
@@ -92,11 +89,8 @@ fn validate_node_config(
     let launch = definition.render_launch(variables, None)?;
     let Some(text) = launch.files.get(CONFIG_FILE) else {
         if launch.command.iter().any(|word| word.ends_with(CONFIG_FILE)) {
-            return Err(ValidationError::at(
-                steps!["target"],
-                "has no configuration for the nodes",
-            )
-            .help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
+            let error = ValidationError::at(steps!["target"], "has no configuration for the nodes");
+            return Err(error.help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
         }
         return Ok(());
     };
@@ -130,16 +124,16 @@ pub(super) fn variables(
     members: Vec<TemplateNode>,
 ) -> TemplateVariables {
     let home = directory.join(node);
-    let data = home.join("data");
+
     TemplateVariables {
         support_nodes: Vec::new(),
-        datacentres: plan::suite::Places::new(),
+        datacentres: Places::new(),
         node: node.to_owned(),
         number,
         ip: client.ip(),
         port: client.port(),
+        data: home.join("data"),
         home,
-        data,
         members,
         spares: Vec::new(),
     }

@@ -1,11 +1,13 @@
 //! Asks the members of a cluster for their load, on which its scaling depends. Works with any cluster of the bundled
 //! store, whoever started it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use cluster::tasks::join_all;
+use itertools::Itertools as _;
 use plan::scale::{LoadReport, LoadSurvey};
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
@@ -23,35 +25,23 @@ pub(crate) async fn collect(
     addresses: &BTreeSet<Address>,
     options: &ConnectOptions,
 ) -> Result<(ClusterMap, LoadSurvey)> {
-    let asked = addresses.iter().map(async |address| {
-        control::map(options.endpoint(address.clone()), REQUEST_TIMEOUT)
-            .await
-            .with_context(|| format!("{address} does not answer"))
+    let requests = addresses.iter().map(async |address| {
+        let map = control::map(options.endpoint(address.clone()), REQUEST_TIMEOUT).await;
+        map.with_context(|| format!("{address} does not answer"))
     });
-    let (mut latest, mut silence) = (None::<ClusterMap>, None);
-    for told in join_all(asked).await {
-        match told {
-            Ok(map) if latest.as_ref().is_none_or(|latest| latest.epoch < map.epoch) => {
-                latest = Some(map);
-            }
-            Ok(_) => {}
-            Err(why) => silence = silence.or(Some(why)),
-        }
-    }
-    let Some(map) = latest else {
-        return Err(silence.unwrap_or_else(|| anyhow!("there are no addresses to ask")));
+    let (maps, errors): (Vec<_>, Vec<_>) = join_all(requests).await.into_iter().partition_result();
+    let Some(map) = maps.into_iter().min_by_key(|map| Reverse(map.epoch)) else {
+        let error = errors.into_iter().next();
+        return Err(error.unwrap_or_else(|| anyhow!("there are no addresses to ask")));
     };
     let reports = map.members.iter().map(async |member| {
-        let info = control::info(options.endpoint(member.client_address()), REQUEST_TIMEOUT)
-            .await
-            .map_err(|why| format!("{why:#}"));
-        (member.node.clone(), info.and_then(|info| LoadReport::parse(&info)))
+        let info = control::info(options.endpoint(member.client_address()), REQUEST_TIMEOUT).await;
+        let report = info.map_err(|why| format!("{why:#}")).and_then(|it| LoadReport::parse(&it));
+        (member.node.clone(), report)
     });
-    let survey = LoadSurvey {
-        members: join_all(reports).await.into_iter().collect(),
-        change: pending_change(&map),
-    };
-    Ok((map, survey))
+    let members = join_all(reports).await.into_iter().collect();
+    let change = pending_change(&map);
+    Ok((map, LoadSurvey { members, change }))
 }
 
 /// Describes the change that a cluster with this map has to complete, if any.

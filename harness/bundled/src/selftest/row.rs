@@ -70,12 +70,8 @@ mod tests {
 
     #[test]
     fn a_missed_bug_and_an_invalid_control_run_are_failures_of_the_harness() {
-        let found = DetectionCost {
-            runs: 1,
-            took: Duration::ZERO,
-            operations: 1,
-            counterexample_length: 1,
-        };
+        let found =
+            DetectionCost { runs: 1, took: Duration::ZERO, operations: 1, counterexample_ops: 1 };
         let row = |reports: &[TrialReport]| {
             let mut row = SelftestRow::new(Bug::ALL[0]);
             for report in reports {

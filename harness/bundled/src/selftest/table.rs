@@ -27,9 +27,8 @@ fn cells(row: &SelftestRow) -> [String; 8] {
     let searches = row.found.len() + row.missed;
     let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     let seconds = |per_mille| {
-        or_none(
-            row.quantile(|it| it.took, per_mille).map(|took| format!("{:.1}", took.as_secs_f64())),
-        )
+        let took = row.quantile(|it| it.took, per_mille);
+        or_none(took.map(|took| format!("{:.1}", took.as_secs_f64())))
     };
     [
         row.bug.to_string(),
@@ -37,7 +36,7 @@ fn cells(row: &SelftestRow) -> [String; 8] {
         seconds(500),
         seconds(950),
         or_none(row.quantile(|it| it.operations, 500).map(|it| it.to_string())),
-        or_none(row.quantile(|it| it.counterexample_length, 500).map(|it| it.to_string())),
+        or_none(row.quantile(|it| it.counterexample_ops, 500).map(|it| it.to_string())),
         expected_checker(row.bug),
         controls(row),
     ]
@@ -70,7 +69,7 @@ mod tests {
                 runs: 1,
                 took,
                 operations: 100 * seconds,
-                counterexample_length: 3,
+                counterexample_ops: 3,
             }));
         }
         row.add(&TrialReport::Missed { runs: 9 });

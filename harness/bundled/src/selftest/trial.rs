@@ -41,7 +41,7 @@ pub(super) struct DetectionCost {
     pub(super) took: Duration,
     pub(super) operations: u64,
     /// Number of operations in the smallest counterexample.
-    pub(super) counterexample_length: usize,
+    pub(super) counterexample_ops: usize,
 }
 
 impl TrialReport {
@@ -93,13 +93,12 @@ impl SearchProgress for TrialProgress {
         self.took += outcome.took;
         self.operations += outcome.operations;
         let (runs, took, operations) = (runs + 1, self.took, self.operations);
-        let expected_checker = expected_checker(self.trial.bug);
-        let sizes =
-            outcome.anomalies_of(&expected_checker).iter().map(|anomaly| anomaly.witness.len());
+        let checker = expected_checker(self.trial.bug);
+        let sizes = outcome.anomalies_of(&checker).iter().map(|anomaly| anomaly.witness.len());
         self.report = match sizes.min() {
             _ if self.trial.is_control => TrialReport::Control(outcome.verdict),
-            Some(counterexample_length) => {
-                TrialReport::Found(DetectionCost { runs, took, operations, counterexample_length })
+            Some(counterexample_ops) => {
+                TrialReport::Found(DetectionCost { runs, took, operations, counterexample_ops })
             }
             None => TrialReport::Missed { runs },
         };

@@ -13,14 +13,14 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use batch::executor::{Executor, LOG_INTERVAL};
 use batch::{RunOutcome, read};
-use checker::{FaultWindow, Verdict};
+use checker::{FaultWindow, Undecided, Verdict};
 use faults::crash_point::{CrashPoint, CrashPointAct};
-use itertools::Itertools as _;
 use plan::Plan;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Summary};
 use run::progress::status_line;
 use sandbox::disk::recording::Model;
+use serde_json::Value;
 
 /// How many runs a point gets while their verdict is unknown.
 const ATTEMPTS: usize = 3;
@@ -109,8 +109,7 @@ impl Enumeration {
         point: Option<(u64, &str)>,
     ) -> Result<CrashTrial> {
         let mut trial = self.try_state(plan, number, point, 0)?;
-        let count =
-            trial.fault.evidence.get(CrashPointAct::STATES).and_then(serde_json::Value::as_u64);
+        let count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
         while trial.outcome.conclusion() == Verdict::Valid && Some(trial.states as u64) < count {
             let mut next = self.try_state(plan, number, point, trial.states)?;
             next.known = merge_known(trial.known.iter().chain(&next.known));
@@ -132,21 +131,17 @@ impl Enumeration {
             (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
             act.select_state(self.model, state);
         });
-        let directory = self.home.join(format!("{}-{number}", plan.seed));
+        let mut directory = self.home.join(format!("{}-{number}", plan.seed));
         // An earlier state of this point may have left a known failure.
-        let directory = if directory.exists() {
-            directory.with_extension(state.to_string())
-        } else {
-            directory
-        };
+        if directory.exists() {
+            directory.set_extension(state.to_string());
+        }
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
             // A server that fails only sometimes would pass in the end.
-            let has_symptom = outcome
-                .unlisted()
-                .iter()
-                .flat_map(|it| &it.undecided)
-                .any(checker::Undecided::may_be_a_bug);
+            let unlisted = outcome.unlisted();
+            let has_symptom =
+                unlisted.iter().flat_map(|it| &it.undecided).any(Undecided::may_be_a_bug);
             if outcome.conclusion() == Verdict::Unknown && !has_symptom {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =
@@ -218,15 +213,10 @@ impl EnumerationTally {
         for (shape, &seen) in &self.seen {
             let mut counts = [0, 0, 0, 0, seen];
             for trial in self.trials.iter().filter(|it| it.shape == *shape) {
+                let is_known =
+                    trial.known.as_ref().is_some_and(|it| it.occurred().next().is_some());
                 let column = match trial.outcome.conclusion() {
-                    Verdict::Valid
-                        if trial
-                            .known
-                            .as_ref()
-                            .is_some_and(|it| it.occurred().next().is_some()) =>
-                    {
-                        1
-                    }
+                    Verdict::Valid if is_known => 1,
                     Verdict::Valid => 0,
                     Verdict::Invalid => 1,
                     Verdict::Unknown if trial.fault.took_effect => 2,
@@ -235,9 +225,8 @@ impl EnumerationTally {
                 counts[column] += 1;
                 counts[4] -= 1;
             }
-            rows.push(
-                [shape.clone()].into_iter().chain(counts.map(|it| it.to_string())).collect_vec(),
-            );
+            let counts = counts.map(|it| it.to_string());
+            rows.push([shape.clone()].into_iter().chain(counts).collect());
         }
         results::align_columns("", &rows, 1..header.len())
     }

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use checker::notes::{Limits, RunNote as _};
 use checker::{Gap, History, Reason};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
+use faults::crash_point::CrashPoint;
 use plan::fault::FaultSpec;
 use plan::targets::templates::Templates;
 use run::clients::workers::Workers;
@@ -22,18 +23,15 @@ use super::server::{Server, write_events};
 
 impl Server {
     pub(super) fn mounted_disk(&mut self) -> Result<&MountedDisk> {
-        self.cluster
-            .local_instance(&self.session.node)?
-            .data
-            .mounted()
-            .context("the disk is not recorded")
+        let instance = self.cluster.local_instance(&self.session.node)?;
+        instance.data.mounted().context("the disk is not recorded")
     }
 
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let (has_fault, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
-        let mut recorded = Recorded {
+        let mut summary = Recorded {
             first: self.mounted_disk()?.mark()?,
             can_crash_recovery: true,
             is_repeatable: true,
@@ -48,30 +46,30 @@ impl Server {
         self.cluster.ready().await?;
         if self.plan.suite.cluster.settles() {
             self.mounted_disk()?.settle()?;
-            recorded.first = self.mounted_disk()?.mark()?;
+            summary.first = self.mounted_disk()?.mark()?;
         }
         self.set_up_workloads().await?;
         let setup = self.session.events.len();
-        recorded.ready = self.mounted_disk()?.mark()?;
-        self.run_workload(&recorder, &mut recorded).await?;
+        summary.ready = self.mounted_disk()?.mark()?;
+        self.run_workload(&recorder, &mut summary).await?;
         // A server may exit when an fsync fails.
         if !has_fault {
             self.record_crash()?;
         }
         self.cluster.disk(&self.session.node)?.survey_files()?;
         self.kill().await?;
-        (recorded.restart, self.position) =
+        (summary.restart, self.position) =
             (self.mounted_disk()?.mark()?, self.session.events.len());
-        recorded.after_restart = self.verify(Steps::All).await?;
+        summary.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
-        recorded.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
-        self.require_update(setup, &mut recorded)?;
-        self.require_data_on_disk(&mut recorded)?;
+        summary.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
+        self.require_update(setup, &mut summary)?;
+        self.require_data_on_disk(&mut summary)?;
         self.session.disconnect();
         self.cluster.node(&self.session.node)?.terminate().await?;
-        recorded.last = recorded.finish(self.mounted_disk()?)?;
+        summary.last = summary.finish(self.mounted_disk()?)?;
         write_events(&acknowledged, &self.session.events)?;
-        Ok(recorded)
+        Ok(summary)
     }
 
     /// Starts the recording, whose positions count the events of the session and of the returned recorder.
@@ -90,16 +88,10 @@ impl Server {
     }
 
     /// Runs the clients for the warm-up, and then for the window or during the fault's command.
-    async fn run_workload(&mut self, recorder: &Recorder, recorded: &mut Recorded) -> Result<()> {
+    async fn run_workload(&mut self, recorder: &Recorder, summary: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
-        let Some(spec) = plan
-            .suite
-            .faults
-            .first()
-            .and_then(FaultSpec::options::<faults::crash_point::CrashPoint>)
-        else {
-            anyhow::bail!("the plan has no `crash-point`")
-        };
+        let spec = plan.suite.faults.first().and_then(FaultSpec::options::<CrashPoint>);
+        let spec = spec.context("the plan has no `crash-point`")?;
         let workers = Workers::start_closed_loop(&plan, &self.session.clients, recorder).await;
         let start = Instant::now();
         while recorder.tally().ok == 0
@@ -114,14 +106,14 @@ impl Server {
         } else {
             let node = Arc::clone(&self.cluster.node(&self.session.node)?.probe.node);
             let command = Templates::of(&node).command("run", &spec.run)?;
-            recorded.first = self.mounted_disk()?.mark()?;
-            recorded.ready = recorded.first;
+            summary.first = self.mounted_disk()?.mark()?;
+            summary.ready = summary.first;
             let result = node.machine.run(&command, spec.lasting).await;
-            recorded.unknown = result.err().map(|it| {
+            summary.unknown = result.err().map(|it| {
                 Reason::CommandUnfinished
                     .because(format!("the command failed, or outlasted --window: {it:#}"))
             });
-            recorded.gaps.push(Gap::scope(
+            summary.gaps.push(Gap::scope(
                 "file operations long after the command's exit, such as background work",
             ));
         }
@@ -132,38 +124,34 @@ impl Server {
     }
 
     /// Makes the test unknown unless the workload had an update acknowledged after the `setup` events.
-    fn require_update(&self, setup: usize, recorded: &mut Recorded) -> Result<()> {
+    fn require_update(&self, setup: usize, summary: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
         let loads = self.session.loads.iter();
         let acknowledgements =
             loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
         let first = acknowledgements.min().unwrap_or(events.len());
-        recorded.first_acknowledgement = first as u64 + 1;
+        summary.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
             let error =
                 events.iter().rev().find_map(|it| it.error.as_deref()).unwrap_or("none was sent");
-            recorded.unknown =
-                Some(Reason::NothingToLose.because(format!(
-                    "no update succeeded, so there was nothing to lose ({error})"
-                )));
+            let why = format!("no update succeeded, so there was nothing to lose ({error})");
+            summary.unknown = Some(Reason::NothingToLose.because(why));
         }
         Ok(())
     }
 
     /// Makes the test unknown if the server keeps data outside the recorded disk.
-    fn require_data_on_disk(&mut self, recorded: &mut Recorded) -> Result<()> {
+    fn require_data_on_disk(&mut self, summary: &mut Recorded) -> Result<()> {
         let location = self.cluster.disk(&self.session.node)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
-            recorded.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(
+            summary.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(
                 "the server keeps data in {file}, which is not recorded; move it to {{{{data}}}}, or list it in the target's `files` if it holds none"
             )));
         }
-        recorded.gaps.extend(
-            location
-                .written_elsewhere
-                .map(|it| Gap::scope(format!("files outside {{{{data}}}}, such as {it}"))),
-        );
+        if let Some(file) = location.written_elsewhere {
+            summary.gaps.push(Gap::scope(format!("files outside {{{{data}}}}, such as {file}")));
+        }
         Ok(())
     }
 }

@@ -16,6 +16,7 @@ use plan::suite::Suite;
 use results::{RunDirectory, RunInfo};
 use run::clients::Clients;
 use run::judge::read_history;
+use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::home::LOG;
 use tokio::runtime::Runtime;
@@ -71,10 +72,8 @@ pub fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
     let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
     let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
-    let session = ClientSession::new(
-        Arc::clone(&plan),
-        Clients::new(&plan, cluster.addresses(), cluster.driver()),
-    );
+    let clients = Clients::new(&plan, cluster.addresses(), cluster.driver());
+    let session = ClientSession::new(Arc::clone(&plan), clients);
     let server =
         Server { plan, cluster, session, directory, timeout, findings, position, recorded };
     Ok(Box::new(ServerSubject { server, runtime }))
@@ -93,7 +92,7 @@ impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
         // A recording beyond its limit fails the server's writes, and is then the cause of any other error.
-        self.server.mounted_disk().map_or(Ok(0), sandbox::disk::MountedDisk::mark)?;
+        self.server.mounted_disk().map_or(Ok(0), MountedDisk::mark)?;
         recorded
     }
 

@@ -20,7 +20,7 @@ use workloads::{
 };
 
 /// Processes from here on send operations that no generator has made.
-const FIRST_UNGENERATED_PROCESS: u32 = 1 << 30;
+const FIRST_EXTRA_PROCESS: u32 = 1 << 30;
 /// Marks a completion that generators observe, but that checkers get as an unknown outcome.
 const EXEMPT_ERROR: &str = "not checked, because a restart may read what a kill has left unsynced";
 
@@ -91,11 +91,8 @@ impl ClientSession {
         }
         (self.events, self.last_event) = (events.to_vec(), Instant::now());
         for event in in_flight {
-            self.add(Event {
-                kind: Kind::Info,
-                error: Some("the node crashed".to_owned()),
-                ..event.clone()
-            });
+            let error = Some("the node crashed".to_owned());
+            self.add(Event { kind: Kind::Info, error, ..event.clone() });
         }
         self.leave_final_reads();
         self.notes.clear();
@@ -134,7 +131,7 @@ impl ClientSession {
     /// Returns the worker whose generator has made the operation of `event`.
     fn worker_of(&self, event: &Event) -> Option<usize> {
         match event.process {
-            Process::Client(process @ ..FIRST_UNGENERATED_PROCESS) => {
+            Process::Client(process @ ..FIRST_EXTRA_PROCESS) => {
                 Some(process as usize % self.plan.clients.len())
             }
             _ => None,
@@ -189,7 +186,7 @@ impl ClientSession {
         worker: Option<usize>,
     ) -> Result<Completion> {
         let count = self.events.len() + 1;
-        let process = worker.map_or(FIRST_UNGENERATED_PROCESS as usize + count, |it| {
+        let process = worker.map_or(FIRST_EXTRA_PROCESS as usize + count, |it| {
             count * self.plan.clients.len() + it
         });
         let mut event = invoked(process as u32, &self.node, invocation);
@@ -232,11 +229,8 @@ impl ClientSession {
                 if it.error.as_deref() != Some(EXEMPT_ERROR) {
                     return it.clone();
                 }
-                Event {
-                    kind: Kind::Info,
-                    value: self.events[index.saturating_sub(1)].value.clone(),
-                    ..it.clone()
-                }
+                let value = self.events[index.saturating_sub(1)].value.clone();
+                Event { kind: Kind::Info, value, ..it.clone() }
             }));
         }
         Ok(History::from_events(events)?)

@@ -7,8 +7,6 @@ use itertools::Itertools as _;
 use results::printable::one_line;
 
 pub(super) const SUMMARY_CHARS: usize = 600;
-/// Separates the results in a summary.
-pub(super) const SEPARATOR: &str = Symptom::SEPARATOR;
 
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
 pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
@@ -16,13 +14,14 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
         violations(findings).filter(|it| !is_server_finding(it)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::kinds(&invalid);
+    let summary = if kinds.is_empty() {
+        first.summary.clone()
+    } else {
+        kinds.iter().join(Symptom::SEPARATOR)
+    };
     Some(Symptom {
         kind: SymptomKind::Violation,
-        summary: if kinds.is_empty() {
-            first.summary.clone()
-        } else {
-            kinds.iter().join(SEPARATOR)
-        },
+        summary,
         detail: first.anomalies.first().map_or_default(|it| it.because.clone()),
         is_wrong_data: true,
     })
@@ -44,12 +43,8 @@ pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<
 pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
     let finding = findings.iter().find(|it| it.verdict() == Verdict::Unknown)?;
     let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
-    Some(Symptom {
-        kind: SymptomKind::Undecided(finding.undecided.first()?.reason),
-        summary,
-        detail: String::new(),
-        is_wrong_data: false,
-    })
+    let kind = SymptomKind::Undecided(finding.undecided.first()?.reason);
+    Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
 }
 
 pub(super) fn describe_crash(crash: &Crash) -> String {

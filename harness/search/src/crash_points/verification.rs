@@ -18,13 +18,16 @@ use run::supervisor::assertions;
 use workloads::{Completion, Invocation, OperationKind};
 
 use super::server::{Server, write_events};
-use super::symptom::{self, SEPARATOR, SUMMARY_CHARS};
+use super::symptom::{self, SUMMARY_CHARS};
 
 /// How many updates of each workload must succeed after a recovery.
 const UPDATES_PER_WORKLOAD: usize = 2;
 /// A generator that makes no update in this many operations has none.
 const DRAWS_MAX: usize = 1_000;
 const LOG_LINES: usize = 20;
+
+/// Separates the results in a summary.
+const SEPARATOR: &str = Symptom::SEPARATOR;
 
 /// Ends a check early. Any other error is one of the harness.
 #[derive(Debug, thiserror::Error)]
@@ -45,16 +48,10 @@ impl Server {
     /// Carries out `steps` on a stopped server, which may be running afterwards.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.note(&CrashState { corrupted: matches!(steps, Steps::ReadCorrupted) });
-        let longest_timeout = self
-            .plan
-            .suite
-            .workloads
-            .iter()
-            .fold(self.plan.suite.connect_timeout(), |longest_timeout, it| {
-                longest_timeout.max(it.timeout)
-            });
-        self.session.timeout =
-            self.timeout.unwrap_or(longest_timeout.max(self.plan.suite.recovery_timeout() / 4));
+        let suite = &self.plan.suite;
+        let timeouts = suite.workloads.iter().map(|it| it.timeout);
+        let longest = timeouts.fold(suite.connect_timeout(), Duration::max);
+        self.session.timeout = self.timeout.unwrap_or(longest.max(suite.recovery_timeout() / 4));
         let (result, prefix) = match (self.verify_first_start(steps).await, steps) {
             (Ok(()), Steps::All) => {
                 (self.verify_second_start().await, "after a further write and a restart, ")
@@ -236,10 +233,8 @@ impl Server {
         if start.elapsed() > self.recovery_timeout() {
             bail!(stop);
         }
-        tokio::time::sleep(
-            (start.elapsed() / 2).clamp(Duration::from_millis(10), Duration::from_secs(1)),
-        )
-        .await;
+        let pause = (start.elapsed() / 2).clamp(Duration::from_millis(10), Duration::from_secs(1));
+        tokio::time::sleep(pause).await;
         Ok(())
     }
 
@@ -253,11 +248,8 @@ impl Server {
             match self.session.send(load, invocation, None).await? {
                 Completion::Ok(value, _) => return Ok(value),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    let why = format!(
-                        "every `{}` of {} failed: {error}",
-                        invocation.f.name(),
-                        invocation.key
-                    );
+                    let Invocation { f, key, .. } = invocation;
+                    let why = format!("every `{}` of {key} failed: {error}", f.name());
                     self.wait_before_retry(start, CheckStopped::TimedOut(why)).await?;
                 }
             }
@@ -278,11 +270,8 @@ impl Server {
                 Completion::Ok(..) if updates + 1 == UPDATES_PER_WORKLOAD => break,
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {
-                    self.wait_before_retry(
-                        start,
-                        CheckStopped::TimedOut(format!("every update failed: {error}")),
-                    )
-                    .await?;
+                    let why = format!("every update failed: {error}");
+                    self.wait_before_retry(start, CheckStopped::TimedOut(why)).await?;
                 }
             }
         }

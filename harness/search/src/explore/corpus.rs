@@ -11,7 +11,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, IteratorRandom};
 use serde::{Deserialize, Serialize};
 
-use crate::explore::space::Recipe;
+use super::space::Recipe;
 
 /// The share of runs that are drawn anew, because bugs also lie where there is no mark.
 const FRESH_RATIO: f64 = 0.5;

@@ -5,18 +5,19 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use batch::{RunOutcome, read};
 use checker::Verdict;
 use plan::Plan;
+use plan::suite::store_options::TARGET as DEFAULT_TARGET;
 use plan::targets::Capability;
 use results::batch::Scope;
 use results::explore::{Bug, BugSymptom, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::space::Choices;
 use super::{ExplorationState, Explorer, shapes};
-use crate::explore::space::Choices;
 
 /// The prefix of the directory of a run that did not complete.
 pub(super) const ERROR_PREFIX: &str = "error-";
@@ -50,13 +51,8 @@ impl ExploredRun {
         }
         let unexpected = unlisted.iter().filter(|it| !Undecided::is_expected(&it.checker));
         if let Some(gap) = unexpected.flat_map(|it| &it.undecided).find(|it| it.may_be_a_bug()) {
-            return self.count_undecided(
-                gap.reason.name(),
-                gap.to_string(),
-                Some(gap),
-                explorer,
-                state,
-            );
+            let (name, why) = (gap.reason.name(), gap.to_string());
+            return self.count_undecided(name, why, Some(gap), explorer, state);
         }
         if let Some(it) = reason {
             let why = format!("{}: {}", it.checker, it.summary_with_reasons());
@@ -67,11 +63,7 @@ impl ExploredRun {
             (Verdict::Valid, _) => state.results.known_runs += 1,
             // The time limit ends the last runs, so it is no error.
             _ if explorer.executor.stopped().is_some() => {}
-            _ => self.count_error(
-                &anyhow::anyhow!("it ended after a known failure"),
-                explorer,
-                state,
-            )?,
+            _ => self.count_error(&anyhow!("it ended after a known failure"), explorer, state)?,
         }
         Ok(())
     }
@@ -93,13 +85,8 @@ impl ExploredRun {
         let words = cause.split(|it: char| !it.is_alphanumeric() && it != '_');
         let stable_words: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
         let name = format!("{ERROR_PREFIX}{:08x}", xxh3_64(stable_words.as_bytes()) >> 32);
-        self.count_undecided(
-            &name,
-            format!("the run did not complete: {cause}"),
-            None,
-            explorer,
-            state,
-        )
+        let why = format!("the run did not complete: {cause}");
+        self.count_undecided(&name, why, None, explorer, state)
     }
 
     fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
@@ -139,13 +126,9 @@ impl ExploredRun {
         let run = keep_run(&outcome.directory, &explorer.home.join(&bug.directory))?;
         let repeat = explorer.replay_command(&run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
-        results::render_with_known(
-            &run,
-            &info,
-            &results::load_history(&run.history())?,
-            &outcome.findings,
-            &self.plan.suite.known_failures,
-        )?;
+        let history = results::load_history(&run.history())?;
+        let known_failures = &self.plan.suite.known_failures;
+        results::render_with_known(&run, &info, &history, &outcome.findings, known_failures)?;
         state.results.bugs.push(Bug {
             setting: self.plan.headline(),
             found_after_ms: state.results.duration_ms,
@@ -173,12 +156,8 @@ impl ExploredRun {
             return Ok(());
         }
         keep_run(&self.scratch, &explorer.home.join(&directory))?;
-        state.results.undecided.push(Undecided {
-            why,
-            runs: 1,
-            directory,
-            symptom: symptom.cloned(),
-        });
+        let symptom = symptom.cloned();
+        state.results.undecided.push(Undecided { why, runs: 1, directory, symptom });
         Ok(())
     }
 }
@@ -186,7 +165,7 @@ impl ExploredRun {
 /// Returns the name of the servers in fingerprints, which omit the default target.
 pub(crate) fn target_of(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
-    if name == plan::suite::store_options::TARGET { String::new() } else { name }
+    if name == DEFAULT_TARGET { String::new() } else { name }
 }
 
 /// Moves a run out of the scratch directory.

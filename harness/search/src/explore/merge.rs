@@ -89,11 +89,8 @@ impl ExplorationShards {
             let mut state = group.unite(home)?;
             explorer.update_commands(&mut state);
             state.save(home)?;
-            Ok(MergedExploration {
-                home: home.clone(),
-                cases: state.results.cases(home),
-                calls: state.calls,
-            })
+            let cases = state.results.cases(home);
+            Ok(MergedExploration { home: home.clone(), cases, calls: state.calls })
         };
         (1..).zip(self.0.into_values()).map(unite).collect()
     }

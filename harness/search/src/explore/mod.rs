@@ -34,6 +34,7 @@ use batch::executor::{Cancelled, Executor, LOG_INTERVAL};
 use batch::runs::Shard;
 use batch::{RunOutcome, Seeds};
 use explored_run::ExploredRun;
+pub(crate) use explored_run::target_of;
 use follow_up::FollowUp;
 use itertools::Itertools as _;
 pub use merge::ExplorationShards;
@@ -43,8 +44,6 @@ use run::progress::status_line;
 use run_numbers::RunNumbers;
 use space::{InitialRuns, SuiteGenerator};
 pub use state::{ExplorationState, lock};
-
-pub(crate) use self::explored_run::target_of;
 
 /// The share of idle CPU above which another run starts. No run checks latency, so little is enough.
 const IDLE_CPU_MIN: f64 = 0.15;
@@ -116,10 +115,9 @@ impl Explorer {
     /// Returns this explorer with the options under which `bug` was found. On another network mode, it may not recur.
     fn with_options_of(&self, bug: &Bug) -> Explorer {
         let mut explorer = self.clone();
-        explorer
-            .executor
-            .options
-            .clone_from(bug.options.as_ref().unwrap_or(&self.executor.options));
+        if let Some(options) = &bug.options {
+            explorer.executor.options.clone_from(options);
+        }
         explorer
     }
 
@@ -142,10 +140,8 @@ impl Explorer {
     /// Returns a command that the user can paste into a shell.
     fn command_for(&self, words: &str, path: &Path) -> String {
         let path = results::shell_word(path);
-        [&self.command, words, &path]
-            .into_iter()
-            .chain(self.executor.options.iter().map(String::as_str))
-            .join(" ")
+        let options = self.executor.options.iter().map(String::as_str);
+        [&self.command, words, &path].into_iter().chain(options).join(" ")
     }
 }
 
@@ -179,18 +175,11 @@ impl<'s> ActiveExploration<'s> {
             status_line::clear();
             result
         });
-        match result {
-            // These are the regular ends of an exploration.
-            Err(error)
-                if matches!(
-                    error.downcast_ref(),
-                    Some(Cancelled::TimeLimit | Cancelled::Failure)
-                ) =>
-            {
-                Ok(())
-            }
-            result => result,
-        }
+        // These are the regular ends of an exploration.
+        result.or_else(|error| match error.downcast_ref() {
+            Some(Cancelled::TimeLimit | Cancelled::Failure) => Ok(()),
+            _ => Err(error),
+        })
     }
 
     fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
@@ -258,10 +247,8 @@ impl<'s> ActiveExploration<'s> {
         while has_initial_runs_left() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {
             let bugs = self.state().results.bugs.clone();
-            let pending = bugs
-                .iter()
-                .enumerate()
-                .filter(|(_, bug)| bug.smallest.is_none() && self.explorer.has_files_of(bug));
+            let is_pending = |bug: &Bug| bug.smallest.is_none() && self.explorer.has_files_of(bug);
+            let pending = bugs.iter().enumerate().filter(|(_, bug)| is_pending(bug));
             // To repeat a bug is quick, and so comes before shrinking another.
             if let Some((index, bug)) = pending.min_by_key(|(_, bug)| bug.replays.is_some()) {
                 let Some(step) = FollowUp::next(bug, self.explorer) else { return };

@@ -22,11 +22,8 @@ pub(super) fn collect(run: &RunDirectory, nodes: &[String]) -> BTreeSet<String> 
         lines.map(|it| it.text)
     };
     let files = lines("file-operations").map(|it| format!("file: {it}"));
-    files
-        .chain(lines("node.log").map(|it| format!("log: {}", message_shape(&it))))
-        .unique()
-        .take(SHAPES_MAX)
-        .collect()
+    let logs = lines("node.log").map(|it| format!("log: {}", message_shape(&it)));
+    files.chain(logs).unique().take(SHAPES_MAX).collect()
 }
 
 #[cfg(test)]

@@ -22,12 +22,7 @@ use super::ExplorationState;
 
 impl ExplorationState {
     /// Returns the state of `shard`, which continues this exploration from `from` in the directory `home`.
-    pub fn into_shard(
-        mut self,
-        shard: Shard,
-        from: &Path,
-        home: &Path,
-    ) -> Result<ExplorationState> {
+    pub fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<Self> {
         if let Some(own) = self.shard {
             bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
         }

@@ -13,8 +13,9 @@ use results::explore::Exploration;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
+use super::explored_run::ERROR_PREFIX;
 use super::run_numbers::RunNumbers;
-use crate::explore::space::{Choices, InitialRuns, SearchSpace, SuiteGenerator};
+use super::space::{Choices, InitialRuns, SearchSpace, SuiteGenerator};
 use crate::migration::exploration as migration;
 
 /// The version of the file format.
@@ -88,9 +89,7 @@ impl ExplorationState {
     /// Forgets the errors of earlier invocations, because their cause may have been fixed.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
-        self.results
-            .undecided
-            .retain(|it| !it.directory.contains(super::explored_run::ERROR_PREFIX));
+        self.results.undecided.retain(|it| !it.directory.contains(ERROR_PREFIX));
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
             bug.smallest = None;
         }

@@ -31,20 +31,18 @@ impl Shrinker<'_> {
             return None;
         }
         let script = RunScript::of(&self.plan, history);
-        let counterexamples = anomalies
-            .iter()
-            .take(COUNTEREXAMPLES_MAX)
-            .flat_map(|it| short_scripts(&script, it, history));
-        let counterexamples = counterexamples.take(COUNTEREXAMPLES_MAX).collect_vec();
+        let first = anomalies.iter().take(COUNTEREXAMPLES_MAX);
+        let scripts = first.flat_map(|it| short_scripts(&script, it, history));
+        let counterexamples = scripts.take(COUNTEREXAMPLES_MAX).collect_vec();
         let starts_processes =
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
         if starts_processes {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
             (self.copies, self.is_reliable) = (1, true);
-            let safest = counterexamples
-                .iter()
-                .sorted_by_key(|it| Reverse(it.race_margin().min(IDLE_LIMITS[2])));
-            let mut short = safest.take(3).map(|it| it.with_idle_limit(IDLE_LIMITS[2]));
+            let limit = IDLE_LIMITS[2];
+            let safest =
+                counterexamples.iter().sorted_by_key(|it| Reverse(it.race_margin().min(limit)));
+            let mut short = safest.take(3).map(|it| it.with_idle_limit(limit));
             if let Some(found) = short.find(|it| self.script_reproduces(it) == Some(true)) {
                 return Some(found);
             }

@@ -36,17 +36,17 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow};
+use anyhow::{Result, anyhow, bail};
 use batch::executor::{Cancelled, Executor};
 use checker::shrink::minimal;
 use checker::{Anomaly, Finding, History, Signature};
+use itertools::Itertools as _;
 use plan::Plan;
 use plan::schedule::PlannedFault;
 use rates::Rate;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
 use run_script::{RunScript, ScriptedOperation, with_faults};
-use scenario::scenario_of;
 
 pub use self::rates::is_result;
 
@@ -151,15 +151,15 @@ impl Shrink {
         let kinds: Vec<_> = symptoms.into_iter().map(|it| it.signature).collect();
         let Some(kind) = wanted.select(&kinds, plan.suite.found_by.as_deref()).cloned() else {
             let run = directory.path().display();
-            return Err(
-                NoViolation(format!("{run} shows no violation{}", by(wanted.checker))).into()
-            );
+            let checker = wanted.checker.map_or_default(|name| format!(" found by {name}"));
+            bail!(NoViolation(format!("{run} shows no violation{checker}")));
         };
         let unlisted = known.map_or_default(|it| it.unlisted(&findings));
         let anomalies = matching_anomalies(&findings, &unlisted, &kind);
         report(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
         let has_scenario =
-            plan.script.is_empty() && plan.faults.iter().any(|it| scenario_of(it).is_some());
+            plan.script.is_empty() && plan.faults.iter().any(|it| it.act.scenario().is_some());
+        let earlier_result = self.out.is_file().then(|| fs::read(&self.out).ok()).flatten();
         let mut shrinker = Shrinker {
             options: self,
             plan,
@@ -169,9 +169,7 @@ impl Shrink {
             halved: None,
             report,
             tried: Vec::new(),
-            earlier_result: Cell::new(
-                self.out.is_file().then(|| fs::read(&self.out).ok()).flatten(),
-            ),
+            earlier_result: Cell::new(earlier_result),
             failure: None,
         };
         if !self.was_replayed {
@@ -192,10 +190,6 @@ impl Shrink {
     }
 }
 
-fn by(checker: Option<&str>) -> String {
-    checker.map_or_else(String::new, |name| format!(" found by {name}"))
-}
-
 /// Returns the anomalies of this kind, the `unlisted` ones and those with the fewest operations first.
 fn matching_anomalies(
     findings: &[Finding],
@@ -204,12 +198,10 @@ fn matching_anomalies(
 ) -> Vec<Anomaly> {
     let of_checker = findings.iter().filter(|finding| finding.checker == kind.checker);
     let anomalies = of_checker.flat_map(|finding| &finding.anomalies);
-    let mut matching: Vec<Anomaly> =
-        anomalies.filter(|anomaly| kind.has_name_of(anomaly)).cloned().collect();
     let new: BTreeSet<_> =
         unlisted.iter().flat_map(|it| &it.anomalies).map(|it| &it.because).collect();
-    matching.sort_by_key(|anomaly| (!new.contains(&anomaly.because), anomaly.witness.len()));
-    matching
+    let matching = anomalies.filter(|anomaly| kind.has_name_of(anomaly)).cloned();
+    matching.sorted_by_key(|it| (!new.contains(&it.because), it.witness.len())).collect()
 }
 
 impl Shrinker<'_> {
@@ -306,8 +298,7 @@ impl Shrinker<'_> {
         while plan.suite.cluster.nodes > replicas {
             let mut fewer = plan.clone();
             fewer.suite.cluster.remove_last_node();
-            let text = serde_yaml::to_string(&fewer).unwrap_or_default();
-            if Plan::parse("fewer nodes", &text).is_err() || self.reproduces(&fewer) != Some(true) {
+            if !is_valid(&fewer) || self.reproduces(&fewer) != Some(true) {
                 break;
             }
             plan = fewer;
@@ -318,6 +309,11 @@ impl Shrinker<'_> {
     fn script_reproduces(&mut self, script: &RunScript) -> Option<bool> {
         self.reproduces(&script.plan(&self.plan, self.copies))
     }
+}
+
+/// Whether `plan` would be accepted from a file.
+fn is_valid(plan: &Plan) -> bool {
+    Plan::parse("candidate", &serde_yaml::to_string(plan).unwrap_or_default()).is_ok()
 }
 
 /// Describes briefly what clients do in `plan`.
@@ -337,7 +333,7 @@ pub fn told(plan: &Plan) -> String {
 /// Returns the number of faults of `plan`, in words.
 pub fn faults_of(plan: &Plan) -> String {
     match plan.faults.len() {
-        1 if let Some(act) = scenario_of(&plan.faults[0]) => {
+        1 if let Some(act) = plan.faults[0].act.scenario() => {
             format!("{}-step scenario within {:?}", act.steps.len(), plan.working_time())
         }
         1 => "1 fault".to_owned(),

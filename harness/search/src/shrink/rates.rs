@@ -1,10 +1,12 @@
 //! Runs candidates, and counts how often each has shown the anomaly.
 
-use std::fmt;
+use std::path::Path;
 use std::time::Instant;
+use std::{fmt, fs};
 
 use anyhow::{Context, Result};
-use plan::{Plan, configuration};
+use plan::{Plan, configuration, references};
+use results::printable::one_line;
 
 use super::run_script::with_faults;
 use super::{Shrinker, faults_of, told};
@@ -48,19 +50,14 @@ impl Shrinker<'_> {
             return Some(false);
         }
         let (number, runs) = (self.tried.len() + 1, self.options.tries);
-        let result = self.options.executor.count_anomaly(
-            plan,
-            &self.kind,
-            runs,
-            &self.options.scratch.join(number.to_string()),
-        );
+        let scratch = self.options.scratch.join(number.to_string());
+        let result = self.options.executor.count_anomaly(plan, &self.kind, runs, &scratch);
         let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
+        let (operations, faults) = (told(plan), faults_of(plan));
         (self.report)(&format!(
-            "{number:>3}  {}, {}: {verdict} ({shown} of {runs})",
-            told(plan),
-            faults_of(plan)
+            "{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})"
         ));
         Some(shown >= needed)
     }
@@ -82,13 +79,9 @@ impl Shrinker<'_> {
 
     /// Writes `plan` as the result, with its rate in a comment.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
-        let (out, kind) =
-            (&self.options.out, results::printable::one_line(&self.kind.to_string(), 200));
-        let text = format!(
-            "# {} {RESULT_MARK} {kind}.\n{}",
-            self.rate_of(plan),
-            plan::references::to_yaml(plan)?
-        );
+        let (out, rate) = (&self.options.out, self.rate_of(plan));
+        let kind = one_line(&self.kind.to_string(), 200);
+        let text = format!("# {rate} {RESULT_MARK} {kind}.\n{}", references::to_yaml(plan)?);
         if let Some(earlier) = self.earlier_result.take() {
             let backup = (1..u32::MAX)
                 .map(|it| out.with_extension(format!("{it}.yaml")))
@@ -97,10 +90,8 @@ impl Shrinker<'_> {
             results::write_atomically(&backup, &earlier)?;
             (self.report)(&format!("the earlier result is now {}", backup.display()));
         }
-        let written = out
-            .parent()
-            .map_or(Ok(()), std::fs::create_dir_all)
-            .and_then(|()| std::fs::write(out, text));
+        let created = out.parent().map_or(Ok(()), fs::create_dir_all);
+        let written = created.and_then(|()| fs::write(out, text));
         written.with_context(|| format!("failed to write {}", out.display()))
     }
 }
@@ -109,7 +100,7 @@ impl Shrinker<'_> {
 const RESULT_MARK: &str = "of this plan showed:";
 
 /// Whether the file at `path` is the result of an earlier search.
-pub fn is_result(path: &std::path::Path) -> bool {
+pub fn is_result(path: &Path) -> bool {
     let text = decoding::read_text(path).unwrap_or_default();
     text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }

@@ -7,7 +7,7 @@
 //! history ─► RunScript ─fewer operations, fewer faults, less waiting─► RunScript ─► Plan
 //! ```
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use checker::notes::Phase;
@@ -64,11 +64,10 @@ impl RunScript {
             plan.suite.workloads.iter().position(|load| load.workload.keyspace() == prefix)
         };
         let phases = history.phases();
-        let quiesce_begin =
+        let end_of_load =
             phases.iter().find(|(name, ..)| name == Phase::QUIESCE).map(|(_, begin, _)| *begin);
         let requests = history.operations().iter().filter(|operation| {
-            operation.is_coordinated()
-                && quiesce_begin.is_none_or(|quiesce_begin| operation.began < quiesce_begin)
+            operation.is_coordinated() && end_of_load.is_none_or(|end| operation.began < end)
         });
         let scripted = |operation: &Operation| {
             let key = operation.key.clone()?;
@@ -115,48 +114,31 @@ impl RunScript {
     /// running, and no operation or fault begins or ends.
     pub(super) fn with_idle_limit(&self, limit: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
-        let operations =
-            self.operations.iter().flat_map(|operation| [operation.began, operation.ended]);
+        let operations = self.operations.iter().flat_map(|it| [it.began, it.ended]);
         let moments: BTreeSet<Duration> =
             operations.chain(self.faults.iter().flat_map(ends)).collect();
         let is_busy = |from: Duration, to: Duration| {
-            self.operations.iter().any(|operation| operation.began <= from && operation.ended >= to)
+            self.operations.iter().any(|it| it.began <= from && it.ended >= to)
         };
-        let (mut moved, mut before) =
-            (Vec::with_capacity(moments.len()), None::<(Duration, Duration)>);
-        for &at in &moments {
-            let now = match before {
+        let mut new_times = BTreeMap::<Duration, Duration>::new();
+        for at in moments {
+            let new_time = match new_times.last_key_value() {
                 None => at.min(LEAD_TIME),
-                Some((last, now)) if is_busy(last, at) => now + at.saturating_sub(last),
-                Some((last, now)) => now + at.saturating_sub(last).min(limit),
+                Some((&last, &moved)) if is_busy(last, at) => moved + at.saturating_sub(last),
+                Some((&last, &moved)) => moved + at.saturating_sub(last).min(limit),
             };
-            moved.push((at, now));
-            before = Some((at, now));
+            new_times.insert(at, new_time);
         }
-        let to = |at: Duration| {
-            let place = moved.partition_point(|(before, _)| *before < at);
-            moved[place].1
-        };
-        let operations = self.operations.iter();
-        let faults = self.faults.iter();
-        RunScript {
-            operations: operations
-                .map(|operation| ScriptedOperation {
-                    began: to(operation.began),
-                    ended: to(operation.ended),
-                    ..operation.clone()
-                })
-                .collect(),
-            faults: faults
-                .map(|fault| {
-                    let (at, end) = (to(fault.at), to(fault.end()));
-                    // A plan must not have a fault with a duration of zero.
-                    let lasting =
-                        round_to_millis(end.saturating_sub(at)).max(Duration::from_millis(1));
-                    PlannedFault { at: round_to_millis(at), lasting, ..fault.clone() }
-                })
-                .collect(),
+        let mut script = self.clone();
+        for operation in &mut script.operations {
+            operation.began = new_times[&operation.began];
+            operation.ended = new_times[&operation.ended];
         }
+        for fault in &mut script.faults {
+            let (at, end) = (new_times[&fault.at], new_times[&fault.end()]);
+            (fault.at, fault.lasting) = (round_to_millis(at), fault_duration(at, end));
+        }
+        script
     }
 
     /// Returns the plan that runs this script in `copies` copies at once. The cluster is that of the
@@ -186,9 +168,9 @@ impl RunScript {
             workload,
             nodes: vec![node.to_owned()],
         });
-        let clients = clients.collect();
-        let mut plan =
-            Plan { clients, unplaced: Vec::new(), script: lines, copies, ..original.clone() };
+        let (clients, script) = (clients.collect(), lines);
+
+        let mut plan = Plan { clients, unplaced: Vec::new(), script, copies, ..original.clone() };
         let last = self.operations.iter().map(|operation| operation.ended);
         let last = last.chain(self.faults.iter().map(PlannedFault::end)).max().unwrap_or_default();
         plan.suite.phases = Phases {
@@ -212,6 +194,11 @@ fn round_to_millis(time: Duration) -> Duration {
     Duration::from_millis(time.as_millis() as u64)
 }
 
+/// Returns the time from `at` to `end`, but at least 1 ms, because a plan must not have a fault of no duration.
+fn fault_duration(at: Duration, end: Duration) -> Duration {
+    round_to_millis(end.saturating_sub(at)).max(Duration::from_millis(1))
+}
+
 /// Returns `plan` with exactly these faults. The fault entries of its suite are removed, because
 /// the plan now lists every fault.
 pub(super) fn with_faults(mut plan: Plan, faults: &[PlannedFault]) -> Plan {
@@ -228,7 +215,7 @@ fn injected_faults(plan: &Plan, windows: &[FaultWindow]) -> Vec<PlannedFault> {
         let planned = plan.faults.iter().find(|fault| fault.fault == window.fault)?;
         let at = round_to_millis(Duration::from_nanos(window.asked.or(window.begin)?));
         let end = window.recalled.or(window.end).map_or(at + planned.lasting, Duration::from_nanos);
-        let lasting = round_to_millis(end.saturating_sub(at)).max(Duration::from_millis(1));
+        let lasting = fault_duration(at, end);
         // The duration of a scenario is a time limit, which a replay may need in full.
         let lasting = if planned.act.scenario().is_some() { planned.lasting } else { lasting };
         Some(PlannedFault { at, lasting, after_operations: None, ..planned.clone() })
@@ -274,8 +261,8 @@ mod tests {
         };
         let shorter = script.with_idle_limit(ms(10));
         let times = |operation: &ScriptedOperation| (operation.began, operation.ended);
-        let detected_at: Vec<_> = shorter.operations.iter().map(times).collect();
-        assert_eq!(detected_at, [(ms(60), ms(360)), (ms(370), ms(371))]);
+        let actual: Vec<_> = shorter.operations.iter().map(times).collect();
+        assert_eq!(actual, [(ms(60), ms(360)), (ms(370), ms(371))]);
         assert_eq!((shorter.faults[0].at, shorter.faults[0].end()), (ms(50), ms(381)));
     }
 

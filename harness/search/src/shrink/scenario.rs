@@ -11,10 +11,11 @@ use plan::Plan;
 use plan::fault::Act;
 use plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioStep};
 use plan::schedule::PlannedFault;
+use serde_json::{Value, json};
 
-use super::Shrinker;
 use super::rates::Rate;
 use super::run_script::with_faults;
+use super::{Shrinker, is_valid};
 
 /// The longest warm-up and recovery of an excerpt.
 const PHASE_MAX: Duration = Duration::from_secs(1);
@@ -30,10 +31,6 @@ struct RecordedRound {
     lasting: Duration,
 }
 
-pub(super) fn scenario_of(fault: &PlannedFault) -> Option<&ScenarioAct> {
-    fault.act.scenario()
-}
-
 impl Shrinker<'_> {
     /// Returns `None` if no candidate has shown the anomaly in most of its runs.
     pub(super) fn shrink_scenario(
@@ -41,11 +38,11 @@ impl Shrinker<'_> {
         windows: &[FaultWindow],
         anomalies: &[Anomaly],
     ) -> Option<Plan> {
-        let detected_at = anomalies
+        let found_at = anomalies
             .iter()
             .filter_map(|it| it.witness.iter().map(|it| it.ended.unwrap_or(it.began)).max())
             .min();
-        let excerpts = excerpts(&self.plan, windows, detected_at.unwrap_or(u64::MAX));
+        let excerpts = excerpts(&self.plan, windows, found_at.unwrap_or(u64::MAX));
         let excerpt = excerpts.into_iter().find(|it| self.reproduces_half_the_time(it));
         let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
         for fault in 0..plan.faults.len() {
@@ -53,13 +50,13 @@ impl Shrinker<'_> {
             for drops_faults in [true, false] {
                 let mut index = 0;
                 while let Some(step) =
-                    scenario_of(&plan.faults[fault]).and_then(|it| it.steps.get(index))
+                    plan.faults[fault].act.scenario().and_then(|it| it.steps.get(index))
                 {
                     let fewer = (step.fault().is_some() == drops_faults)
                         .then(|| without_step(&plan, fault, index));
                     match fewer.filter(|it| self.reproduces_twice(it)) {
                         Some(fewer) => {
-                            (self.report)(&format!("     dropped {}", serde_json::json!(step)));
+                            (self.report)(&format!("     dropped {}", json!(step)));
                             plan = fewer;
                         }
                         None => index += 1,
@@ -88,25 +85,23 @@ impl Shrinker<'_> {
 
     /// Requires a majority twice. Among many candidates, one that rarely fails would otherwise win by luck.
     fn reproduces_twice(&mut self, plan: &Plan) -> bool {
-        let is_valid =
-            Plan::parse("candidate", &serde_yaml::to_string(plan).unwrap_or_default()).is_ok();
         let majority = self.options.tries / 2 + 1;
-        is_valid
+        is_valid(plan)
             && self.measure(plan, majority) == Some(true)
             && self.reproduces(plan) == Some(true)
     }
 }
 
 /// Returns plans with only the last scenario that began before the anomaly was detected, the shortest first.
-fn excerpts(plan: &Plan, windows: &[FaultWindow], detected_at: u64) -> Vec<Plan> {
+fn excerpts(plan: &Plan, windows: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let mut begun =
-        windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= detected_at));
+        windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= found_at));
     let last = begun.find_map(|window| {
         let fault = plan.faults.iter().find(|it| it.fault == window.fault)?;
-        Some((window, fault, scenario_of(fault)?))
+        Some((window, fault, fault.act.scenario()?))
     });
     let Some((window, fault, act)) = last else { return Vec::new() };
-    let round = failing_round(window, windows, detected_at);
+    let round = failing_round(window, windows, found_at);
     // A replay may be slower than the original.
     let once = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
     let short = SHORT_EXCERPT.max(once);
@@ -131,19 +126,14 @@ fn excerpts(plan: &Plan, windows: &[FaultWindow], detected_at: u64) -> Vec<Plan>
     excerpts
 }
 
-/// Returns the last round of `scenario` that had begun a fault by `detected_at`, with the mean length of a round.
-fn failing_round(
-    scenario: &FaultWindow,
-    windows: &[FaultWindow],
-    detected_at: u64,
-) -> RecordedRound {
-    let (begin, end) = (scenario.begin.unwrap_or(0), scenario.end.unwrap_or(detected_at));
+/// Returns the last round of `scenario` that had begun a fault by `found_at`, with the mean length of a round.
+fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], found_at: u64) -> RecordedRound {
+    let (begin, end) = (scenario.begin.unwrap_or(0), scenario.end.unwrap_or(found_at));
     let steps = windows
         .iter()
-        .filter(|it| it.begin.is_some_and(|at| begin <= at && at <= detected_at.min(end)));
+        .filter(|it| it.begin.is_some_and(|at| begin <= at && at <= found_at.min(end)));
     let number = steps.filter_map(|it| it.evidence.get(ROUND)?.as_u64()).next_back();
-    let rounds =
-        scenario.evidence.get(ROUNDS_COMPLETED).and_then(serde_json::Value::as_u64).unwrap_or(0);
+    let rounds = scenario.evidence.get(ROUNDS_COMPLETED).and_then(Value::as_u64).unwrap_or(0);
     RecordedRound {
         number: number.map(|it| it as usize),
         lasting: Duration::from_nanos(end.saturating_sub(begin) / rounds.max(1)),

@@ -9,7 +9,7 @@ use bundled::explore::draw_suite;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use cluster::network_mode::NetworkMode;
-use plan::suite::NODES_MAX;
+use plan::suite::{NODES_MAX, PlantedBug};
 use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::Failure;
@@ -74,7 +74,7 @@ pub(crate) struct ExploreArguments {
     fault: Vec<String>,
     /// Plant this bug in the bundled store (see `schism bugs`)
     #[arg(long, value_name = "NAME")]
-    bug: Option<plan::suite::PlantedBug>,
+    bug: Option<PlantedBug>,
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,
@@ -107,23 +107,17 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
     let call = state.begin_call(arguments.execution.seeds);
     reporter.recorder.set_exploration(call).map_err(Failure::harness)?;
     let page = home.join("report.html");
+    let executor = arguments.execution.executor(arguments.network_mode)?;
     let explorer = Explorer {
         home,
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
         command: command_name(),
-        executor: arguments
-            .execution
-            .executor(arguments.network_mode)?
-            .with_waivers(&arguments.waive.waivers),
+        executor: executor.with_waivers(&arguments.waive.waivers),
         report: print_error,
     };
-    print_error(&format!(
-        "explore {}\nseed    {}\npage    {}",
-        state.results.name,
-        state.results.seed,
-        page.display()
-    ));
+    let (name, seed) = (&state.results.name, state.results.seed);
+    print_error(&format!("explore {name}\nseed    {seed}\npage    {}", page.display()));
     let result = explorer.execute(&mut state, draw_suite);
     let results = state.results;
     results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));

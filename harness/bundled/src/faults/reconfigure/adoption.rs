@@ -36,7 +36,7 @@ impl Adoption {
         for (node, address) in nodes.clone() {
             let next = next.clone();
             tasks.spawn(async move {
-                while poll_configuration(&next, &node, address).await != NEW_CONFIGURATION {
+                while poll(&next, &node, address).await != NEW_CONFIGURATION {
                     sleep(POLL_INTERVAL).await;
                 }
                 node
@@ -51,22 +51,19 @@ impl Adoption {
         let Adoption { next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let polls = nodes.iter().map(|(node, address)| async {
-            let is_known = adopted.contains(node);
-            (
-                node.clone(),
-                if is_known {
-                    NEW_CONFIGURATION
-                } else {
-                    poll_configuration(next, node, *address).await
-                },
-            )
+            let reported = if adopted.contains(node) {
+                NEW_CONFIGURATION
+            } else {
+                poll(next, node, *address).await
+            };
+            (node.clone(), reported)
         });
         join_all(polls).await.into_iter().collect()
     }
 }
 
 /// Asks `node` whether it has the configuration `next`.
-async fn poll_configuration(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
+async fn poll(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
     match has_adopted(next, node, address).await {
         Ok(true) => NEW_CONFIGURATION,
         Ok(false) => OTHER_CONFIGURATION,

@@ -15,9 +15,10 @@ mod adoption;
 use std::collections::BTreeMap;
 
 use faults::prelude::*;
-use plan::configuration;
+use itertools::Itertools as _;
 use plan::configuration::{
-    Configuration, InvalidConfiguration, QuorumChange, Reconfiguration, Weights, validate_weights,
+    self, Configuration, InvalidConfiguration, QuorumChange, Reconfiguration, Weights,
+    validate_weights,
 };
 use plan::schedule::PlannedFault;
 use plan::suite::known_keyspace;
@@ -50,10 +51,9 @@ impl ReconfigureSpec {
     fn base(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
         let others = suite.faults.iter().filter_map(FaultSpec::options::<Reconfigure>);
         let others = others.filter(|spec| spec.at.is_some() && spec.at < self.at);
-        let mut before: Vec<&ReconfigureSpec> = others.collect();
-        before.sort_by_key(|spec| spec.at);
+        let mut earlier = others.sorted_by_key(|spec| spec.at);
         let initial = Configuration::initial(suite);
-        before.into_iter().try_fold(initial, |last, spec| last.after(&spec.change(suite)))
+        earlier.try_fold(initial, |last, spec| last.after(&spec.change(suite)))
     }
 }
 
@@ -114,13 +114,14 @@ impl Fault for Reconfigure {
                 return Err(ValidationError::at(&at, "changes none of n, r and w"));
             }
         }
-        validate_weights(suite, weights, &[at, &["weights".into()]].concat())?;
-        let is_live = |fault: &FaultSpec| fault.changes_members();
-        let changes = suite.cluster.scale.is_some() || suite.faults.iter().any(is_live);
+        let at_weights = [at, &["weights".into()]].concat();
+        validate_weights(suite, weights, &at_weights)?;
+
+        let changes =
+            suite.cluster.scale.is_some() || suite.faults.iter().any(FaultSpec::changes_members);
         if !weights.is_empty() && changes {
             let message = "nodes ignore configured weights after an online membership change";
-            return Err(ValidationError::at(&[at, &["weights".into()]].concat(), message)
-                .help("use `reweigh` instead"));
+            return Err(ValidationError::at(&at_weights, message).help("use `reweigh` instead"));
         }
         // An impossible earlier change is reported at its own entry.
         if let Ok(base) = spec.base(suite) {
@@ -166,10 +167,8 @@ impl Fault for Reconfigure {
     ) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
-            return Err(ValidationError::at(
-                &below("nodes"),
-                "must name every node of the cluster",
-            ));
+            let message = "must name every node of the cluster";
+            return Err(ValidationError::at(&below("nodes"), message));
         }
         for name in act.keyspaces.keys() {
             known_keyspace(suite, name, &below("keyspaces"))?;

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use plan::fault::FaultSpec;
 use plan::suite::Suite;
+use plan::targets::Capability;
 
 use super::Choices;
 use super::faults::{self, FaultCandidate};
@@ -39,8 +40,7 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
         let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
         // Only keyspaces say which guarantees hold under two faults of one kind at once.
         let is_same_kind = |it: &&FaultSpec| {
-            it.kind() == fault.kind()
-                && !suite.cluster.supports(plan::targets::Capability::Placement)
+            it.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
         };
         let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::pace);
         let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();
@@ -65,11 +65,8 @@ fn draw_fault<'o>(
     choices: &mut Choices,
 ) -> (&'o FaultSpec, Duration) {
     if slot.is_multiple_of(2) {
-        let outage = faults::choose(
-            slot,
-            candidates.iter().filter(|it| it.spec.describe().is_outage),
-            choices,
-        );
+        let outages = candidates.iter().filter(|it| it.spec.describe().is_outage);
+        let outage = faults::choose(slot, outages, choices);
         let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }

@@ -52,11 +52,8 @@ impl Choices {
         name: &str,
         options: impl IntoIterator<Item = (L, T)>,
     ) -> T {
-        let (mut labels, mut values) = (Vec::new(), Vec::new());
-        for (label, value) in options {
-            labels.push(label.to_string());
-            values.push(value);
-        }
+        let (labels, mut values): (Vec<_>, Vec<_>) =
+            options.into_iter().map(|(label, value)| (label.to_string(), value)).unzip();
         values.swap_remove(self.take_label(name, &labels))
     }
 

@@ -115,20 +115,17 @@ pub fn with_fault(suite: &Suite, fault: FaultSpec) -> Suite {
 
 /// Returns `fault` at each pace that it can have. One that comes once stays as it is.
 fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
-    let (default_pace, phase) = (fault.pace(), suite.phases.faults);
-    if default_pace.every.is_none() || fault.changes_members() {
+    let (default, phase) = (fault.pace(), suite.phases.faults);
+    if default.every.is_none() || fault.changes_members() {
         return vec![("usual", fault.clone())];
     }
     let mut paces = vec![
-        ("usual", default_pace),
-        ("usual", default_pace),
-        ("twice as fast", default_pace.hastened(2.0)),
-        ("five times as fast", default_pace.hastened(5.0)),
+        ("usual", default),
+        ("usual", default),
+        ("twice as fast", default.hastened(2.0)),
+        ("five times as fast", default.hastened(5.0)),
         // Later writes would hide what the fault has done.
-        (
-            "once, at the end",
-            once(phase.saturating_sub(default_pace.lasting), default_pace.lasting),
-        ),
+        ("once, at the end", once(phase.saturating_sub(default.lasting), default.lasting)),
     ];
     if suite.cluster.nodes > 1 {
         paces.push(("once, for long", once(phase / 5, phase * 4 / 5)));
@@ -144,13 +141,9 @@ pub(super) fn once(at: Duration, lasting: Duration) -> Pace {
 
 /// Returns `fault` at another pace, in whole microseconds.
 pub(super) fn with_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
-    let (mut fault, round) =
-        (fault.clone(), |time: Duration| Duration::from_micros(time.as_micros() as u64));
-    fault.set_pace(Pace {
-        every: pace.every.map(round),
-        at: pace.at.map(round),
-        lasting: round(pace.lasting),
-        ..pace
-    });
+    let round = |time: Duration| Duration::from_micros(time.as_micros() as u64);
+    let (every, at, lasting) = (pace.every.map(round), pace.at.map(round), round(pace.lasting));
+    let mut fault = fault.clone();
+    fault.set_pace(Pace { every, at, lasting, ..pace });
     fault
 }

@@ -66,26 +66,22 @@ pub(super) fn is_implied(fault: &FaultSpec, original: &Suite) -> bool {
 
 /// Returns the entries that `original` lacks to imply `fault`, such as "`wipe`".
 pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String> {
-    let own = original
-        .faults
-        .iter()
-        .flat_map(component_faults)
-        .filter(|it| may_hit_any_node(it, original))
-        .collect_vec();
+    let components = original.faults.iter().flat_map(component_faults);
+    let own = components.filter(|it| may_hit_any_node(it, original)).collect_vec();
     // Of each kind, the entry with the most victims covers the others.
     let needed =
-        component_faults(fault).into_iter().sorted_by_key(|it| Reverse(victim_count(it) as u8));
+        component_faults(fault).into_iter().sorted_by_key(|it| Reverse(blast_radius(it) as u8));
     let lacking = needed.unique_by(|it| implying_kinds(it)).filter_map(|part| {
         // The target declares its actions as safe.
         if part.kind() == "command" {
             return original.faults.is_empty().then(|| "any fault".to_owned());
         }
         let kinds = implying_kinds(part);
-        let at_once = victim_count(part);
+        let at_once = blast_radius(part);
         let implies = |it: &&FaultSpec| {
             // A crash of more nodes at once can lose what replication would have kept.
             kinds.contains(&it.kind())
-                && (it.kind() == "partition" || victim_count(it) as u8 >= at_once as u8)
+                && (it.kind() == "partition" || blast_radius(it) as u8 >= at_once as u8)
         };
         let kind = kinds[0];
         (!own.iter().any(implies)).then(|| match json!(at_once).as_str() {
@@ -139,7 +135,7 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
 }
 
 /// Returns how much of the cluster `fault` hits at once. `at-once` alone refers to the selected nodes.
-fn victim_count(fault: &FaultSpec) -> AtOnce {
+fn blast_radius(fault: &FaultSpec) -> AtOnce {
     let ProcessSpec { nodes, at_once, .. } = fault.common();
     let selects = |word: &str| nodes.iter().any(|it| it == word);
     if nodes.is_empty() || selects("all") || fault.is_drawn_around_leader() {

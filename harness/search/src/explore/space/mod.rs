@@ -84,11 +84,8 @@ impl SearchSpace {
                 suite.faults.iter().filter(|_| self.faults.is_empty() && !self.nodes.is_empty())
             {
                 let fits = |&nodes| faults::fits(&self.without_faults(suite, nodes), fault);
-                ensure!(
-                    self.nodes.iter().any(fits),
-                    "`{}` of {name} needs other --nodes",
-                    fault.kind()
-                );
+                let kind = fault.kind();
+                ensure!(self.nodes.iter().any(fits), "`{kind}` of {name} needs other --nodes");
             }
             clients::validate(suite)?;
         }
@@ -97,8 +94,7 @@ impl SearchSpace {
             let plan = alone.draw(generate, &mut Choices::new(Seed(0).stream("validate"), None));
             ensure!(
                 !plan.faults.is_empty(),
-                "the fault `{}` needs more nodes, or does not work with {}",
-                kind,
+                "the fault `{kind}` needs more nodes, or does not work with {}",
                 self.name()
             );
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ::faults::crash_point::CrashPoint;
 use itertools::Itertools as _;
 use plan::fault::FaultSpec;
 use plan::scenario::{LIBRARY, ScenarioStep, Trigger};
@@ -35,11 +36,8 @@ fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     let candidates = LIBRARY.keys().map(|name| {
         let keys =
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });
-        FaultCandidate {
-            label: name.clone(),
-            weight: 1,
-            spec: parse_entry(json!({ "scenario": keys })),
-        }
+        let spec = parse_entry(json!({ "scenario": keys }));
+        FaultCandidate { label: name.clone(), weight: 1, spec }
     });
     candidates.collect()
 }
@@ -130,9 +128,7 @@ fn limit_waits(steps: &mut [ScenarioStep], limit: Duration) {
 }
 
 fn prefers_rare_operations(step: &ScenarioStep) -> bool {
-    step.fault()
-        .and_then(|it| it.spec.options::<::faults::crash_point::CrashPoint>())
-        .is_some_and(|it| it.prefer_rare)
+    step.fault().and_then(|it| it.spec.options::<CrashPoint>()).is_some_and(|it| it.prefer_rare)
 }
 
 /// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.
@@ -193,9 +189,9 @@ impl InitialRuns {
                 let due = supported.iter().filter(is_due);
                 runs.recipes.extend(due.map(|name| recipe(&suite.suite, nodes, name, nth)));
             }
-            runs.notes.extend(
-                (!supported.is_empty()).then(|| format!("first   {}", supported.join(", "))),
-            );
+            if !supported.is_empty() {
+                runs.notes.push(format!("first   {}", supported.join(", ")));
+            }
         }
         runs
     }
@@ -203,8 +199,7 @@ impl InitialRuns {
 
 /// Returns the choices for a scenario under the suite's own workloads and rates, with many clients on one key.
 fn recipe(suite: &str, nodes: usize, scenario: &str, nth: u64) -> Recipe {
-    let mut recipe = Recipe::new();
-    for (choice, option) in [
+    to_recipe(&[
         ("suite", suite),
         ("nodes", &nodes.to_string()),
         ("another workload", "no"),
@@ -219,25 +214,24 @@ fn recipe(suite: &str, nodes: usize, scenario: &str, nth: u64) -> Recipe {
         ("lives of a key", "1"),
         ("clients", "14"),
         ("factor of the rate", "1"),
-    ] {
-        recipe.insert(choice.to_owned(), option.to_owned());
-    }
-    recipe
+    ])
+}
+
+fn to_recipe(choices: &[(&str, &str)]) -> Recipe {
+    choices.iter().map(|&(choice, option)| (choice.to_owned(), option.to_owned())).collect()
 }
 
 /// Returns the choices for several random faults, while clients mostly update and delete these `keys`.
 fn random_recipe(suite: &str, nodes: usize, keys: &str) -> Recipe {
     let mut recipe = recipe(suite, nodes, "", 0);
     recipe.retain(|choice, _| !["scenario", RARE_OPERATION].contains(&choice.as_str()));
-    for (choice, option) in [
+    recipe.extend(to_recipe(&[
         ("faults follow a scenario", "no"),
         ("faults form a chain", "no"),
         ("number of faults", "3"),
         ("keys", keys),
         ("share of reads", "0.1"),
         ("share of deletes", "0.4"),
-    ] {
-        recipe.insert(choice.to_owned(), option.to_owned());
-    }
+    ]));
     recipe
 }
