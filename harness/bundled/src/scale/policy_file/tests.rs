@@ -46,7 +46,7 @@ fn the_configuration_of_a_node_lists_it_beside_the_members() {
     let launch = definition.render_launch(variables, None).expect("no mistake");
     assert_eq!(launch.command[1..], ["node", "--config", "/nodes/n4/node.yaml"]);
     let config: store::Config =
-        serde_yaml::from_str(&launch.files[CONFIGURATION]).expect("a configuration");
+        serde_yaml::from_str(&launch.files[CONFIG_FILE]).expect("a configuration");
     let members: Vec<_> = config.members.iter().map(|it| (&*it.node, it.client, it.peer)).collect();
     let expected = [("n4", address(7030), address(7031)), ("n1", address(7000), address(7001))];
     assert_eq!((members, config.data), (expected.to_vec(), "/nodes/n4/data".into()));
