@@ -25,7 +25,7 @@ pub struct BuildResult {
 }
 
 impl BuildResult {
-    /// Runs `build` so many `times` with each seed, below `home`. Fails only if `executor` stops.
+    /// Runs `build` `times` times with each seed, in directories below `home`. Fails only if `executor` stops.
     pub fn of(
         build: &RunSubject,
         seeds: Seeds,
@@ -35,7 +35,7 @@ impl BuildResult {
     ) -> Result<BuildResult> {
         let mut result = BuildResult::default();
         let jobs = iproduct!(1..=times, seeds.iter())
-            .map(|(time, seed)| build.job(seed, home.join(format!("seed-{seed}-{time}"))));
+            .map(|(repeat, seed)| build.job(seed, home.join(format!("seed-{seed}-{repeat}"))));
         let work = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
         executor.for_each(jobs, work, |_, outcome| {
             match outcome {

@@ -1,22 +1,23 @@
 //! Pipelines on the bundled store: the commands of one operation go into one packet.
 
 use checker::{Function, Pipelines, Value};
+use itertools::Itertools as _;
 use resp::Reply;
 use workloads::Invocation;
 use workloads::client::Answer;
 use workloads::connection::Connection;
 use workloads::request_error::RequestError;
 
-use super::mapping::{FailedStep, RespMapping, read_replica, unknown};
-use super::register::CENTURY;
+use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
+use super::register::CENTURY_SECONDS;
 
 #[derive(Clone)]
-pub(super) struct PipelineProtocol {
+pub(super) struct PipelineMapping {
     pub(super) expiry: bool,
 }
 
-impl RespMapping for PipelineProtocol {
-    async fn speak(
+impl RespMapping for PipelineMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -31,7 +32,7 @@ impl RespMapping for PipelineProtocol {
                 let mut requests = requests(key, commands);
                 for request in requests.iter_mut().filter(|_| self.expiry) {
                     match request[0].as_str() {
-                        "SET" => request.extend(["EX", CENTURY].map(str::to_owned)),
+                        "SET" => request.extend(["EX", CENTURY_SECONDS].map(str::to_owned)),
                         "DEL" => "UNLINK".clone_into(&mut request[0]),
                         _ => {}
                     }
@@ -41,11 +42,11 @@ impl RespMapping for PipelineProtocol {
                     // Later commands may have had an effect, so no error is definite.
                     return Err(RequestError::Refused(format!("first command: {error}")).into());
                 }
-                let sound = replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
-                let texts: Vec<String> = sound.map(text).collect();
-                Ok((Value::Text(texts.join(Pipelines::SEPARATOR)), None))
+                let successful =
+                    replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
+                Ok((Value::Text(successful.map(text).join(Pipelines::SEPARATOR)), None))
             }
-            Invocation { f, .. } => Err(unknown(f)),
+            Invocation { f, .. } => Err(unsupported(f)),
         }
     }
 }
@@ -63,7 +64,7 @@ fn text(reply: &Reply) -> String {
         Reply::Integer(number) => number.to_string(),
         Reply::Bulk(bytes) => bytes.escape_ascii().to_string(),
         Reply::Nil => "nil".to_owned(),
-        Reply::Array(replies) => replies.iter().map(text).collect::<Vec<_>>().join(" "),
+        Reply::Array(replies) => replies.iter().map(text).join(" "),
         Reply::Error(_) | Reply::Map(_) => format!("{reply:?}"),
     }
 }

@@ -8,10 +8,9 @@
 //! | `read` | `GET key` | the integer, or nil |
 //! | `read-replica` | `KV.REPLICA key` | the integer or nil; several integers if the node keeps siblings |
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use checker::{Function, Value};
+use itertools::Itertools as _;
 use resp::Reply;
 use workloads::client::Answer;
 use workloads::connection::Connection;
@@ -19,19 +18,19 @@ use workloads::elements::integer;
 use workloads::request_error::{RequestError, garbled};
 use workloads::{ClientOptions, Invocation, filler};
 
-use super::mapping::{FailedStep, RespMapping, read_replica, unknown};
+use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
 
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
-pub(super) const CENTURY: &str = "3155760000";
+pub(super) const CENTURY_SECONDS: &str = "3155760000";
 
 /// The requests for registers.
 #[derive(Clone)]
-pub(super) struct RegisterProtocol {
+pub(super) struct RegisterMapping {
     pub(super) options: ClientOptions,
     pub(super) deletes: u64,
 }
 
-impl RegisterProtocol {
+impl RegisterMapping {
     fn text(&self, number: i64) -> String {
         if self.options.long_values { filler::fill(number) } else { number.to_string() }
     }
@@ -41,8 +40,8 @@ impl RegisterProtocol {
     }
 }
 
-impl RespMapping for RegisterProtocol {
-    async fn speak(
+impl RespMapping for RegisterMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -54,7 +53,7 @@ impl RespMapping for RegisterProtocol {
                 Ok((text.map_or(Value::Nil, |text| Value::Int(self.number(&text))), None))
             }
             (Function::Write, Value::Int(number)) => {
-                let request = ["SET", key, &self.text(*number), "EX", CENTURY];
+                let request = ["SET", key, &self.text(*number), "EX", CENTURY_SECONDS];
                 set(connection, if self.options.expiry { &request } else { &request[..3] }).await?;
                 Ok((value.clone(), None))
             }
@@ -76,15 +75,13 @@ impl RespMapping for RegisterProtocol {
                 let value = match values.as_slice() {
                     [] => Value::Nil,
                     [one] => Value::Int(self.number(one)),
-                    several => {
-                        let integers: BTreeSet<i64> =
-                            several.iter().map(|it| self.number(it)).collect();
-                        Value::Set(integers.into_iter().collect())
-                    }
+                    several => Value::Set(
+                        several.iter().map(|it| self.number(it)).sorted().dedup().collect(),
+                    ),
                 };
                 Ok((value, Some(version)))
             }
-            _ => Err(unknown(f)),
+            _ => Err(unsupported(f)),
         }
     }
 }

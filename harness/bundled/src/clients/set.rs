@@ -9,13 +9,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::{Function, Value};
-use resp::Reply;
 use workloads::client::Answer;
 use workloads::connection::Connection;
-use workloads::request_error::garbled;
 use workloads::{Adds, Invocation, elements};
 
-use super::mapping::{FailedStep, RespMapping, read_replica, read_siblings, union, unknown};
+use super::mapping::{
+    FailedStep, RespMapping, read_replica, read_siblings, union, unsupported, write_with_context,
+};
 
 /// Adds of multiples of this number always read first, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
@@ -23,15 +23,15 @@ const MERGE_EVERY: i64 = 8;
 const REMEMBERED_MAX: usize = 1000;
 
 #[derive(Clone)]
-pub(super) struct SetProtocol {
+pub(super) struct SetMapping {
     pub(super) adds: Adds,
     pub(super) count_siblings: bool,
     /// Context and elements of this client's last write of each key, if adds are chained.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
 
-impl RespMapping for SetProtocol {
-    async fn speak(
+impl RespMapping for SetMapping {
+    async fn execute(
         &mut self,
         connection: &mut Connection,
         invocation: &Invocation,
@@ -52,12 +52,12 @@ impl RespMapping for SetProtocol {
                 let (siblings, version) = read_replica(connection, key).await?;
                 Ok((Value::Set(union(&siblings).into_iter().collect()), Some(version)))
             }
-            _ => Err(unknown(f)),
+            _ => Err(unsupported(f)),
         }
     }
 }
 
-impl SetProtocol {
+impl SetMapping {
     async fn add(
         &mut self,
         connection: &mut Connection,
@@ -72,7 +72,9 @@ impl SetProtocol {
             last.unwrap_or_default()
         };
         set.insert(element);
-        let context = put(connection, key, &set, &context).await?;
+        let text = elements::encode(&set);
+        let request = [b"KV.PUT", key.as_bytes(), text.as_bytes()];
+        let context = write_with_context(connection, &request, &context).await?;
         if self.adds == Adds::Chained {
             if self.written.len() >= REMEMBERED_MAX {
                 self.written.clear();
@@ -80,24 +82,5 @@ impl SetProtocol {
             self.written.insert(key.to_owned(), (context, set));
         }
         Ok(())
-    }
-}
-
-/// Writes `set` in place of the siblings that `context` covers. Returns the context for the next write.
-async fn put(
-    connection: &mut Connection,
-    key: &str,
-    set: &BTreeSet<i64>,
-    context: &[u8],
-) -> Result<Vec<u8>, FailedStep> {
-    let text = elements::encode(set);
-    let mut request: Vec<&[u8]> = vec![b"KV.PUT", key.as_bytes(), text.as_bytes()];
-    if !context.is_empty() {
-        request.extend([&b"CONTEXT"[..], context]);
-    }
-    match connection.request(&request).await? {
-        Reply::Bulk(context) => Ok(context.to_vec()),
-        Reply::Simple(_) => Ok(Vec::new()),
-        other => Err(garbled(&other).into()),
     }
 }

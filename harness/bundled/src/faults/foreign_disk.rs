@@ -9,11 +9,11 @@ use anyhow::Context as _;
 use cluster::{Disk, StartOutcome};
 use faults::prelude::*;
 
-use crate::foreign;
+use super::foreign_cluster;
 use crate::keyspaces::read_config;
+use crate::target::DISK_IDENTITY;
 
-const OUTCOME: &str = "on the foreign directory";
-
+/// A node that is started on another cluster's data directory.
 pub struct ForeignDisk {
     node: String,
     is_injected: bool,
@@ -32,7 +32,7 @@ impl Fault for ForeignDisk {
         evidence: "wait status, keys deleted in the other cluster, whether the node started or the \
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
-        requires: &[crate::DISK_IDENTITY, Capability::Placement],
+        requires: &[DISK_IDENTITY, Capability::Placement],
         selects: NodeSelection::ONE_DISK,
         tags: &[
             FaultTag::HoldsNodes,
@@ -49,10 +49,10 @@ impl Fault for ForeignDisk {
 
     fn draw(
         spec: &ProcessSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(scene, rng)
+        spec.draw_each(context, rng)
     }
 
     fn nemesis(node: String) -> ForeignDisk {
@@ -74,13 +74,12 @@ impl Nemesis for ForeignDisk {
         cx.evidence.note("keys deleted in the other cluster", deleted);
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
         cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
-        match start {
-            Some(StartOutcome::Refused(why)) => {
-                cx.evidence.note(OUTCOME, format!("refused: {why}"))
-            }
-            Some(StartOutcome::Runs) => cx.evidence.note(OUTCOME, "it started, and answers"),
-            _ => cx.evidence.note(OUTCOME, "neither answered nor refused"),
-        }
+        let outcome = match start {
+            Some(StartOutcome::Refused(why)) => format!("refused: {why}"),
+            Some(StartOutcome::Runs) => "it started, and answers".to_owned(),
+            _ => "neither answered nor refused".to_owned(),
+        };
+        cx.evidence.note("on the foreign directory", outcome);
         Ok(())
     }
 
@@ -100,10 +99,10 @@ impl Nemesis for ForeignDisk {
 
 /// Replaces the data of a killed node with that of another cluster. Returns how many of its keys are deleted there.
 async fn replace_with_foreign(mut disk: Disk<'_>) -> Result<usize> {
-    let keys = foreign::sample_keys(&disk.node().data);
+    let keys = foreign_cluster::sample_keys(&disk.node().data);
     disk.erase()?;
     let config = read_config(disk.node())?;
-    let created = foreign::create(config, &keys).await;
+    let created = foreign_cluster::create(config, &keys).await;
     created.context("failed to create the data directory of another cluster")?;
     disk.allow_refusal();
     Ok(keys.len())

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plan::scale::Policy;
-use plan::suite::{SuiteError, ValidationError, steps};
+use plan::suite::{Places, SuiteError, ValidationError, steps};
 use plan::targets::Description;
 use serde::Deserialize;
 use targets::yaml::{Addresses, Definition, TemplateNode, TemplateVariables};
 
 /// The name of the file with the configuration of a node.
-const CONFIGURATION: &str = "node.yaml";
+const CONFIG_FILE: &str = "node.yaml";
 
 /// A policy file.
 #[derive(Clone, Debug, Deserialize)]
@@ -28,11 +28,11 @@ pub struct PolicyFile {
     /// How such a node is started.
     pub(super) target: Description,
     /// Where each such node gets a directory.
-    #[serde(default = "directory")]
+    #[serde(default = "default_directory")]
     pub directory: PathBuf,
 }
 
-fn directory() -> PathBuf {
+fn default_directory() -> PathBuf {
     PathBuf::from("schism-nodes")
 }
 
@@ -47,8 +47,7 @@ impl PolicyFile {
     fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {
         let file: PolicyFile =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
-        let checked = file.validate();
-        checked.map_err(|error| SuiteError::meaning(name, text, error))?;
+        file.validate().map_err(|error| SuiteError::meaning(name, text, error))?;
         Ok(file)
     }
 
@@ -61,7 +60,7 @@ impl PolicyFile {
             return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
         }
         let definition = self.definition()?;
-        self.nodes.iter().try_for_each(|(node, &client)| check(&definition, node, client))
+        self.nodes.iter().try_for_each(|(node, &client)| validate_node(&definition, node, client))
     }
 
     /// Returns how nodes are started.
@@ -73,9 +72,13 @@ impl PolicyFile {
 
 /// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
 /// its own, and serve clients without their data.
-fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), ValidationError> {
+fn validate_node(
+    definition: &Definition,
+    node: &str,
+    client: SocketAddr,
+) -> Result<(), ValidationError> {
     let config_error =
-        |message: String| ValidationError::at(steps!["target", "files", CONFIGURATION], message);
+        |message: String| ValidationError::at(steps!["target", "files", CONFIG_FILE], message);
     let ip = client.ip();
     let addresses = Some(Addresses {
         client: SocketAddr::new(ip, 1).to_string(),
@@ -84,13 +87,10 @@ fn check(definition: &Definition, node: &str, client: SocketAddr) -> Result<(), 
     let member = TemplateNode { node: "member".to_owned(), ip, addresses };
     let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
     let launch = definition.render_launch(variables, None)?;
-    let Some(text) = launch.files.get(CONFIGURATION) else {
-        if launch.command.iter().any(|word| word.ends_with(CONFIGURATION)) {
-            return Err(ValidationError::at(
-                steps!["target"],
-                "has no configuration for the nodes",
-            )
-            .help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
+    let Some(text) = launch.files.get(CONFIG_FILE) else {
+        if launch.command.iter().any(|word| word.ends_with(CONFIG_FILE)) {
+            let error = ValidationError::at(steps!["target"], "has no configuration for the nodes");
+            return Err(error.help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
         }
         return Ok(());
     };
@@ -124,16 +124,16 @@ pub(super) fn variables(
     members: Vec<TemplateNode>,
 ) -> TemplateVariables {
     let home = directory.join(node);
-    let data = home.join("data");
+
     TemplateVariables {
         support_nodes: Vec::new(),
-        datacentres: plan::suite::Places::new(),
+        datacentres: Places::new(),
         node: node.to_owned(),
         number,
         ip: client.ip(),
         port: client.port(),
+        data: home.join("data"),
         home,
-        data,
         members,
         spares: Vec::new(),
     }

@@ -13,34 +13,38 @@ use std::time::Instant;
 use anyhow::{Context, Result, ensure};
 use batch::executor::{Executor, LOG_INTERVAL};
 use batch::{RunOutcome, read};
-use checker::{FaultWindow, Verdict};
+use checker::{FaultWindow, Undecided, Verdict};
 use faults::crash_point::{CrashPoint, CrashPointAct};
-use itertools::Itertools as _;
 use plan::Plan;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Summary};
 use run::progress::status_line;
 use sandbox::disk::recording::Model;
+use serde_json::Value;
 
 /// How many runs a point gets while their verdict is unknown.
 const ATTEMPTS: usize = 3;
 /// The row of the run that counts the operations, and crashes after them.
-const AT_THE_END: &str = "(the end)";
+const FINAL_CRASH_ROW: &str = "(the end)";
 
 /// The options of an enumeration.
 pub struct Enumeration {
     /// How many operations of each shape are tried.
     pub depth: u64,
+    /// Which states a crash can leave on the disk.
     pub model: Model,
     /// The directory of the runs. Valid ones are removed.
     pub home: PathBuf,
+    /// Runs the plans.
     pub executor: Executor,
 }
 
 /// The last run for one point.
 pub struct CrashTrial {
     shape: String,
+    /// The crash, with its evidence.
     pub fault: FaultWindow,
+    /// The result of the run.
     pub outcome: RunOutcome,
     not_checked: Vec<String>,
     /// The known failures of all its runs.
@@ -54,13 +58,14 @@ pub struct CrashTrial {
 pub struct EnumerationTally {
     /// The number of operations by shape.
     pub seen: BTreeMap<String, u64>,
+    /// One trial for each point that was tried.
     pub trials: Vec<CrashTrial>,
 }
 
 impl Enumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
     pub fn execute(&self, plan: &Plan, tally: &mut EnumerationTally) -> Result<()> {
-        let begun = Instant::now();
+        let start = Instant::now();
         let first = self.try_point(plan, 1, None)?;
         let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
         *tally.seen.entry(first.shape.clone()).or_default() += 1;
@@ -88,7 +93,7 @@ impl Enumeration {
                 Ok(())
             },
             |ended, running| {
-                let seconds = begun.elapsed().as_secs();
+                let seconds = start.elapsed().as_secs();
                 status_line::update(LOG_INTERVAL, || {
                     format!("{seconds} s  {ended} of {total} done, {running} running")
                 });
@@ -104,11 +109,10 @@ impl Enumeration {
         point: Option<(u64, &str)>,
     ) -> Result<CrashTrial> {
         let mut trial = self.try_state(plan, number, point, 0)?;
-        let count =
-            trial.fault.evidence.get(CrashPointAct::STATES).and_then(serde_json::Value::as_u64);
+        let count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
         while trial.outcome.conclusion() == Verdict::Valid && Some(trial.states as u64) < count {
             let mut next = self.try_state(plan, number, point, trial.states)?;
-            next.known = merged(trial.known.iter().chain(&next.known));
+            next.known = merge_known(trial.known.iter().chain(&next.known));
             next.not_checked.append(&mut trial.not_checked);
             trial = next;
         }
@@ -127,21 +131,17 @@ impl Enumeration {
             (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
             act.select_state(self.model, state);
         });
-        let directory = self.home.join(format!("{}-{number}", plan.seed));
+        let mut directory = self.home.join(format!("{}-{number}", plan.seed));
         // An earlier state of this point may have left a known failure.
-        let directory = if directory.exists() {
-            directory.with_extension(state.to_string())
-        } else {
-            directory
-        };
+        if directory.exists() {
+            directory.set_extension(state.to_string());
+        }
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
             // A server that fails only sometimes would pass in the end.
-            let has_symptom = outcome
-                .unlisted()
-                .iter()
-                .flat_map(|it| &it.undecided)
-                .any(checker::Undecided::may_be_a_bug);
+            let unlisted = outcome.unlisted();
+            let has_symptom =
+                unlisted.iter().flat_map(|it| &it.undecided).any(Undecided::may_be_a_bug);
             if outcome.conclusion() == Verdict::Unknown && !has_symptom {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =
@@ -162,7 +162,7 @@ impl Enumeration {
             let _ = std::fs::remove_dir_all(&directory);
         }
         Ok(CrashTrial {
-            shape: shape.unwrap_or(AT_THE_END).to_owned(),
+            shape: shape.unwrap_or(FINAL_CRASH_ROW).to_owned(),
             fault,
             known: outcome.known.clone(),
             outcome,
@@ -172,7 +172,7 @@ impl Enumeration {
     }
 }
 
-fn merged<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<KnownOutcome> {
+fn merge_known<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Option<KnownOutcome> {
     let mut all = outcomes.next()?.clone();
     outcomes.for_each(|it| all.merge(it));
     Some(all)
@@ -191,8 +191,9 @@ impl EnumerationTally {
         self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())
     }
 
+    /// Returns the known failures of all trials together.
     pub fn known(&self) -> Option<KnownOutcome> {
-        merged(self.trials.iter().filter_map(|it| it.known.as_ref()))
+        merge_known(self.trials.iter().filter_map(|it| it.known.as_ref()))
     }
 
     /// Returns the verdict on everything but the known failures.
@@ -200,26 +201,22 @@ impl EnumerationTally {
         self.worst().map_or(Verdict::Unknown, |it| it.outcome.conclusion())
     }
 
+    /// Returns what any trial has left unchecked.
     pub fn not_checked(&self) -> BTreeSet<&String> {
         self.trials.iter().flat_map(|it| &it.not_checked).collect()
     }
 
     /// Returns a table with the results of each shape's points.
     pub fn table(&self) -> String {
-        let head = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
-        let mut rows = vec![head.map(str::to_owned).to_vec()];
+        let header = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
+        let mut rows = vec![header.map(str::to_owned).to_vec()];
         for (shape, &seen) in &self.seen {
             let mut counts = [0, 0, 0, 0, seen];
             for trial in self.trials.iter().filter(|it| it.shape == *shape) {
+                let is_known =
+                    trial.known.as_ref().is_some_and(|it| it.occurred().next().is_some());
                 let column = match trial.outcome.conclusion() {
-                    Verdict::Valid
-                        if trial
-                            .known
-                            .as_ref()
-                            .is_some_and(|it| it.occurred().next().is_some()) =>
-                    {
-                        1
-                    }
+                    Verdict::Valid if is_known => 1,
                     Verdict::Valid => 0,
                     Verdict::Invalid => 1,
                     Verdict::Unknown if trial.fault.took_effect => 2,
@@ -228,10 +225,9 @@ impl EnumerationTally {
                 counts[column] += 1;
                 counts[4] -= 1;
             }
-            rows.push(
-                [shape.clone()].into_iter().chain(counts.map(|it| it.to_string())).collect_vec(),
-            );
+            let counts = counts.map(|it| it.to_string());
+            rows.push([shape.clone()].into_iter().chain(counts).collect());
         }
-        results::align_columns("", &rows, 1..head.len())
+        results::align_columns("", &rows, 1..header.len())
     }
 }

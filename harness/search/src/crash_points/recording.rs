@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use checker::notes::{Limits, RunNote as _};
 use checker::{Gap, History, Reason};
 use crash::{ACKNOWLEDGED, Recorded, Steps};
+use faults::crash_point::CrashPoint;
 use plan::fault::FaultSpec;
 use plan::targets::templates::Templates;
 use run::clients::workers::Workers;
@@ -21,20 +22,17 @@ use tokio::time::{Instant, sleep};
 use super::server::{Server, write_events};
 
 impl Server {
-    pub(super) fn mounted(&mut self) -> Result<&MountedDisk> {
-        self.cluster
-            .local_instance(&self.session.node)?
-            .data
-            .mounted()
-            .context("the disk is not recorded")
+    pub(super) fn mounted_disk(&mut self) -> Result<&MountedDisk> {
+        let instance = self.cluster.local_instance(&self.session.node)?;
+        instance.data.mounted().context("the disk is not recorded")
     }
 
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let (has_fault, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
-        let mut facts = Recorded {
-            first: self.mounted()?.mark()?,
+        let mut summary = Recorded {
+            first: self.mounted_disk()?.mark()?,
             can_crash_recovery: true,
             is_repeatable: true,
             checks_durability: self.session.loads.iter().any(|it| checks_durability(&*it.workload)),
@@ -47,39 +45,40 @@ impl Server {
         );
         self.cluster.ready().await?;
         if self.plan.suite.cluster.settles() {
-            self.mounted()?.settle()?;
-            facts.first = self.mounted()?.mark()?;
+            self.mounted_disk()?.settle()?;
+            summary.first = self.mounted_disk()?.mark()?;
         }
         self.set_up_workloads().await?;
         let setup = self.session.events.len();
-        facts.ready = self.mounted()?.mark()?;
-        self.run_workload(&recorder, &mut facts).await?;
+        summary.ready = self.mounted_disk()?.mark()?;
+        self.run_workload(&recorder, &mut summary).await?;
         // A server may exit when an fsync fails.
         if !has_fault {
             self.record_crash()?;
         }
         self.cluster.disk(&self.session.node)?.survey_files()?;
         self.kill().await?;
-        (facts.restart, self.position) = (self.mounted()?.mark()?, self.session.events.len());
-        facts.after_restart = self.verify(Steps::All).await?;
+        (summary.restart, self.position) =
+            (self.mounted_disk()?.mark()?, self.session.events.len());
+        summary.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
-        facts.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
-        self.require_update(setup, &mut facts)?;
-        self.require_data_on_disk(&mut facts)?;
+        summary.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
+        self.require_update(setup, &mut summary)?;
+        self.require_data_on_disk(&mut summary)?;
         self.session.disconnect();
         self.cluster.node(&self.session.node)?.terminate().await?;
-        facts.last = facts.finish(self.mounted()?)?;
+        summary.last = summary.finish(self.mounted_disk()?)?;
         write_events(&acknowledged, &self.session.events)?;
-        Ok(facts)
+        Ok(summary)
     }
 
     /// Starts the recording, whose positions count the events of the session and of the returned recorder.
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
-        let (counted, added) = (recorder.clone(), Arc::clone(&self.session.added));
+        let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
         let position = move || {
-            let EventCounts { invoked, ok, fail, info, .. } = counted.tally();
-            invoked + ok + fail + info + added.load(SeqCst)
+            let EventCounts { invoked, ok, fail, info, .. } = counter.tally();
+            invoked + ok + fail + info + added_events.load(SeqCst)
         };
         self.session.resume(&[]);
         let instance = self.cluster.local_instance(&self.session.node)?;
@@ -89,16 +88,10 @@ impl Server {
     }
 
     /// Runs the clients for the warm-up, and then for the window or during the fault's command.
-    async fn run_workload(&mut self, recorder: &Recorder, facts: &mut Recorded) -> Result<()> {
+    async fn run_workload(&mut self, recorder: &Recorder, summary: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
-        let Some(spec) = plan
-            .suite
-            .faults
-            .first()
-            .and_then(FaultSpec::options::<faults::crash_point::CrashPoint>)
-        else {
-            anyhow::bail!("the plan has no `crash-point`")
-        };
+        let spec = plan.suite.faults.first().and_then(FaultSpec::options::<CrashPoint>);
+        let spec = spec.context("the plan has no `crash-point`")?;
         let workers = Workers::start_closed_loop(&plan, &self.session.clients, recorder).await;
         let start = Instant::now();
         while recorder.tally().ok == 0
@@ -113,14 +106,14 @@ impl Server {
         } else {
             let node = Arc::clone(&self.cluster.node(&self.session.node)?.probe.node);
             let command = Templates::of(&node).command("run", &spec.run)?;
-            facts.first = self.mounted()?.mark()?;
-            facts.ready = facts.first;
+            summary.first = self.mounted_disk()?.mark()?;
+            summary.ready = summary.first;
             let result = node.machine.run(&command, spec.lasting).await;
-            facts.unknown = result.err().map(|it| {
+            summary.unknown = result.err().map(|it| {
                 Reason::CommandUnfinished
                     .because(format!("the command failed, or outlasted --window: {it:#}"))
             });
-            facts.gaps.push(Gap::scope(
+            summary.gaps.push(Gap::scope(
                 "file operations long after the command's exit, such as background work",
             ));
         }
@@ -131,37 +124,34 @@ impl Server {
     }
 
     /// Makes the test unknown unless the workload had an update acknowledged after the `setup` events.
-    fn require_update(&self, setup: usize, facts: &mut Recorded) -> Result<()> {
+    fn require_update(&self, setup: usize, summary: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
         let loads = self.session.loads.iter();
-        let firsts = loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
-        let first = firsts.min().unwrap_or(events.len());
-        facts.first_acknowledgement = first as u64 + 1;
+        let acknowledgements =
+            loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
+        let first = acknowledgements.min().unwrap_or(events.len());
+        summary.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
             let error =
                 events.iter().rev().find_map(|it| it.error.as_deref()).unwrap_or("none was sent");
-            facts.unknown =
-                Some(Reason::NothingToLose.because(format!(
-                    "no update succeeded, so there was nothing to lose ({error})"
-                )));
+            let why = format!("no update succeeded, so there was nothing to lose ({error})");
+            summary.unknown = Some(Reason::NothingToLose.because(why));
         }
         Ok(())
     }
 
     /// Makes the test unknown if the server keeps data outside the recorded disk.
-    fn require_data_on_disk(&mut self, facts: &mut Recorded) -> Result<()> {
+    fn require_data_on_disk(&mut self, summary: &mut Recorded) -> Result<()> {
         let location = self.cluster.disk(&self.session.node)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {
-            facts.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(
+            summary.unknown.get_or_insert(Reason::DataOutsideDisk.because(format!(
                 "the server keeps data in {file}, which is not recorded; move it to {{{{data}}}}, or list it in the target's `files` if it holds none"
             )));
         }
-        facts.gaps.extend(
-            location
-                .written_elsewhere
-                .map(|it| Gap::scope(format!("files outside {{{{data}}}}, such as {it}"))),
-        );
+        if let Some(file) = location.written_elsewhere {
+            summary.gaps.push(Gap::scope(format!("files outside {{{{data}}}}, such as {file}")));
+        }
         Ok(())
     }
 }

@@ -16,6 +16,7 @@ use plan::suite::Suite;
 use results::{RunDirectory, RunInfo};
 use run::clients::Clients;
 use run::judge::read_history;
+use sandbox::disk::MountedDisk;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::home::LOG;
 use tokio::runtime::Runtime;
@@ -23,7 +24,7 @@ use workloads::Datatype;
 
 use super::session::ClientSession;
 
-/// Marks the summary of a crash state, in all releases.
+/// The network mode in the summary of a crash state. All releases recognize such a state by it.
 pub const NETWORK_MODE: &str = "a recorded crash state";
 
 /// Returns why the crash states of `suite` need live runs, if they do.
@@ -49,7 +50,7 @@ pub(super) struct Server {
     pub(super) directory: RunDirectory,
     /// Shortens the suite's timeouts.
     pub(super) timeout: Option<Duration>,
-    /// Those of the last check.
+    /// The findings of the last check.
     pub(super) findings: Vec<Finding>,
     /// How many events preceded the last crash.
     pub(super) position: usize,
@@ -71,10 +72,8 @@ pub fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
     let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
     let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
-    let session = ClientSession::new(
-        Arc::clone(&plan),
-        Clients::new(&plan, cluster.addresses(), cluster.driver()),
-    );
+    let clients = Clients::new(&plan, cluster.addresses(), cluster.driver());
+    let session = ClientSession::new(Arc::clone(&plan), clients);
     let server =
         Server { plan, cluster, session, directory, timeout, findings, position, recorded };
     Ok(Box::new(ServerSubject { server, runtime }))
@@ -93,7 +92,7 @@ impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
         // A recording beyond its limit fails the server's writes, and is then the cause of any other error.
-        self.server.mounted().map_or(Ok(0), sandbox::disk::MountedDisk::mark)?;
+        self.server.mounted_disk().map_or(Ok(0), MountedDisk::mark)?;
         recorded
     }
 
@@ -141,10 +140,10 @@ impl Server {
         instance.reset(&self.directory.path().join(STATE))?;
         let resumed = self.session.events.len();
         if let Some(options) = &check.recorder {
-            let added = Arc::clone(&self.session.added);
-            let before = added.load(SeqCst);
+            let added_events = Arc::clone(&self.session.added_events);
+            let before = added_events.load(SeqCst);
             let crash = self.position as u64;
-            let position = move || match added.load(SeqCst) - before {
+            let position = move || match added_events.load(SeqCst) - before {
                 0 => crash,
                 count => resumed as u64 + count,
             };
@@ -153,7 +152,7 @@ impl Server {
         let outcome = self.verify(check.steps).await?;
         self.kill().await?;
         if let Some(options) = &check.recorder {
-            self.mounted()?.mark()?;
+            self.mounted_disk()?.mark()?;
             self.session.exempt_reads(resumed);
             write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
         }

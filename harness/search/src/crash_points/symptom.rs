@@ -7,26 +7,30 @@ use itertools::Itertools as _;
 use results::printable::one_line;
 
 pub(super) const SUMMARY_CHARS: usize = 600;
-/// Separates the results in a summary.
-pub(super) const ALSO: &str = Symptom::SEPARATOR;
 
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
 pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
-    let invalid: Vec<_> = violations(findings).filter(|it| !is_about_server(it)).cloned().collect();
+    let invalid: Vec<_> =
+        violations(findings).filter(|it| !is_server_finding(it)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::kinds(&invalid);
+    let summary = if kinds.is_empty() {
+        first.summary.clone()
+    } else {
+        kinds.iter().join(Symptom::SEPARATOR)
+    };
     Some(Symptom {
         kind: SymptomKind::Violation,
-        summary: if kinds.is_empty() { first.summary.clone() } else { kinds.iter().join(ALSO) },
+        summary,
         detail: first.anomalies.first().map_or_default(|it| it.because.clone()),
         is_wrong_data: true,
     })
 }
 
-/// Returns the symptom of a server that did not serve, exited or failed an assertion. Where no
-/// finding holds that against it, the server has detected a corruption.
+/// Returns the symptom of a server that did not serve, exited or failed an assertion. If no
+/// checker reports that as a violation, the server has detected a corruption.
 pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
-    let violation = violations(findings).find(|it| is_about_server(it));
+    let violation = violations(findings).find(|it| is_server_finding(it));
     let error = history.notes_of::<CrashRecovery>().find_map(|it| it.error);
     let summary = error
         .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
@@ -39,12 +43,8 @@ pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<
 pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
     let finding = findings.iter().find(|it| it.verdict() == Verdict::Unknown)?;
     let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
-    Some(Symptom {
-        kind: SymptomKind::Undecided(finding.undecided.first()?.reason),
-        summary,
-        detail: String::new(),
-        is_wrong_data: false,
-    })
+    let kind = SymptomKind::Undecided(finding.undecided.first()?.reason);
+    Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
 }
 
 pub(super) fn describe_crash(crash: &Crash) -> String {
@@ -55,6 +55,6 @@ fn violations(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
     findings.iter().filter(|it| it.verdict() == Verdict::Invalid)
 }
 
-fn is_about_server(finding: &Finding) -> bool {
+fn is_server_finding(finding: &Finding) -> bool {
     [Recovery.name(), Crashes.name(), Assertions::default().name()].contains(&&*finding.checker)
 }

@@ -1,20 +1,20 @@
 //! Explores: runs random plans until the time is up, and learns from the marks that they reach.
 //!
 //! ```text
-//! State -draw-> Attempt -run-> Outcome -count-> State -save-> explore.json, page
+//! state -draw-> ExploredRun -run-> RunOutcome -count-> state -save-> explore.json, page
 //!                                 a new bug -> FollowUp: repeat, shrink
 //! ```
 //!
 //! A second thread follows up one bug at a time, so that the search for others goes on.
 //!
-//! The built-in scenarios come first. Half of the later runs are generated afresh. The others keep three quarters of the choices of a run that reached a
-//! rare mark. A mark becomes less rare with each run that reaches it or is mutated for it. Random faults often
+//! The built-in scenarios come first. Half of the later runs are generated afresh. The others keep three
+//! quarters of the choices of a run that reached a rare coverage mark (see `corpus`). Random faults often
 //! miss, so runs that are unknown only because of `faults` or `reaping` count as valid for the exit code. The
 //! exit code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
 //! if a run was incomplete, at least half were unknown, or no fault ever took effect.
 
-mod attempt;
 mod corpus;
+mod explored_run;
 mod follow_up;
 mod merge;
 mod run_numbers;
@@ -30,10 +30,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
-use attempt::ExploredRun;
 use batch::executor::{Cancelled, Executor, LOG_INTERVAL};
 use batch::runs::Shard;
 use batch::{RunOutcome, Seeds};
+use explored_run::ExploredRun;
+pub(crate) use explored_run::target_of;
 use follow_up::FollowUp;
 use itertools::Itertools as _;
 pub use merge::ExplorationShards;
@@ -41,22 +42,22 @@ use results::batch::Scope;
 use results::explore::Bug;
 use run::progress::status_line;
 use run_numbers::RunNumbers;
+use space::{InitialRuns, SuiteGenerator};
 pub use state::{ExplorationState, lock};
 
-pub(crate) use self::attempt::target_of;
-
-/// The idle share of the processors from which another run starts. No run promises answers in time, so little will do.
-const IDLE_MIN: f64 = 0.15;
+/// The share of idle CPU above which another run starts. No run checks latency, so little is enough.
+const IDLE_CPU_MIN: f64 = 0.15;
 /// After so many runs in a row that did not complete, no later one is likely to.
-const ERRORS_MAX: usize = 5;
+const CONSECUTIVE_ERRORS_MAX: usize = 5;
 /// The time limit of the checkers in each run, so that a hard search does not hold up the others.
 const TIME_BUDGET: &str = "--time-budget=10s";
 
-/// The parameters of one call.
+/// The parameters of one invocation of `schism explore`.
 #[derive(Clone)]
 pub struct Explorer {
     /// The directory of the exploration.
     pub home: PathBuf,
+    /// Runs the plans, and enforces the time limit.
     pub executor: Executor,
     /// The numbers of the runs to draw. `None`: all that follow those drawn before.
     pub seeds: Option<Seeds>,
@@ -70,8 +71,8 @@ pub struct Explorer {
 
 impl Explorer {
     /// Explores until the time is up. `state` is saved after each run, and however this ends.
-    pub fn execute(&self, state: &mut ExplorationState) -> Result<()> {
-        // A call that was killed has left its unfinished runs.
+    pub fn execute(&self, state: &mut ExplorationState, generate: SuiteGenerator) -> Result<()> {
+        // An invocation that was killed has left its unfinished runs.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
         self.update_commands(state);
@@ -80,19 +81,25 @@ impl Explorer {
             state.numbers = RunNumbers::starting_at(seeds.first);
         }
         state.save(&self.home)?;
-        let (begun, earlier_ms) = (Instant::now(), state.results.duration_ms);
-        let ended =
-            Search { explorer: self, state: Mutex::new(state), begun, earlier_ms }.execute();
+        let (start, earlier_ms) = (Instant::now(), state.results.duration_ms);
+        let result = ActiveExploration {
+            explorer: self,
+            generate,
+            state: Mutex::new(state),
+            start,
+            earlier_ms,
+        }
+        .execute();
         if earlier_runs > 0 && state.results.runs() == earlier_runs {
             (self.report)(
                 "note: no run has finished in this invocation; all runs counted are earlier ones",
             );
         }
         let _ = fs::remove_dir_all(self.scratch());
-        state.save(&self.home).and(ended)
+        state.save(&self.home).and(result)
     }
 
-    /// Writes the commands anew, because the exploration may have been moved, or begun in another working directory.
+    /// Rewrites the repeat and resume commands, because the exploration or the working directory may have changed.
     fn update_commands(&self, state: &mut ExplorationState) {
         state.results.resume = self.command_for("explore --resume", &self.home);
         for bug in state.results.bugs.iter_mut().filter(|it| self.has_files_of(it)) {
@@ -105,13 +112,12 @@ impl Explorer {
         self.home.join(&bug.directory).is_dir()
     }
 
-    /// Returns this call with the options under which `bug` was found. On another network mode, it may not return.
+    /// Returns this explorer with the options under which `bug` was found. On another network mode, it may not recur.
     fn with_options_of(&self, bug: &Bug) -> Explorer {
         let mut explorer = self.clone();
-        explorer
-            .executor
-            .options
-            .clone_from(bug.options.as_ref().unwrap_or(&self.executor.options));
+        if let Some(options) = &bug.options {
+            explorer.executor.options.clone_from(options);
+        }
         explorer
     }
 
@@ -122,7 +128,7 @@ impl Explorer {
     /// Returns the executor for drawn plans and their replays.
     fn run_executor(&self) -> Executor {
         let mut executor = self.executor.clone();
-        executor.idle_min = IDLE_MIN;
+        executor.idle_min = IDLE_CPU_MIN;
         executor.options.push(TIME_BUDGET.to_owned());
         executor
     }
@@ -134,82 +140,73 @@ impl Explorer {
     /// Returns a command that the user can paste into a shell.
     fn command_for(&self, words: &str, path: &Path) -> String {
         let path = results::shell_word(path);
-        [&self.command, words, &path]
-            .into_iter()
-            .chain(self.executor.options.iter().map(String::as_str))
-            .join(" ")
+        let options = self.executor.options.iter().map(String::as_str);
+        [&self.command, words, &path].into_iter().chain(options).join(" ")
     }
 }
 
 /// An exploration under way.
-struct Search<'s> {
+struct ActiveExploration<'s> {
     explorer: &'s Explorer,
+    generate: SuiteGenerator,
     state: Mutex<&'s mut ExplorationState>,
-    begun: Instant,
-    /// The duration of earlier calls.
+    start: Instant,
+    /// The duration of earlier invocations.
     earlier_ms: u64,
 }
 
-impl<'s> Search<'s> {
+impl<'s> ActiveExploration<'s> {
     /// Locks the state, and updates its duration.
     fn state(&self) -> MutexGuard<'_, &'s mut ExplorationState> {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.results.duration_ms = self.earlier_ms + self.begun.elapsed().as_millis() as u64;
+        state.results.duration_ms = self.earlier_ms + self.start.elapsed().as_millis() as u64;
         state
     }
 
     fn execute(&self) -> Result<()> {
-        let opening = &space::InitialRuns::of(&self.state().space);
+        let initial_runs = &InitialRuns::of(&self.state().space);
         let mut scope = Scope::default();
-        scope.not_checked.clone_from(&opening.not_checked);
+        scope.not_checked.clone_from(&initial_runs.not_checked);
         self.state().results.scope.merge(&scope);
         let result = std::thread::scope(|scope| {
             let (run_ended, ended_runs) = mpsc::channel();
-            scope.spawn(move || self.follow_up(opening, &ended_runs));
-            let result = self.run_attempts(opening, &run_ended);
+            scope.spawn(move || self.follow_up(initial_runs, &ended_runs));
+            let result = self.execute_runs(initial_runs, &run_ended);
             status_line::clear();
             result
         });
-        match result {
-            // These are the regular ends of an exploration.
-            Err(error)
-                if matches!(
-                    error.downcast_ref(),
-                    Some(Cancelled::TimeLimit | Cancelled::Failure)
-                ) =>
-            {
-                Ok(())
-            }
-            result => result,
-        }
+        // These are the regular ends of an exploration.
+        result.or_else(|error| match error.downcast_ref() {
+            Some(Cancelled::TimeLimit | Cancelled::Failure) => Ok(()),
+            _ => Err(error),
+        })
     }
 
-    fn run_attempts(&self, opening: &space::InitialRuns, run_ended: &Sender<()>) -> Result<()> {
+    fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
-        for note in &opening.notes {
+        for note in &initial_runs.notes {
             (explorer.report)(note);
         }
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
-        let attempts = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
-            let (number, plan, choices) = self.state().draw(opening);
+        let runs = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
+            let (number, plan, choices) = self.state().draw(initial_runs, self.generate);
             ExploredRun { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
-        let work = |attempt: &ExploredRun| match executor.run_plan(&attempt.plan, &attempt.scratch)
-        {
+        let work = |run: &ExploredRun| match executor.run_plan(&run.plan, &run.scratch) {
             Err(error) if error.is::<Cancelled>() => Err(error),
             outcome => Ok(outcome),
         };
         let mut errors = 0;
-        let on_result = |attempt, outcome: Result<RunOutcome>| {
+        let on_result = |run, outcome: Result<RunOutcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
-            self.count(&attempt, outcome, run_ended)?;
+            self.count(&run, outcome, run_ended)?;
             ensure!(
-                errors < ERRORS_MAX,
-                "gave up after {ERRORS_MAX} runs in a row that did not complete"
+                errors < CONSECUTIVE_ERRORS_MAX,
+                "gave up after {CONSECUTIVE_ERRORS_MAX} runs in a row that did not complete"
             );
             Ok(())
         };
-        executor.for_each_with_status(attempts, work, on_result, |_, running| {
+        executor.for_each_with_status(runs, work, on_result, |_, running| {
             let results = &self.state().results;
             status_line::update(LOG_INTERVAL, || {
                 format!("{}; {running} running", results.progress())
@@ -219,18 +216,18 @@ impl<'s> Search<'s> {
 
     fn count(
         &self,
-        attempt: &ExploredRun,
+        run: &ExploredRun,
         outcome: Result<RunOutcome>,
         run_ended: &Sender<()>,
     ) -> Result<()> {
         let (explorer, mut state) = (self.explorer, self.state());
-        let known = state.results.bugs.len();
+        let known_bugs = state.results.bugs.len();
         match outcome {
-            Ok(outcome) => attempt.count(&outcome, explorer, &mut state)?,
-            Err(error) => attempt.count_error(&error, explorer, &mut state)?,
+            Ok(outcome) => run.count(&outcome, explorer, &mut state)?,
+            Err(error) => run.count_error(&error, explorer, &mut state)?,
         }
-        let _ = fs::remove_dir_all(&attempt.scratch);
-        if let Some(bug) = state.results.bugs.get(known) {
+        let _ = fs::remove_dir_all(&run.scratch);
+        if let Some(bug) = state.results.bugs.get(known_bugs) {
             (explorer.report)(&format!("found {}: {}", bug.title(), bug.repeat));
             if explorer.fail_fast {
                 explorer.executor.stop(Cancelled::Failure);
@@ -241,20 +238,19 @@ impl<'s> Search<'s> {
     }
 
     /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
-    fn follow_up(&self, opening: &space::InitialRuns, ended_runs: &Receiver<()>) {
-        // The opening finds the most bugs for its time, so it has the machine to itself.
+    fn follow_up(&self, initial_runs: &InitialRuns, ended_runs: &Receiver<()>) {
+        // The initial runs find the most bugs for their time, so they have the machine to themselves.
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
-        let own = (0..opening.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
-        let is_opening = || self.state().corpus.runs() < own;
-        while is_opening() && ended_runs.recv().is_ok() {}
+        let initial_count =
+            (0..initial_runs.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
+        let has_initial_runs_left = || self.state().corpus.runs() < initial_count;
+        while has_initial_runs_left() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {
             let bugs = self.state().results.bugs.clone();
-            let open = bugs
-                .iter()
-                .enumerate()
-                .filter(|(_, bug)| bug.smallest.is_none() && self.explorer.has_files_of(bug));
+            let is_pending = |bug: &Bug| bug.smallest.is_none() && self.explorer.has_files_of(bug);
+            let pending = bugs.iter().enumerate().filter(|(_, bug)| is_pending(bug));
             // To repeat a bug is quick, and so comes before shrinking another.
-            if let Some((index, bug)) = open.min_by_key(|(_, bug)| bug.replays.is_some()) {
+            if let Some((index, bug)) = pending.min_by_key(|(_, bug)| bug.replays.is_some()) {
                 let Some(step) = FollowUp::next(bug, self.explorer) else { return };
                 let mut state = self.state();
                 step.apply_to(&mut state.results.bugs[index], self.explorer);

@@ -1,4 +1,4 @@
-//! All that an exploration knows, as its directory keeps it between two calls.
+//! All that an exploration knows, as its directory keeps it between two invocations.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -13,8 +13,9 @@ use results::explore::Exploration;
 use serde::{Deserialize, Serialize};
 
 use super::corpus::Corpus;
+use super::explored_run::ERROR_PREFIX;
 use super::run_numbers::RunNumbers;
-use crate::explore::space::{Choices, InitialRuns, SearchSpace};
+use super::space::{Choices, InitialRuns, SearchSpace, SuiteGenerator};
 use crate::migration::exploration as migration;
 
 /// The version of the file format.
@@ -28,9 +29,9 @@ pub struct ExplorationState {
     pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
-    /// It includes that of `base`.
+    /// The recipes by coverage mark, including those of `base`.
     pub(super) corpus: Corpus,
-    /// The IDs of the calls whose runs `results` counts, by which a merge counts each once.
+    /// The IDs of the invocations whose runs `results` counts, by which a merge counts each once.
     #[serde(default)]
     pub(super) calls: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,8 +42,10 @@ pub struct ExplorationState {
 }
 
 impl ExplorationState {
+    /// The name of the file in the exploration's directory.
     pub const FILE: &str = "explore.json";
 
+    /// Returns the state of an exploration without runs.
     pub fn new(space: SearchSpace, seed: u64, shard: Option<Shard>) -> ExplorationState {
         ExplorationState {
             results: Exploration { name: space.name(), seed, ..Exploration::default() },
@@ -56,9 +59,9 @@ impl ExplorationState {
     }
 
     /// Reads the state of the exploration in `home`, in order to continue it.
-    pub fn load(home: &Path) -> Result<ExplorationState> {
+    pub fn load(home: &Path, generate: SuiteGenerator) -> Result<ExplorationState> {
         let mut state = ExplorationState::read(home)?;
-        state.space.validate()?;
+        state.space.validate(generate)?;
         migration::add_signatures(&mut state.results.bugs, home);
         Ok(state)
     }
@@ -66,11 +69,11 @@ impl ExplorationState {
     /// Reads the state in `home`. This machine need not be able to run its suites.
     pub(super) fn read(home: &Path) -> Result<ExplorationState> {
         #[derive(Deserialize)]
-        struct Head {
+        struct Header {
             format: u64,
         }
         let file = home.join(ExplorationState::FILE);
-        let Head { format } = read(&file)?;
+        let Header { format } = read(&file)?;
         ensure!(
             (1..=FORMAT).contains(&format),
             "{} has format {format}; this release reads formats up to {FORMAT}",
@@ -83,10 +86,10 @@ impl ExplorationState {
         serde_json::from_value(state).with_context(|| format!("{} is corrupted", file.display()))
     }
 
-    /// Gives another chance to what failed in earlier calls, whose cause may be mended.
+    /// Forgets the errors of earlier invocations, because their cause may have been fixed.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
-        self.results.undecided.retain(|it| !it.directory.contains(super::attempt::ERROR));
+        self.results.undecided.retain(|it| !it.directory.contains(ERROR_PREFIX));
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
             bug.smallest = None;
         }
@@ -101,17 +104,21 @@ impl ExplorationState {
     }
 
     /// Draws the next run, and returns it with its number.
-    pub(super) fn draw(&mut self, opening: &InitialRuns) -> (u64, Plan, Choices) {
+    pub(super) fn draw(
+        &mut self,
+        initial_runs: &InitialRuns,
+        generate: SuiteGenerator,
+    ) -> (u64, Plan, Choices) {
         let number = self.numbers.take(self.shard.unwrap_or(Shard::WHOLE));
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
-        let mut choices = if let Some(recipe) = opening.recipes.get(number.wrapping_sub(1) as usize)
-        {
-            Choices::following(rng, recipe.clone())
-        } else {
-            let parent = self.corpus.parent(&mut rng);
-            Choices::new(rng, parent)
-        };
-        (number, self.space.draw(&mut choices), choices)
+        let mut choices =
+            if let Some(recipe) = initial_runs.recipes.get(number.wrapping_sub(1) as usize) {
+                Choices::following(rng, recipe.clone())
+            } else {
+                let parent = self.corpus.choose_parent(&mut rng);
+                Choices::new(rng, parent)
+            };
+        (number, self.space.draw(generate, &mut choices), choices)
     }
 }
 

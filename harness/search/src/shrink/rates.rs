@@ -1,13 +1,15 @@
 //! Runs candidates, and counts how often each has shown the anomaly.
 
-use std::fmt;
+use std::path::Path;
 use std::time::Instant;
+use std::{fmt, fs};
 
 use anyhow::{Context, Result};
-use plan::{Plan, configuration};
+use plan::{Plan, configuration, references};
+use results::printable::one_line;
 
-use super::story::with_faults;
-use super::{Search, faults_of, told};
+use super::run_script::with_faults;
+use super::{Shrinker, faults_of, told};
 
 /// How many runs of a plan have shown the anomaly.
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,15 +24,15 @@ impl fmt::Display for Rate {
     }
 }
 
-impl Search<'_> {
+impl Shrinker<'_> {
     /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time left.
-    pub(super) fn shows(&mut self, plan: &Plan) -> Option<bool> {
-        let all = self.how.tries;
-        self.shows_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
+    pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
+        let all = self.options.tries;
+        self.reproduces_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
     }
 
     /// Measures `plan`, and saves it if it is the best so far.
-    pub(super) fn shows_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
+    pub(super) fn reproduces_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
         let is_shown = self.measure(plan, runs)?;
         if is_shown && self.halved_if_better(&plan.faults).is_none() {
             self.save(plan).map_err(|error| self.failure = Some(error)).ok()?;
@@ -40,27 +42,22 @@ impl Search<'_> {
 
     /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` if the search must end.
     pub(super) fn measure(&mut self, plan: &Plan, needed: usize) -> Option<bool> {
-        if self.failure.is_some() || Instant::now() >= self.how.deadline {
+        if self.failure.is_some() || Instant::now() >= self.options.deadline {
             return None;
         }
         if configuration::sequence(&plan.suite, &plan.faults).is_err() {
             // A reconfiguration depends on an earlier one that was left out.
             return Some(false);
         }
-        let (number, runs) = (self.tried.len() + 1, self.how.tries);
-        let result = self.how.executor.count_anomaly(
-            plan,
-            &self.kind,
-            runs,
-            &self.how.scratch.join(number.to_string()),
-        );
+        let (number, runs) = (self.tried.len() + 1, self.options.tries);
+        let scratch = self.options.scratch.join(number.to_string());
+        let result = self.options.executor.count_anomaly(plan, &self.kind, runs, &scratch);
         let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
-        (self.tell)(&format!(
-            "{number:>3}  {}, {}: {verdict} ({shown} of {runs})",
-            told(plan),
-            faults_of(plan)
+        let (operations, faults) = (told(plan), faults_of(plan));
+        (self.report)(&format!(
+            "{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})"
         ));
         Some(shown >= needed)
     }
@@ -68,7 +65,7 @@ impl Search<'_> {
     pub(super) fn rate_of(&self, plan: &Plan) -> Rate {
         let mut rate = Rate::default();
         for (_, shown) in self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan)) {
-            rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.how.tries };
+            rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.options.tries };
         }
         rate
     }
@@ -82,25 +79,19 @@ impl Search<'_> {
 
     /// Writes `plan` as the result, with its rate in a comment.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
-        let (out, kind) =
-            (&self.how.out, results::printable::one_line(&self.kind.to_string(), 200));
-        let text = format!(
-            "# {} {RESULT_MARK} {kind}.\n{}",
-            self.rate_of(plan),
-            plan::references::to_yaml(plan)?
-        );
+        let (out, rate) = (&self.options.out, self.rate_of(plan));
+        let kind = one_line(&self.kind.to_string(), 200);
+        let text = format!("# {rate} {RESULT_MARK} {kind}.\n{}", references::to_yaml(plan)?);
         if let Some(earlier) = self.earlier_result.take() {
             let backup = (1..u32::MAX)
                 .map(|it| out.with_extension(format!("{it}.yaml")))
                 .find(|it| !it.exists())
                 .expect("a name is free");
             results::write_atomically(&backup, &earlier)?;
-            (self.tell)(&format!("the earlier result is now {}", backup.display()));
+            (self.report)(&format!("the earlier result is now {}", backup.display()));
         }
-        let written = out
-            .parent()
-            .map_or(Ok(()), std::fs::create_dir_all)
-            .and_then(|()| std::fs::write(out, text));
+        let created = out.parent().map_or(Ok(()), fs::create_dir_all);
+        let written = created.and_then(|()| fs::write(out, text));
         written.with_context(|| format!("failed to write {}", out.display()))
     }
 }
@@ -109,7 +100,7 @@ impl Search<'_> {
 const RESULT_MARK: &str = "of this plan showed:";
 
 /// Whether the file at `path` is the result of an earlier search.
-pub fn is_result(path: &std::path::Path) -> bool {
+pub fn is_result(path: &Path) -> bool {
     let text = decoding::read_text(path).unwrap_or_default();
     text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, ensure};
 use batch::runs::Shard;
+use bundled::explore::draw_suite;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, RangedU64ValueParser, TypedValueParser};
 use cluster::network_mode::NetworkMode;
-use plan::suite::NODES_MAX;
-use search::explore::space::{SearchSpace, fault_kinds};
+use plan::suite::{NODES_MAX, PlantedBug};
+use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::Failure;
 
@@ -73,7 +74,7 @@ pub(crate) struct ExploreArguments {
     fault: Vec<String>,
     /// Plant this bug in the bundled store (see `schism bugs`)
     #[arg(long, value_name = "NAME")]
-    bug: Option<plan::suite::PlantedBug>,
+    bug: Option<PlantedBug>,
     /// Stop at the first new bug, without shrinking it
     #[arg(long)]
     fail_fast: bool,
@@ -103,27 +104,21 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         }
         (None, _) => create_exploration(arguments, reporter)?,
     };
-    let part = state.begin_call(arguments.execution.seeds);
-    reporter.recorder.set_exploration(part).map_err(Failure::harness)?;
+    let call = state.begin_call(arguments.execution.seeds);
+    reporter.recorder.set_exploration(call).map_err(Failure::harness)?;
     let page = home.join("report.html");
+    let executor = arguments.execution.executor(arguments.network_mode)?;
     let explorer = Explorer {
         home,
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
         command: command_name(),
-        executor: arguments
-            .execution
-            .executor(arguments.network_mode)?
-            .with_waivers(&arguments.waive.waivers),
+        executor: executor.with_waivers(&arguments.waive.waivers),
         report: print_error,
     };
-    print_error(&format!(
-        "explore {}\nseed    {}\npage    {}",
-        state.results.name,
-        state.results.seed,
-        page.display()
-    ));
-    let ended = explorer.execute(&mut state);
+    let (name, seed) = (&state.results.name, state.results.seed);
+    print_error(&format!("explore {name}\nseed    {seed}\npage    {}", page.display()));
+    let result = explorer.execute(&mut state, draw_suite);
     let results = state.results;
     results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
     print_text(&format!(
@@ -133,7 +128,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         page.display(),
         results.resume
     ))?;
-    match ended {
+    match result {
         Err(error) if results.bugs.is_empty() => return Err(Failure::harness(error)),
         Err(error) => print_error(&format!("stopped early: {error:#}")),
         Ok(()) => {}
@@ -143,7 +138,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
 
 /// Also accepts `delay`, as `sweep` names its `impair`.
 fn fault_parser() -> impl TypedValueParser<Value = String> {
-    let values = fault_kinds()
+    let values = faults::kinds()
         .into_iter()
         .map(PossibleValue::new)
         .chain([PossibleValue::new("delay").hide(true)]);
@@ -171,7 +166,7 @@ fn create_exploration(
         bug: arguments.bug,
         lacks_fuse: !sandbox::disk::has_fuse(),
     };
-    space.validate().map_err(Failure::usage)?;
+    space.validate(draw_suite).map_err(Failure::usage)?;
     let home = reporter.home(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
     Ok((home, lock, ExplorationState::new(space, seed(arguments.seed)?, arguments.shard)))
@@ -207,7 +202,8 @@ fn resume(
 
 fn load(home: &Path) -> anyhow::Result<(PathBuf, ExplorationState)> {
     let home = locate(home)?;
-    let state = ExplorationState::load(&home).context("there is no exploration to resume")?;
+    let state =
+        ExplorationState::load(&home, draw_suite).context("there is no exploration to resume")?;
     Ok((home, state))
 }
 

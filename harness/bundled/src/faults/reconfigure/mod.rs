@@ -6,7 +6,7 @@
 //! correct store notices this and fetches these keys before it answers reads of them.
 //!
 //! Nodes join and leave by their weight: a node of weight 0 holds no keys. Changes add up, and the
-//! last configuration stays in force after the faults phase. No change begins before the nodes have
+//! last configuration stays active after the faults phase. No change begins before the nodes have
 //! caught up with the previous one, because no store could keep keys whose old replicas are gone
 //! before the new ones have a copy.
 
@@ -15,15 +15,16 @@ mod adoption;
 use std::collections::BTreeMap;
 
 use faults::prelude::*;
-use plan::configuration;
+use itertools::Itertools as _;
 use plan::configuration::{
-    Configuration, InvalidConfiguration, QuorumChange, Reconfiguration, Weights, validate_weights,
+    self, Configuration, InvalidConfiguration, QuorumChange, Reconfiguration, Weights,
+    validate_weights,
 };
 use plan::schedule::PlannedFault;
 use plan::suite::known_keyspace;
 use plan::targets::keyspaces::ConfigEdit;
 
-use self::adoption::{Adoption, THE_NEW_ONE};
+use self::adoption::{Adoption, NEW_CONFIGURATION};
 
 fault_options! {
     /// Parameters of a change of every node's configuration.
@@ -50,10 +51,9 @@ impl ReconfigureSpec {
     fn base(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
         let others = suite.faults.iter().filter_map(FaultSpec::options::<Reconfigure>);
         let others = others.filter(|spec| spec.at.is_some() && spec.at < self.at);
-        let mut before: Vec<&ReconfigureSpec> = others.collect();
-        before.sort_by_key(|spec| spec.at);
+        let mut earlier = others.sorted_by_key(|spec| spec.at);
         let initial = Configuration::initial(suite);
-        before.into_iter().try_fold(initial, |last, spec| last.after(&spec.change(suite)))
+        earlier.try_fold(initial, |last, spec| last.after(&spec.change(suite)))
     }
 }
 
@@ -114,13 +114,14 @@ impl Fault for Reconfigure {
                 return Err(ValidationError::at(&at, "changes none of n, r and w"));
             }
         }
-        validate_weights(suite, weights, &[at, &["weights".into()]].concat())?;
-        let is_live = |fault: &FaultSpec| fault.changes_members();
-        let changes = suite.cluster.scale.is_some() || suite.faults.iter().any(is_live);
+        let at_weights = [at, &["weights".into()]].concat();
+        validate_weights(suite, weights, &at_weights)?;
+
+        let changes =
+            suite.cluster.scale.is_some() || suite.faults.iter().any(FaultSpec::changes_members);
         if !weights.is_empty() && changes {
             let message = "nodes ignore configured weights after an online membership change";
-            return Err(ValidationError::at(&[at, &["weights".into()]].concat(), message)
-                .help("use `reweigh` instead"));
+            return Err(ValidationError::at(&at_weights, message).help("use `reweigh` instead"));
         }
         // An impossible earlier change is reported at its own entry.
         if let Ok(base) = spec.base(suite) {
@@ -134,16 +135,17 @@ impl Fault for Reconfigure {
     /// before impossible.
     fn draw(
         spec: &ReconfigureSpec,
-        scene: &DrawContext<'_>,
+        context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(scene, rng).is_empty() {
+        if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(context, rng).is_empty()
+        {
             return Vec::new();
         }
-        let timed = scene.whole(spec.change(scene.suite));
-        let (at, act) = (scene.window.at, Act::new::<Self>(timed.act.clone()));
+        let timed = context.whole(spec.change(context.suite));
+        let (at, act) = (context.window.at, Act::new::<Self>(timed.act.clone()));
         let lasting = timed.lasting;
-        let this = PlannedFault {
+        let planned_change = PlannedFault {
             fault: 0,
             spec: 0,
             at,
@@ -153,8 +155,8 @@ impl Fault for Reconfigure {
             role: None,
             act,
         };
-        let planned = [scene.planned, &[this]].concat();
-        let is_possible = configuration::sequence(scene.suite, &planned).is_ok();
+        let planned = [context.planned, &[planned_change]].concat();
+        let is_possible = configuration::sequence(context.suite, &planned).is_ok();
         if is_possible { vec![timed] } else { Vec::new() }
     }
 
@@ -165,10 +167,8 @@ impl Fault for Reconfigure {
     ) -> Result<(), ValidationError> {
         let below = |name: &str| [at, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
-            return Err(ValidationError::at(
-                &below("nodes"),
-                "must name every node of the cluster",
-            ));
+            let message = "must name every node of the cluster";
+            return Err(ValidationError::at(&below("nodes"), message));
         }
         for name in act.keyspaces.keys() {
             known_keyspace(suite, name, &below("keyspaces"))?;
@@ -225,11 +225,11 @@ impl Nemesis for Reconfigure {
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let Some(adoption) = &mut self.adoption else { return Ok(()) };
-        let shown = adoption.by_node().await;
-        let all_returned = self.stopped.len() == self.members.len();
-        let all_changed = shown.values().all(|it| *it == THE_NEW_ONE);
-        cx.evidence.set_effective(all_returned && all_changed);
-        cx.evidence.note_each("configuration", &shown);
+        let reported = adoption.by_node().await;
+        let all_restarted = self.stopped.len() == self.members.len();
+        let all_changed = reported.values().all(|it| *it == NEW_CONFIGURATION);
+        cx.evidence.set_effective(all_restarted && all_changed);
+        cx.evidence.note_each("configuration", &reported);
         Ok(())
     }
 }
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_judged_by_what_those_before_it_left() {
+    fn a_change_is_validated_against_the_result_of_earlier_ones() {
         let weights = "  weights: { n4: 0, n5: 0 }\n";
         let five = "reconfigure: { keyspaces: { register: { n: 5 } }, at: 5s, lasting: 1s }";
         let join =

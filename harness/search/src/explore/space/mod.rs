@@ -1,30 +1,28 @@
 //! Draws the runs of an exploration.
 //!
 //! ```text
-//! a suite   -> `faults`, `chain` or `scenarios`                 -> `clients`: other keys and rates -> Plan
-//! `bundled` -> `faults`, `chain` or `scenarios` -> `conditions` -> `clients`                       -> Plan
+//! a suite          -> `faults`, `chain` or `scenarios` -> `clients`: other keys and rates -> Plan
+//! `SuiteGenerator` -> a whole suite, built with the same modules                          -> Plan
 //! ```
 //!
-//! *Invariant*: a run is judged only by promises that its cluster makes under its faults, so that every violation is a
-//! bug. For the bundled store they follow from the quorums that were drawn. A suite of the user keeps its servers
-//! and keyspaces, and gets only faults that its own imply, because nothing else says what they promise.
+//! *Invariant*: a run is checked only for properties that its cluster guarantees under its faults, so that every
+//! violation is a bug. A suite of the user keeps its servers and keyspaces, and gets only faults that its own imply,
+//! because nothing else says what they guarantee.
 
-mod bundled;
-mod chain;
+pub mod chain;
 mod choices;
-mod clients;
-mod conditions;
-mod faults;
+pub mod clients;
+pub mod faults;
 mod implied;
-mod scenarios;
+pub mod scenarios;
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, ensure};
-pub(crate) use choices::{Choices, Recipe};
-pub use faults::kinds as fault_kinds;
+pub use choices::{Choices, Recipe};
+
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::{FaultSpec, FaultTag};
@@ -36,25 +34,28 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
-const FAULTS_PHASE: Duration = Duration::from_secs(15);
+const FAULTS_PHASE_MAX: Duration = Duration::from_secs(15);
 /// The longest recovery phase of a varied suite. A run waits for its servers afterwards anyway.
-const RECOVERY_PHASE: Duration = Duration::from_secs(2);
+const RECOVERY_PHASE_MAX: Duration = Duration::from_secs(2);
 /// The shortest warm-up of an external cluster, in which each node must show that it serves clients.
-const WARM_UP: Duration = Duration::from_secs(3);
+const WARM_UP_MIN: Duration = Duration::from_secs(3);
 /// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
 const DRAWS_MAX: usize = 300;
+
+/// Draws a whole suite for the default target, if the user has named none to vary.
+pub type SuiteGenerator = fn(&SearchSpace, &mut Choices) -> Suite;
 
 /// All runs that an exploration may draw.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SearchSpace {
-    /// The suites to vary. Empty: the bundled store, in any configuration.
+    /// The suites to vary. Empty: a [`SuiteGenerator`] draws them.
     #[serde(with = "plan::through_yaml")]
     pub suites: Vec<Suite>,
-    /// The numbers of nodes. Empty: that of the suite, or 1 to 7.
+    /// The numbers of nodes. Empty: that of the suite, or as the generator chooses.
     pub nodes: Vec<usize>,
     /// The kinds of faults. Empty: those of the suite, or all.
     pub faults: Vec<String>,
-    /// A bug to plant in the bundled store.
+    /// A bug to plant in the target.
     pub bug: Option<PlantedBug>,
     /// Whether this machine cannot intercept the file operations of external servers.
     #[serde(default)]
@@ -70,34 +71,30 @@ impl SearchSpace {
     }
 
     /// Refuses a number of nodes or a bug that does not fit a suite, and a fault that no run could have.
-    pub fn validate(&self) -> Result<()> {
+    pub fn validate(&self, generate: SuiteGenerator) -> Result<()> {
         for suite in &self.suites {
             let name = &suite.suite;
             for &nodes in self.nodes_of(suite) {
                 let fits = validate(&self.without_faults(suite, nodes));
-                fits.map_err(|mistake| {
-                    anyhow!("cannot explore {name} with `nodes: {nodes}`: {mistake}")
+                fits.map_err(|error| {
+                    anyhow!("cannot explore {name} with `nodes: {nodes}`: {error}")
                 })?;
             }
             for fault in
                 suite.faults.iter().filter(|_| self.faults.is_empty() && !self.nodes.is_empty())
             {
                 let fits = |&nodes| faults::fits(&self.without_faults(suite, nodes), fault);
-                ensure!(
-                    self.nodes.iter().any(fits),
-                    "`{}` of {name} needs other --nodes",
-                    fault.kind()
-                );
+                let kind = fault.kind();
+                ensure!(self.nodes.iter().any(fits), "`{kind}` of {name} needs other --nodes");
             }
             clients::validate(suite)?;
         }
         for kind in &self.faults {
             let alone = SearchSpace { faults: vec![kind.clone()], ..self.clone() };
-            let plan = alone.draw(&mut Choices::new(Seed(0).stream("validate"), None));
+            let plan = alone.draw(generate, &mut Choices::new(Seed(0).stream("validate"), None));
             ensure!(
                 !plan.faults.is_empty(),
-                "the fault `{}` needs more nodes, or does not work with {}",
-                kind,
+                "the fault `{kind}` needs more nodes, or does not work with {}",
                 self.name()
             );
         }
@@ -105,14 +102,11 @@ impl SearchSpace {
     }
 
     /// Draws a run. A cluster that can have none of the faults is drawn again. *Requires* a valid space.
-    pub(crate) fn draw(&self, choices: &mut Choices) -> Plan {
+    pub fn draw(&self, generate: SuiteGenerator, choices: &mut Choices) -> Plan {
         let mut draws = 1..if self.faults.is_empty() { 1 } else { DRAWS_MAX };
         loop {
-            let suite = if self.suites.is_empty() {
-                bundled::draw(self, choices)
-            } else {
-                self.vary(choices)
-            };
+            let suite =
+                if self.suites.is_empty() { generate(self, choices) } else { self.vary(choices) };
             if !suite.faults.is_empty() || draws.next().is_none() {
                 // Faults that found no free node are no flaw of a random run.
                 return Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) };
@@ -122,52 +116,54 @@ impl SearchSpace {
     }
 
     fn vary(&self, choices: &mut Choices) -> Suite {
-        let given = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
-        let mut suite = self.without_faults(given, *choices.one_of("nodes", self.nodes_of(given)));
-        suite.phases.faults = given.phases.faults.clamp(FAULTS_PHASE / 5, FAULTS_PHASE);
+        let original = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
+        let mut suite =
+            self.without_faults(original, *choices.one_of("nodes", self.nodes_of(original)));
+        suite.phases.faults = original.phases.faults.clamp(FAULTS_PHASE_MAX / 5, FAULTS_PHASE_MAX);
         // With `must-recover`, the phase is part of a deadline.
-        if !given.must_recover {
-            suite.phases.recovery = given.phases.recovery.min(RECOVERY_PHASE);
+        if !original.must_recover {
+            suite.phases.recovery = original.phases.recovery.min(RECOVERY_PHASE_MAX);
         }
         let others = std::mem::take(&mut suite.explore_workloads);
         if !others.is_empty() && choices.one_in("another workload", 2) {
             let labelled = others.into_iter().map(|it| (it.workload.keyspace().to_owned(), it));
             suite.workloads = vec![choices.labelled("workload", labelled)];
         }
-        self.add_faults(&mut suite, given, choices);
+        self.add_faults(&mut suite, original, choices);
         clients::vary(&mut suite, choices);
         clients::abandon_requests(&mut suite, choices);
         require_recovery(&mut suite);
         suite
     }
 
-    fn add_faults(&self, suite: &mut Suite, given: &Suite, choices: &mut Choices) {
-        let offers = if self.faults.is_empty() {
-            let scenarios = scenarios::implied_by(self, given, suite);
+    fn add_faults(&self, suite: &mut Suite, original: &Suite, choices: &mut Choices) {
+        let candidates = if self.faults.is_empty() {
+            let scenarios = scenarios::implied_by(self, original, suite);
             if !scenarios.is_empty() && choices.one_in("faults follow a scenario", 2) {
-                return scenarios::add_adapted(suite, given, &scenarios, choices);
+                return scenarios::add_adapted(suite, original, &scenarios, choices);
             }
-            implied::offers(self, given, suite, choices)
+            implied::draw_candidates(self, original, suite, choices)
         } else {
             faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
         };
         // A chain chooses the nodes and times of its faults.
-        let mut free = offers.clone();
-        free.retain(|it| {
+        let mut chainable = candidates.clone();
+        chainable.retain(|it| {
             it.spec.affects_any() && it.spec.pace().every.is_some() && faults::fits(suite, &it.spec)
         });
-        if chain::is_possible(suite, &free) && choices.one_in("faults form a chain", 4) {
+        if chain::is_possible(suite, &chainable) && choices.one_in("faults form a chain", 4) {
             let victim = choices.one_of("victim", suite.node_names());
-            return chain::add(suite, &free, &victim, choices);
+            return chain::add(suite, &chainable, &victim, choices);
         }
-        faults::add(suite, offers, choices);
+        faults::add(suite, candidates, choices);
     }
 
     fn nodes_of<'s>(&'s self, suite: &'s Suite) -> &'s [usize] {
         if self.nodes.is_empty() { std::slice::from_ref(&suite.cluster.nodes) } else { &self.nodes }
     }
 
-    fn allows(&self, fault: &FaultSpec) -> bool {
+    /// Whether the user has asked for faults of this kind, or for any.
+    pub fn allows(&self, fault: &FaultSpec) -> bool {
         self.faults.is_empty() || self.faults.iter().any(|kind| kind == fault.kind())
     }
 
@@ -177,11 +173,11 @@ impl SearchSpace {
             && suite.cluster.supports(Capability::FileOperations)
     }
 
-    fn without_faults(&self, given: &Suite, nodes: usize) -> Suite {
-        let bug = self.bug.or(given.bug);
+    fn without_faults(&self, original: &Suite, nodes: usize) -> Suite {
+        let bug = self.bug.or(original.bug);
         let mut suite =
-            Suite { bug, found_by: None, swarm: false, faults: Vec::new(), ..given.clone() };
-        suite.about = format!("A variation of {}.", given.suite);
+            Suite { bug, found_by: None, swarm: false, faults: Vec::new(), ..original.clone() };
+        suite.about = format!("A variation of {}.", original.suite);
         (suite.cluster.nodes, suite.cluster.scale) = (nodes, None);
         suite
     }
@@ -197,15 +193,15 @@ fn require_recovery(suite: &mut Suite) {
     }
     let starts_slowly = !suite.cluster.target().info.is_lightweight;
     if starts_slowly && suite.cluster.nodes > 1 && !suite.phases.warm_up.is_zero() {
-        strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP);
+        strict.phases.warm_up = suite.phases.warm_up.max(WARM_UP_MIN);
     }
     if validate(&strict).is_ok() {
         *suite = strict;
     }
 }
 
-/// Reads a part of a suite that is written as in a file.
+/// Parses a part of a suite, given in the syntax of suite files. *Panics* if it is invalid.
 #[expect(clippy::needless_pass_by_value, reason = "callers build the value in place")]
-fn parsed<T: DeserializeOwned>(value: serde_json::Value) -> T {
+pub fn parse_entry<T: DeserializeOwned>(value: serde_json::Value) -> T {
     plan::through_yaml::parse_entry(&value).expect("tests draw every option")
 }

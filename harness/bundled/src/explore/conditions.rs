@@ -1,18 +1,17 @@
 //! Draws the conditions of a run: mild faults that last for the whole faults phase.
 //!
-//! A wrong clock, a slow link or a slow disk stops no node, so it hides no other fault. It widens races, and overlaps
+//! Clock skew, a slow link or a slow disk stops no node, so it hides no other fault. It widens races, and overlaps
 //! with every fault of the run. Drawn as one of the few faults, it would meet a given other one in a run of hundreds.
 
 use std::time::Duration;
 
 use plan::fault::FaultSpec;
 use plan::suite::Suite;
+use search::explore::space::{Choices, faults, parse_entry};
 use serde_json::{Value, json};
 
-use super::{Choices, faults, parsed};
-
 /// The weight of a run without a condition, beside a weight of 1 for each of its options.
-const USUAL: usize = 5;
+const NO_CONDITION_WEIGHT: usize = 5;
 
 /// Adds conditions to the faults of `suite`, unless it has a fault of their kind.
 pub(super) fn add(
@@ -29,34 +28,27 @@ pub(super) fn add(
     let bystander = members.rev().find(|node| node != victim).unwrap_or_else(|| victim.to_owned());
     let disk = |delay| json!({ "nodes": [bystander], "error": { "slow-syncs": delay } });
     let late = ("an hour late", clock("-1h"));
+    let clocks = vec![late.clone(), late, ("an hour early", clock("1h"))];
+    let slow_links = vec![
+        ("some take 3 ms", links("random", "3ms")),
+        ("those of a node take 20 ms", links("isolate", "20ms")),
+    ];
+    let slow_disks = vec![("take 5 ms", disk("5ms")), ("take 40 ms", disk("40ms"))];
     let conditions = [
-        ("clock of the victim", "clock", vec![late.clone(), late, ("an hour early", clock("1h"))]),
-        (
-            "links",
-            "impair",
-            vec![
-                ("some take 3 ms", links("random", "3ms")),
-                ("those of a node take 20 ms", links("isolate", "20ms")),
-            ],
-        ),
-        (
-            "fsyncs of a node",
-            "disk",
-            vec![("take 5 ms", disk("5ms")), ("take 40 ms", disk("40ms"))],
-        ),
+        ("clock of the victim", "clock", clocks),
+        ("links", "impair", slow_links),
+        ("fsyncs of a node", "disk", slow_disks),
     ];
     for (name, kind, options) in conditions {
         let is_new = suite.faults.iter().all(|it| it.kind() != kind);
         let possible = options
             .into_iter()
-            .map(|(label, keys)| (label, throughout(kind, keys, suite.phases.faults)))
+            .map(|(label, keys)| (label, whole_phase_fault(kind, keys, suite.phases.faults)))
             .filter(|(_, it)| is_new && is_allowed(it))
             .map(|(label, it)| (label, with_first(suite, it)))
-            .filter(|(_, suite)| faults::has_room(suite));
-        *suite = choices.labelled(
-            name,
-            std::iter::repeat_n(("as usual", suite.clone()), USUAL).chain(possible),
-        );
+            .filter(|(_, suite)| faults::is_schedulable(suite));
+        let unchanged = std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT);
+        *suite = choices.labelled(name, unchanged.chain(possible));
     }
 }
 
@@ -68,8 +60,8 @@ fn with_first(suite: &Suite, condition: FaultSpec) -> Suite {
 }
 
 /// Returns the fault of this kind with these keys that lasts for the whole `phase`.
-fn throughout(kind: &str, mut keys: Value, phase: Duration) -> FaultSpec {
+fn whole_phase_fault(kind: &str, mut keys: Value, phase: Duration) -> FaultSpec {
     keys["at"] = json!("0s");
     keys["lasting"] = json!(format!("{}us", phase.as_micros()));
-    parsed(json!({ kind: keys }))
+    parse_entry(json!({ kind: keys }))
 }

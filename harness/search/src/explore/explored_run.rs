@@ -5,21 +5,22 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use batch::{RunOutcome, read};
 use checker::Verdict;
 use plan::Plan;
+use plan::suite::store_options::TARGET as DEFAULT_TARGET;
 use plan::targets::Capability;
 use results::batch::Scope;
 use results::explore::{Bug, BugSymptom, Undecided};
 use results::{RunDirectory, RunInfo, Summary};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::space::Choices;
 use super::{ExplorationState, Explorer, shapes};
-use crate::explore::space::Choices;
 
-/// How the directory of a run that did not complete begins.
-pub(super) const ERROR: &str = "error-";
+/// The prefix of the directory of a run that did not complete.
+pub(super) const ERROR_PREFIX: &str = "error-";
 
 pub(super) struct ExploredRun {
     pub(super) plan: Plan,
@@ -43,20 +44,15 @@ impl ExploredRun {
         let unlisted = outcome.unlisted();
         let symptoms =
             BugSymptom::all(&target_of(&self.plan), &outcome.symptoms, &outcome.findings);
-        let open = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
-        let reason = open.min_by_key(|it| Undecided::is_expected(&it.checker));
+        let not_valid = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
+        let reason = not_valid.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
             return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
         let unexpected = unlisted.iter().filter(|it| !Undecided::is_expected(&it.checker));
         if let Some(gap) = unexpected.flat_map(|it| &it.undecided).find(|it| it.may_be_a_bug()) {
-            return self.count_undecided(
-                gap.reason.name(),
-                gap.to_string(),
-                Some(gap),
-                explorer,
-                state,
-            );
+            let (name, why) = (gap.reason.name(), gap.to_string());
+            return self.count_undecided(name, why, Some(gap), explorer, state);
         }
         if let Some(it) = reason {
             let why = format!("{}: {}", it.checker, it.summary_with_reasons());
@@ -67,11 +63,7 @@ impl ExploredRun {
             (Verdict::Valid, _) => state.results.known_runs += 1,
             // The time limit ends the last runs, so it is no error.
             _ if explorer.executor.stopped().is_some() => {}
-            _ => self.count_error(
-                &anyhow::anyhow!("it ended after a known failure"),
-                explorer,
-                state,
-            )?,
+            _ => self.count_error(&anyhow!("it ended after a known failure"), explorer, state)?,
         }
         Ok(())
     }
@@ -91,15 +83,10 @@ impl ExploredRun {
         let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
         let words = cause.split(|it: char| !it.is_alphanumeric() && it != '_');
-        let constant: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
-        let name = format!("{ERROR}{:08x}", xxh3_64(constant.as_bytes()) >> 32);
-        self.count_undecided(
-            &name,
-            format!("the run did not complete: {cause}"),
-            None,
-            explorer,
-            state,
-        )
+        let stable_words: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
+        let name = format!("{ERROR_PREFIX}{:08x}", xxh3_64(stable_words.as_bytes()) >> 32);
+        let why = format!("the run did not complete: {cause}");
+        self.count_undecided(&name, why, None, explorer, state)
     }
 
     fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
@@ -128,22 +115,20 @@ impl ExploredRun {
         let bug = match BugSymptom::recognise(symptoms, &state.results.bugs) {
             Err(new) => Bug::named_after(new, symptoms),
             Ok(index) => {
-                let known = &mut state.results.bugs[index];
-                known.runs += 1;
-                known.anomalies.extend(symptoms.iter().map(|it| it.symptom.signature.to_string()));
+                let existing = &mut state.results.bugs[index];
+                existing.runs += 1;
+                existing
+                    .anomalies
+                    .extend(symptoms.iter().map(|it| it.symptom.signature.to_string()));
                 return Ok(());
             }
         };
-        let run = keep(&outcome.directory, &explorer.home.join(&bug.directory))?;
+        let run = keep_run(&outcome.directory, &explorer.home.join(&bug.directory))?;
         let repeat = explorer.replay_command(&run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
-        results::render_with_known(
-            &run,
-            &info,
-            &results::load_history(&run.history())?,
-            &outcome.findings,
-            &self.plan.suite.known_failures,
-        )?;
+        let history = results::load_history(&run.history())?;
+        let known_failures = &self.plan.suite.known_failures;
+        results::render_with_known(&run, &info, &history, &outcome.findings, known_failures)?;
         state.results.bugs.push(Bug {
             setting: self.plan.headline(),
             found_after_ms: state.results.duration_ms,
@@ -164,18 +149,15 @@ impl ExploredRun {
         state: &mut ExplorationState,
     ) -> Result<()> {
         let directory = format!("undecided/{name}");
-        if let Some(known) = state.results.undecided.iter_mut().find(|it| it.directory == directory)
+        if let Some(existing) =
+            state.results.undecided.iter_mut().find(|it| it.directory == directory)
         {
-            known.runs += 1;
+            existing.runs += 1;
             return Ok(());
         }
-        keep(&self.scratch, &explorer.home.join(&directory))?;
-        state.results.undecided.push(Undecided {
-            why,
-            runs: 1,
-            directory,
-            symptom: symptom.cloned(),
-        });
+        keep_run(&self.scratch, &explorer.home.join(&directory))?;
+        let symptom = symptom.cloned();
+        state.results.undecided.push(Undecided { why, runs: 1, directory, symptom });
         Ok(())
     }
 }
@@ -183,12 +165,12 @@ impl ExploredRun {
 /// Returns the name of the servers in fingerprints, which omit the default target.
 pub(crate) fn target_of(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
-    if name == plan::suite::store_options::TARGET { String::new() } else { name }
+    if name == DEFAULT_TARGET { String::new() } else { name }
 }
 
 /// Moves a run out of the scratch directory.
-fn keep(run: &Path, to: &Path) -> Result<RunDirectory> {
-    // A call that was killed before it saved its state may have left a run there.
+fn keep_run(run: &Path, to: &Path) -> Result<RunDirectory> {
+    // An invocation that was killed before it saved its state may have left a run there.
     let _ = fs::remove_dir_all(to);
     let moved = fs::create_dir_all(to).and_then(|()| fs::rename(run, to));
     moved.with_context(|| format!("failed to move a run to {}", to.display()))?;

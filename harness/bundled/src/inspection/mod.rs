@@ -1,5 +1,7 @@
 //! Asks the nodes of the bundled store for their copies of a key, and for their view of each other.
 
+mod key_report;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,8 +17,8 @@ use store::replication::inspection::KeyState;
 use store_cli::{EVENTS_VARIABLE, TRACES_VARIABLE};
 use workloads::BoxFuture;
 
-use super::key_report::{self, NodeReply};
-use super::{Bundled, control};
+use self::key_report::NodeReply;
+use crate::{Bundled, control};
 
 impl Inspector for Bundled {
     fn show_key<'a>(
@@ -26,12 +28,9 @@ impl Inspector for Bundled {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<KeyReport>> {
         Box::pin(async move {
-            let mut requests = Vec::new();
-            for node in nodes {
-                requests.push(async move {
-                    NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
-                });
-            }
+            let requests = nodes.iter().map(|node| async move {
+                NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
+            });
             key_report::build(key, &join_all(requests).await)
         })
     }
@@ -74,7 +73,7 @@ impl Inspector for Bundled {
 }
 
 async fn inspect(node: &NodeContext, key: &str, timeout: Duration) -> Result<KeyState> {
-    match control::ask(node.address, &["KV.INSPECT", key], timeout).await? {
+    match control::request(node.address, &["KV.INSPECT", key], timeout).await? {
         Reply::Bulk(text) => yaml::parse(&text).context("KV.INSPECT did not describe a key"),
         other => bail!("KV.INSPECT returned {other:?}"),
     }

@@ -1,0 +1,54 @@
+//! Asks the members of a cluster for their load, on which its scaling depends. Works with any cluster of the bundled
+//! store, whoever started it.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow};
+use cluster::tasks::join_all;
+use itertools::Itertools as _;
+use plan::scale::{LoadReport, LoadSurvey};
+use store::client::ConnectOptions;
+use store::cluster::map::ClusterMap;
+use store::net::Address;
+
+use crate::control;
+
+/// How long a member may take for one answer.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Returns the latest map that any node at these addresses uses, and the reports of its members.
+///
+/// *Errors*: none of them answers.
+pub(crate) async fn collect(
+    addresses: &BTreeSet<Address>,
+    options: &ConnectOptions,
+) -> Result<(ClusterMap, LoadSurvey)> {
+    let requests = addresses.iter().map(async |address| {
+        let map = control::map(options.endpoint(address.clone()), REQUEST_TIMEOUT).await;
+        map.with_context(|| format!("{address} does not answer"))
+    });
+    let (maps, errors): (Vec<_>, Vec<_>) = join_all(requests).await.into_iter().partition_result();
+    let Some(map) = maps.into_iter().min_by_key(|map| Reverse(map.epoch)) else {
+        let error = errors.into_iter().next();
+        return Err(error.unwrap_or_else(|| anyhow!("there are no addresses to ask")));
+    };
+    let reports = map.members.iter().map(async |member| {
+        let info = control::info(options.endpoint(member.client_address()), REQUEST_TIMEOUT).await;
+        let report = info.map_err(|why| format!("{why:#}")).and_then(|it| LoadReport::parse(&it));
+        (member.node.clone(), report)
+    });
+    let members = join_all(reports).await.into_iter().collect();
+    let change = pending_change(&map);
+    Ok((map, LoadSurvey { members, change }))
+}
+
+/// Describes the change that a cluster with this map has to complete, if any.
+fn pending_change(map: &ClusterMap) -> Option<String> {
+    if let Some(change) = &map.change {
+        return Some(format!("a membership change is in progress (phase `{}`)", change.phase));
+    }
+    let dead = map.dead.first()?;
+    Some(format!("{dead} was declared dead, and is not removed yet"))
+}

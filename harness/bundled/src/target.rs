@@ -1,0 +1,144 @@
+//! The bundled store as a [`Target`]: its facts, how a node is started, and which abilities it has.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use async_trait::async_trait;
+use cluster::marks;
+use cluster::network::{CLIENT_PORT, PEER_PORT};
+use plan::Plan;
+use plan::configuration::Configuration;
+use plan::suite::store_options::TARGET as NAME;
+use plan::suite::validate::PLANTED_BUGS;
+use plan::suite::{PlantedBug, Suite, ValidationError};
+use plan::targets::inspection::Inspector;
+use plan::targets::keyspaces::{CONFIG_FILE, Keyspaces};
+use plan::targets::membership::MembershipApi;
+use plan::targets::{
+    Capability, ClientEnvironment, Launch, NodeContext, Quorums, ReplicaState, Replicas, Status,
+    Target, TargetInfo,
+};
+use store::Bug;
+use store_cli::INSECURE_VARIABLE;
+use workloads::Protocol;
+
+use crate::clients::StoreDriver;
+use crate::{config, control, validate};
+
+/// The client port under `schism up`, so that `redis-cli -h n1` finds it.
+const REDIS_PORT: u16 = 6379;
+/// A node pings a silent peer after 150 ms, and gives it up 500 ms later.
+const FAILURE_DETECTION: Duration = Duration::from_millis(750);
+/// The operations per second of a sweep, for all settings together.
+const SWEEP_RATE: u32 = 900;
+/// A node can be told to crash at a named point in its code.
+pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
+/// A node exits on a data directory that it must not use.
+pub(crate) const DISK_IDENTITY: Capability =
+    Capability::Custom("data directories that identify their node");
+
+/// The bundled store. Its nodes are `schism node` processes.
+pub struct Bundled;
+
+#[async_trait]
+impl Target for Bundled {
+    fn describe(&self, _: &[String]) -> TargetInfo {
+        let quorums = Quorums {
+            strict: true,
+            failure_detection: Some(FAILURE_DETECTION),
+            rate: Some(SWEEP_RATE),
+            ..Quorums::default()
+        };
+        TargetInfo {
+            protocol: Some(Protocol::Resp),
+            environment: Some(Arc::new(Bundled)),
+            ports: vec![CLIENT_PORT, PEER_PORT],
+            interactive_port: Some(REDIS_PORT),
+            capabilities: vec![
+                Capability::ReplicaReads,
+                Capability::Digests,
+                Capability::BackgroundWork,
+                Capability::Upgrade,
+                CRASH_POINTS,
+                DISK_IDENTITY,
+                PLANTED_BUGS,
+            ],
+            needs_sandbox: false,
+            is_lightweight: true,
+            is_own_program: true,
+            refuses_foreign_data: true,
+            quorums,
+            ..TargetInfo::new(NAME, Arc::new(StoreDriver))
+        }
+    }
+
+    fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
+        let (schism, path) = (node.schism.to_string_lossy(), node.home.join(CONFIG_FILE));
+        let mut launch = Launch::new([&*schism, "node", "--config", &path.to_string_lossy()]);
+        if let Some(bug) = plan.suite.bug {
+            launch.command.extend(["--bug".to_owned(), bug.to_string()]);
+        }
+        let config = serde_yaml::to_string(&config::of_node(plan, node));
+        let config = config.context("failed to write its configuration")?;
+        launch.files.insert(CONFIG_FILE.to_owned(), config);
+        let mut environment = marks::environment(&node.home);
+        environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
+        Ok(Launch { environment, startup: node.timeouts.startup(), ..launch })
+    }
+
+    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
+        validate::options(suite)
+    }
+
+    async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
+        control::ping(node.address, timeout).await
+    }
+
+    fn replicas(&self) -> Option<&dyn Replicas> {
+        Some(self)
+    }
+
+    fn membership(&self) -> Option<&dyn MembershipApi> {
+        Some(self)
+    }
+}
+
+impl ClientEnvironment for Bundled {
+    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        let member = node.nodes.iter().find(|it| !it.is_spare).context("it has no member")?;
+        Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
+    }
+}
+
+#[async_trait]
+impl Replicas for Bundled {
+    async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
+        let busy = control::background_work(node.address, timeout).await?.pending();
+        let digests = control::roots(node.address, timeout).await?;
+        Ok(ReplicaState { busy, digests, position: None })
+    }
+
+    async fn status(&self, node: &NodeContext, timeout: Duration) -> Result<Status> {
+        control::status(node.address, timeout).await
+    }
+
+    fn count(&self, suite: &Suite, keyspace: &str) -> usize {
+        let keyspace = suite.cluster.keyspaces.get(keyspace);
+        keyspace.map_or(1, |it| Configuration::initial(suite).replicas(it.n).iter().sum())
+    }
+
+    fn inspector(&self) -> Option<&dyn Inspector> {
+        Some(self)
+    }
+
+    fn keyspaces(&self) -> Option<&dyn Keyspaces> {
+        Some(self)
+    }
+}
+
+/// Returns the bugs that `schism node --bug` can plant.
+pub fn bugs() -> Vec<PlantedBug> {
+    Bug::ALL.iter().map(|it| PlantedBug { name: it.name(), about: it.story() }).collect()
+}
