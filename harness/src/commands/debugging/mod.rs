@@ -7,4 +7,3 @@ pub(crate) mod replay;
 pub(crate) mod report;
 pub(crate) mod serve;
 pub(crate) mod shrink;
-pub(crate) mod site;

@@ -8,7 +8,7 @@ use results::RunDirectory;
 
 /// The directory below which files are served.
 #[derive(Debug)]
-pub(crate) struct DocumentRoot {
+pub(super) struct DocumentRoot {
     /// As the user named it.
     pub(super) name: String,
     /// Absolute, and without links.
@@ -16,7 +16,7 @@ pub(crate) struct DocumentRoot {
 }
 
 impl DocumentRoot {
-    pub(crate) fn open(directory: &Path) -> Result<DocumentRoot> {
+    pub(super) fn open(directory: &Path) -> Result<DocumentRoot> {
         RunDirectory::open(directory).context("failed to serve runs")?;
         let name = directory.display().to_string();
         let path = directory.canonicalize().with_context(|| format!("failed to open {name}"))?;

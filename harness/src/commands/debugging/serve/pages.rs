@@ -22,13 +22,13 @@ pub(super) const HTML: &str = "text/html; charset=utf-8";
 
 /// All pages and files of one directory.
 #[derive(Debug)]
-pub(crate) struct Site {
+pub(super) struct Site {
     root: DocumentRoot,
     index: Mutex<RunIndex>,
 }
 
 impl Site {
-    pub(crate) fn new(root: DocumentRoot) -> Site {
+    pub(super) fn new(root: DocumentRoot) -> Site {
         Site { root, index: Mutex::default() }
     }
 

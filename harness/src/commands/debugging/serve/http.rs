@@ -41,7 +41,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 type Body = UnsyncBoxBody<Bytes, io::Error>;
 
 /// Answers requests until the task is dropped.
-pub(crate) async fn serve(listener: TcpListener, site: Site, on_error: fn(&str)) {
+pub(super) async fn serve(listener: TcpListener, site: Site, on_error: fn(&str)) {
     let site = Arc::new(site);
     loop {
         match listener.accept().await {

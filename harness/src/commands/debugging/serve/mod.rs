@@ -1,4 +1,21 @@
 //! `schism serve`: shows the runs below a directory in a browser on this machine.
+//!
+//! ```text
+//! http    accepts connections on 127.0.0.1, and refuses requests for other hosts
+//! pages   answers a path and a query: the list, a difference, a timeline, a file
+//! index   finds the runs; `listed_run` reads one
+//! root    keeps every path within the directory
+//! ```
+//!
+//! The server only reads. Its pages are rendered by [`results::browse`].
+
+mod difference;
+mod http;
+mod index;
+mod listed_run;
+mod pages;
+mod reply;
+mod root;
 
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
@@ -10,8 +27,8 @@ use run::progress::signals::{Interrupted, interrupted};
 use store_cli::Failure;
 use tokio::net::TcpListener;
 
-use crate::commands::debugging::site;
-use crate::commands::debugging::site::{DocumentRoot, Site};
+use self::pages::Site;
+use self::root::DocumentRoot;
 use crate::output::console::{print_error, print_text};
 use crate::output::invocation::default_runs;
 
@@ -55,7 +72,7 @@ async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
         "The runs in {} are at http://{address}/ until Ctrl-C.",
         directory.display()
     ))?;
-    spawn(site::serve(listener, site, print_error));
+    spawn(http::serve(listener, site, print_error));
     match interrupted().await {
         signal if signal.is::<Interrupted>() => Ok(0),
         error => Err(Failure::harness(error)),
