@@ -15,12 +15,15 @@ use std::borrow::Cow;
 use bytes::Bytes;
 
 mod address;
+pub mod connection;
 mod encode;
 mod endpoint;
 mod inline;
 mod line;
 mod reply;
 mod request;
+mod request_error;
+mod resp_stream;
 mod stream;
 pub mod tls;
 
@@ -29,6 +32,8 @@ pub use encode::encode_request;
 pub use endpoint::{BlockingStream, ConnectOptions, Endpoint};
 pub use reply::ReplyDecoder;
 pub use request::{Arguments, RequestDecoder};
+pub use request_error::RequestError;
+pub use resp_stream::RespStream;
 pub use stream::Stream;
 
 /// A reply, independent of the protocol version in which it is written.

@@ -6,9 +6,10 @@ use std::pin::pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
-use resp::{Endpoint, Reply, ReplyDecoder, Stream, encode_request};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::codec::Decoder as _;
+
+use crate::{Endpoint, Reply, ReplyDecoder, Stream, encode_request};
 
 /// Room for each read from the socket.
 const READ_BYTES: usize = 16 << 10;
@@ -48,8 +49,9 @@ impl RespStream {
         std::future::poll_fn(|context| self.poll_reply(context)).await
     }
 
+    /// Sends queued requests and polls for the next reply, as [`RespStream::reply`] does.
     #[inline]
-    pub(crate) fn poll_reply(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Reply>> {
+    pub fn poll_reply(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Reply>> {
         let invalid = |why: String| io::Error::new(ErrorKind::InvalidData, why);
         loop {
             let decoded = self.decoder.decode(&mut self.received);
@@ -72,7 +74,7 @@ impl RespStream {
     }
 
     /// Whether the server has closed the connection, or has sent something unasked, as some do before that.
-    pub(crate) fn is_closed(&mut self, context: &mut Context<'_>) -> bool {
+    pub fn is_closed(&mut self, context: &mut Context<'_>) -> bool {
         self.received.reserve(READ_BYTES);
         pin!(self.stream.read_buf(&mut self.received)).poll(context).is_ready()
     }

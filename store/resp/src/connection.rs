@@ -14,11 +14,9 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::time::Duration;
 
-use resp::{Endpoint, Reply};
 use tokio::time::{Instant, Sleep};
 
-use crate::RespStream;
-use crate::request_error::RequestError;
+use crate::{Endpoint, Reply, RequestError, RespStream};
 
 /// A connection to one node.
 pub struct Connection {
