@@ -4,16 +4,10 @@
 
 use std::io::Read;
 use std::sync::OnceLock;
-use std::time::Duration;
-
-use anyhow::Result;
-use futures_util::future::LocalBoxFuture;
-use store::client::Endpoint;
-use store::client::resp::Reply;
 
 use crate::Failure;
 
-/// The console and the RESP client of the program.
+/// The console of the program.
 pub trait Host: Sync {
     /// Prints a line to standard output.
     fn print(&self, text: &str) -> Result<(), Failure>;
@@ -26,14 +20,6 @@ pub trait Host: Sync {
 
     /// Returns the lines of a node's output, as logs show them.
     fn log_lines(&self, output: Box<dyn Read>) -> Box<dyn Iterator<Item = String>>;
-
-    /// Sends `request` on a new connection. An error reply is an error, and every error names `server`.
-    fn request<'a>(
-        &self,
-        server: &'a Endpoint,
-        request: &'a [&str],
-        timeout: Duration,
-    ) -> LocalBoxFuture<'a, Result<Reply>>;
 }
 
 static HOST: OnceLock<&dyn Host> = OnceLock::new();

@@ -24,6 +24,5 @@ pub use node::{
     require_planted_bugs, run_node,
 };
 pub use output_guard::OutputGuard;
-// These appear in the arguments and in `Host`.
-pub use store::{client::Endpoint, client::resp::Reply, net::Address};
+pub use store::net::Address;
 pub use store_command::{StoreArguments, run_store_command};

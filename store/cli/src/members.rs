@@ -8,6 +8,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use store::client::Endpoint;
 use store::client::resp::Reply;
+use store::client::resp::connection::Connection;
 use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
 
@@ -214,9 +215,15 @@ pub(crate) async fn info(server: &Endpoint) -> Result<String> {
     Ok(text(&send_request(server, &["INFO"]).await?))
 }
 
+/// Sends `request` on a new connection. An error reply is an error, and every error names `server`.
 pub(crate) async fn send_request(server: &Endpoint, request: &[&str]) -> Result<Reply> {
     let timeout = if request[0] == "KV.CHANGE" { CHANGE_TIMEOUT } else { REQUEST_TIMEOUT };
-    host().request(server, request, timeout).await
+    let connection = Connection::open_to(server, timeout).await;
+    let mut connection = connection.with_context(|| format!("failed to reach {server}"))?;
+    connection.request(request).await.map_err(|error| {
+        let message = error.to_string();
+        anyhow!("{server}: {}", message.strip_prefix("ERR ").unwrap_or(&message))
+    })
 }
 
 async fn map(server: &Endpoint) -> Result<ClusterMap> {
