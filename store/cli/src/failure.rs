@@ -5,6 +5,9 @@ pub const WRONG_USAGE: u8 = 254;
 /// Exit code for a failure of the harness itself: there is no verdict.
 pub const HARNESS_FAILED: u8 = 255;
 
+/// Exit code for a corrupt archive or data directory.
+pub(crate) const CORRUPTION_FOUND: u8 = 1;
+
 /// An error, and the exit code it causes.
 #[derive(Debug)]
 pub struct Failure {

@@ -5,7 +5,8 @@ use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
-use clap::Args;
+use clap::{Args, Subcommand};
+use itertools::Itertools as _;
 use store::client::Endpoint;
 use store::client::resp::Reply;
 use store::client::resp::connection::Connection;
@@ -27,62 +28,53 @@ const UNREACHABLE_TIMEOUT: Duration = Duration::from_mins(1);
 /// Pause between two polls of the progress of a change.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Arguments of `schism store members`
-#[derive(Debug, Args)]
-pub(crate) struct MembersArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-}
-
-/// Arguments of `schism store leave`
-#[derive(Debug, Args)]
-pub(crate) struct LeaveArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    /// Name of the node to decommission; ADDRESS should be that of another member
-    #[arg(value_name = "NODE")]
-    node: String,
-    #[command(flatten)]
-    wait: WaitOption,
-}
-
-/// Arguments of `schism store remove`
-#[derive(Debug, Args)]
-pub(crate) struct RemoveArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    /// Name of the dead member
-    #[arg(value_name = "NODE")]
-    node: String,
-    /// Remove it even if it may hold the only copies of acknowledged writes
-    #[arg(long)]
-    accept_loss: bool,
-    #[command(flatten)]
-    wait: WaitOption,
-}
-
-/// Arguments of `schism store weight`
-#[derive(Debug, Args)]
-pub(crate) struct WeightArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    /// Name of the member
-    #[arg(value_name = "NODE")]
-    node: String,
-    /// New weight: its relative share of the keys; 0 for none
-    #[arg(value_name = "WEIGHT")]
-    weight: u32,
-    #[command(flatten)]
-    wait: WaitOption,
-}
-
-/// Arguments of `schism store cancel`
-#[derive(Debug, Args)]
-pub(crate) struct CancelArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    #[command(flatten)]
-    wait: WaitOption,
+#[derive(Debug, Subcommand)]
+pub(crate) enum MembershipCommand {
+    /// List the members with their weights, health and the peers that mark them down
+    Members(ServerArguments),
+    /// Decommission a live node: its keys move to the others, then it exits
+    Leave {
+        #[command(flatten)]
+        server: ServerArguments,
+        /// Name of the node to decommission; ADDRESS should be that of another member
+        #[arg(value_name = "NODE")]
+        node: String,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
+    /// Remove a dead node: the others re-replicate its keys
+    Remove {
+        #[command(flatten)]
+        server: ServerArguments,
+        /// Name of the dead member
+        #[arg(value_name = "NODE")]
+        node: String,
+        /// Remove it even if it may hold the only copies of acknowledged writes
+        #[arg(long)]
+        accept_loss: bool,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
+    /// Change a member's relative share of the keys
+    Weight {
+        #[command(flatten)]
+        server: ServerArguments,
+        /// Name of the member
+        #[arg(value_name = "NODE")]
+        node: String,
+        /// New weight: its relative share of the keys; 0 for none
+        #[arg(value_name = "WEIGHT")]
+        weight: u32,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
+    /// Cancel the change in progress
+    Cancel {
+        #[command(flatten)]
+        server: ServerArguments,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -92,43 +84,34 @@ pub(crate) struct WaitOption {
     pub(crate) no_wait: bool,
 }
 
-/// Prints the members of the cluster, and their health as the contacted member sees it.
-pub(crate) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
-    run(async {
-        let server = &arguments.server.endpoint()?;
-        let rows = send_request(server, &["KV.MEMBERS"]).await?;
-        let map = map(server).await?;
-        Ok(host().align_columns(&table(&rows)?) + &describe_change(&map) + &awaited_members(&rows))
-    })
+/// Runs the subcommand.
+pub(crate) fn run_command(command: &MembershipCommand) -> Result<u8, Failure> {
+    match command {
+        MembershipCommand::Members(server) => run(async { list(&server.endpoint()?).await }),
+        MembershipCommand::Leave { server, node, wait } => change(server, &["LEAVE", node], wait),
+        MembershipCommand::Remove { server, node, accept_loss, wait } => {
+            let mut request = vec!["REMOVE", node];
+            request.extend(accept_loss.then_some("ACCEPT-LOSS"));
+            change(server, &request, wait)
+        }
+        MembershipCommand::Weight { server, node, weight, wait } => {
+            change(server, &["WEIGHT", node, &weight.to_string()], wait)
+        }
+        MembershipCommand::Cancel { server, wait } => change(server, &["CANCEL"], wait),
+    }
 }
 
-/// Decommissions a live member.
-pub(crate) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
-    change(&arguments.server, &["LEAVE", &arguments.node], &arguments.wait)
+/// Lists the members of the cluster, and their health as the contacted member sees it.
+async fn list(server: &Endpoint) -> Result<String> {
+    let rows = send_request(server, &["KV.MEMBERS"]).await?;
+    let map = map(server).await?;
+    Ok(host().align_columns(&table(&rows)?) + &describe_change(&map) + &awaited_members(&rows))
 }
 
-/// Removes a dead member.
-pub(crate) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
-    let mut request = vec!["REMOVE", &arguments.node];
-    request.extend(arguments.accept_loss.then_some("ACCEPT-LOSS"));
-    change(&arguments.server, &request, &arguments.wait)
-}
-
-/// Changes the weight of a member.
-pub(crate) fn weight(arguments: &WeightArguments) -> Result<u8, Failure> {
-    let weight = arguments.weight.to_string();
-    change(&arguments.server, &["WEIGHT", &arguments.node, &weight], &arguments.wait)
-}
-
-/// Undoes the change that is under way.
-pub(crate) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
-    change(&arguments.server, &["CANCEL"], &arguments.wait)
-}
-
+/// Runs `work` on a new runtime, and prints the text that it returns.
 pub(crate) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::harness(anyhow!(error)))?;
-    let text = runtime.block_on(work).map_err(Failure::harness)?;
+    let text = runtime.map_err(Failure::harness)?.block_on(work).map_err(Failure::harness)?;
     host().print(&text)?;
     Ok(0)
 }
@@ -236,8 +219,7 @@ async fn map(server: &Endpoint) -> Result<ClusterMap> {
 /// Describes the step of a membership change that is under way, in one line.
 fn describe_change(map: &ClusterMap) -> String {
     let Some(change) = &map.change else {
-        let dead = map.dead.iter().map(|node| format!("{node} was declared dead"));
-        let dead = dead.collect::<Vec<_>>().join(", ");
+        let dead = map.dead.iter().map(|node| format!("{node} was declared dead")).join(", ");
         return if dead.is_empty() { dead } else { format!("epoch {}: {dead}\n", map.epoch) };
     };
     let (from, to) = (&change.from, &change.to);
@@ -298,10 +280,8 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
         let field = |name: &str| fields.get(name).map_or_else(String::new, |reply| text(reply));
         let share: f64 = field("share").parse().unwrap_or_default();
         let missed = match fields.get("suspected-by") {
-            Some(Reply::Array(observers)) => {
-                observers.iter().map(describe_observer).collect::<Vec<_>>()
-            }
-            _ => Vec::new(),
+            Some(Reply::Array(observers)) => observers.iter().map(describe_observer).join(", "),
+            _ => String::new(),
         };
         lines.push(vec![
             field("node"),
@@ -311,7 +291,7 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
             field("weight"),
             format!("{:.1} %", share * 100.0),
             field("health"),
-            missed.join(", "),
+            missed,
         ]);
     }
     let site = names.iter().position(|name| *name == "site").expect("it is a column");

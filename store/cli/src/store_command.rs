@@ -8,14 +8,9 @@ use clap::{Args, Subcommand};
 use store::storage::lsm::vfs::SystemDisk;
 use store::storage::lsm::{Inspection, Progress, Start, inspect, verify};
 
+use crate::failure::CORRUPTION_FOUND;
 use crate::host::host;
-use crate::members::{
-    self, CancelArguments, LeaveArguments, MembersArguments, RemoveArguments, WeightArguments,
-};
-use crate::{Failure, HARNESS_FAILED, access, keyspace, recover, up};
-
-/// Exit code if corruption was found.
-const CORRUPTION_FOUND: u8 = 1;
+use crate::{Failure, HARNESS_FAILED, access, backup, keyspace, members, recover, up};
 
 /// Arguments of `schism store`
 #[derive(Debug, Args)]
@@ -52,17 +47,9 @@ enum StoreCommand {
     #[command(after_help = VERIFY_HELP)]
     Verify(DirectoryArguments),
     #[command(flatten)]
-    Data(crate::backup::BackupCommand),
-    /// List the members with their weights, health and the peers that mark them down
-    Members(MembersArguments),
-    /// Decommission a live node: its keys move to the others, then it exits
-    Leave(LeaveArguments),
-    /// Remove a dead node: the others re-replicate its keys
-    Remove(RemoveArguments),
-    /// Change a member's relative share of the keys
-    Weight(WeightArguments),
-    /// Cancel the change in progress
-    Cancel(CancelArguments),
+    Data(backup::BackupCommand),
+    #[command(flatten)]
+    Membership(members::MembershipCommand),
     /// List, add, alter or drop the keyspaces of a running cluster
     #[command(subcommand)]
     Keyspace(keyspace::KeyspaceCommand),
@@ -104,12 +91,8 @@ pub fn run_store_command(arguments: &StoreArguments) -> Result<u8, Failure> {
         StoreCommand::Up(arguments) => up::up(arguments),
         StoreCommand::Inspect(arguments) => inspect_directory(arguments),
         StoreCommand::Verify(arguments) => verify_directory(arguments),
-        StoreCommand::Data(command) => crate::backup::run(command),
-        StoreCommand::Members(arguments) => members::members(arguments),
-        StoreCommand::Leave(arguments) => members::leave(arguments),
-        StoreCommand::Remove(arguments) => members::remove(arguments),
-        StoreCommand::Weight(arguments) => members::weight(arguments),
-        StoreCommand::Cancel(arguments) => members::cancel(arguments),
+        StoreCommand::Data(command) => backup::run(command),
+        StoreCommand::Membership(command) => members::run_command(command),
         StoreCommand::Keyspace(command) => keyspace::keyspace(command),
         StoreCommand::Recover(arguments) => recover::recover(arguments),
         StoreCommand::HashPassword(arguments) => access::hash_password(arguments),
@@ -137,7 +120,7 @@ fn inspect_directory(arguments: &DirectoryArguments) -> Result<u8, Failure> {
 
 fn verify_directory(arguments: &DirectoryArguments) -> Result<u8, Failure> {
     require_directory(arguments)?;
-    let bar = crate::backup::progress_bar("verifying", 0);
+    let bar = backup::progress_bar("verifying", 0);
     let mut draw = |progress: Progress| {
         bar.set_length(progress.bytes);
         bar.set_position(progress.bytes_done);

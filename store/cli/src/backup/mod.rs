@@ -10,11 +10,9 @@ use clap::Subcommand;
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use store::backup::{BackupError, Header};
 
+use crate::failure::CORRUPTION_FOUND;
 use crate::host::host;
 use crate::{Failure, HARNESS_FAILED, WRONG_USAGE};
-
-/// Exit code for a corrupt archive or data directory.
-const CORRUPTION_FOUND: u8 = 1;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BackupCommand {
