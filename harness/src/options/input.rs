@@ -8,7 +8,7 @@ use plan::Plan;
 use plan::suite::variables::VariableValues;
 use plan::suite::{EmbeddedSuite, Suite, SuiteError, store_options};
 use rand::TryRng;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::compose;
 
@@ -60,9 +60,7 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
         .map_err(Failure::usage)?;
     if compose::is_in(&text) {
         if !values.is_empty() {
-            return Err(Failure::usage(anyhow::anyhow!(
-                "--set needs a suite, but {name} is a Compose file"
-            )));
+            bail_usage!("--set needs a suite, but {name} is a Compose file");
         }
         return compose::default_suite(name).map_err(Failure::usage);
     }

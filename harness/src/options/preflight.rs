@@ -1,10 +1,9 @@
 //! Refuses suites that cannot run with the options of a command, before anything is started.
 
-use anyhow::anyhow;
 use cluster::network_mode::NetworkMode;
 use plan::references::require_secrets;
 use plan::suite::Suite;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 use vm::Tools;
 
 /// Refuses missing secrets, a network mode or captures for nodes that run on hosts, and a planted bug that this build lacks.
@@ -12,26 +11,20 @@ pub(crate) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Fail
     require_secrets(suite).map_err(Failure::usage)?;
     store_cli::require_planted_bugs(suite.bug.is_some())?;
     if suite.pcap && !suite.cluster.hosts.is_empty() {
-        let why =
-            anyhow!("--pcap needs nodes on this machine, but {} has `cluster.hosts`", suite.suite);
-        return Err(Failure::usage(why));
+        bail_usage!("--pcap needs nodes on this machine, but {} has `cluster.hosts`", suite.suite);
     }
     if network_mode == NetworkMode::Auto || suite.cluster.hosts.is_empty() {
         return Ok(());
     }
     let suite = &suite.suite;
-    Err(Failure::usage(anyhow!(
-        "--network-mode is for nodes on this machine, but {suite} has `cluster.hosts`"
-    )))
+    bail_usage!("--network-mode is for nodes on this machine, but {suite} has `cluster.hosts`")
 }
 
 /// Refuses to record `suite` before anything starts, if that cannot work.
 pub(crate) fn check_recordable(suite: &Suite) -> Result<(), Failure> {
     if !suite.cluster.hosts.is_empty() {
         let name = &suite.suite;
-        return Err(Failure::usage(anyhow!(
-            "--record needs all nodes on this machine, but {name} has `cluster.hosts`"
-        )));
+        bail_usage!("--record needs all nodes on this machine, but {name} has `cluster.hosts`");
     }
     suite.record.clone().unwrap_or_default().validate().map_err(Failure::usage)?;
     Tools::find().map(drop).map_err(Failure::harness)

@@ -1,10 +1,9 @@
 //! The option that waives a gap.
 
-use anyhow::anyhow;
 use checker::{Gap, Ruling, Undecided, Waiver, WaiverSyntax};
 use clap::Args;
 use itertools::Itertools as _;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 #[derive(Clone, Debug, Default, PartialEq, Args)]
 pub(crate) struct WaiveOption {
@@ -35,5 +34,5 @@ pub(crate) fn refuse_known_gaps(
         return Ok(());
     }
     let remedies = results::gaps::remedies(&undecided, WaiverSyntax::Option).join("\n");
-    Err(Failure::usage(anyhow!("this cannot pass: {}\n{remedies}", undecided.iter().join("; "))))
+    bail_usage!("this cannot pass: {}\n{remedies}", undecided.iter().join("; "))
 }

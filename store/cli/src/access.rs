@@ -6,15 +6,15 @@ use std::num::NonZeroU32;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use clap::error::ContextKind;
 use store::client::{ConnectOptions, Endpoint};
 use store::config::PasswordHash;
 use store::net::Address;
 
-use crate::Failure;
 use crate::host::host;
+use crate::{Failure, bail_usage};
 
 /// The environment variable with the password. There is no such option, because other users can read arguments.
 pub const PASSWORD_VARIABLE: &str = "SCHISM_PASSWORD";
@@ -96,8 +96,9 @@ pub(crate) struct HashArguments {
 /// Prints the hash of the first line of standard input.
 pub(crate) fn hash_password(arguments: &HashArguments) -> Result<u8, Failure> {
     if io::stdin().is_terminal() {
-        let why = "a terminal would show the password: redirect standard input from a file or pipe";
-        return Err(Failure::usage(anyhow!(why)));
+        bail_usage!(
+            "a terminal would show the password: redirect standard input from a file or pipe"
+        );
     }
     let password = read_password(&mut io::stdin()).map_err(Failure::usage)?;
     host().print(

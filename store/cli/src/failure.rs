@@ -28,3 +28,11 @@ impl Failure {
         Failure { code: HARNESS_FAILED, error: error.into() }
     }
 }
+
+/// Returns early with [`Failure::usage`]. It takes the arguments of `anyhow::bail!`.
+#[macro_export]
+macro_rules! bail_usage {
+    ($($message:tt)+) => {
+        return Err($crate::Failure::usage(::anyhow::anyhow!($($message)+)))
+    };
+}

@@ -10,7 +10,7 @@ use store::storage::lsm::{Inspection, Progress, Start, inspect, verify};
 
 use crate::failure::CORRUPTION_FOUND;
 use crate::host::host;
-use crate::{Failure, HARNESS_FAILED, access, backup, keyspace, members, recover, up};
+use crate::{Failure, HARNESS_FAILED, access, backup, bail_usage, keyspace, members, recover, up};
 
 /// Arguments of `schism store`
 #[derive(Debug, Args)]
@@ -142,9 +142,9 @@ fn require_directory(arguments: &DirectoryArguments) -> Result<(), Failure> {
     let path = arguments.directory.display();
     match std::fs::metadata(&arguments.directory) {
         Ok(found) if found.is_dir() => Ok(()),
-        Ok(_) => Err(Failure::usage(anyhow!("{path} is not a directory"))),
+        Ok(_) => bail_usage!("{path} is not a directory"),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            Err(Failure::usage(anyhow!("there is no directory {path}")))
+            bail_usage!("there is no directory {path}")
         }
         Err(error) => Err(Failure::harness(anyhow!("failed to access {path}: {error}"))),
     }
@@ -156,7 +156,7 @@ fn require_engine(report: &Inspection) -> Result<(), Failure> {
     }
     let path = report.path.display();
     let hint = "it holds neither MANIFEST nor LOCK, nor a log or table";
-    Err(Failure::usage(anyhow!("{path} is not the data directory of a node: {hint}")))
+    bail_usage!("{path} is not the data directory of a node: {hint}")
 }
 
 fn engine_failure(error: &store::storage::engine::EngineError) -> Failure {

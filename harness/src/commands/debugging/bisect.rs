@@ -12,7 +12,7 @@ use cluster::network_mode::NetworkMode;
 use itertools::chain;
 use results::batch::Run;
 use search::bisect::{BuildResult, first_bad};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::input::{load_suite, read_plan};
@@ -73,9 +73,7 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
 fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let document = match read_plan(arguments.what.as_ref()) {
         Ok(_) if arguments.execution.seeds.is_some() => {
-            return Err(Failure::usage(anyhow!(
-                "a plan has its own seed: use --times, not --seeds"
-            )));
+            bail_usage!("a plan has its own seed: use --times, not --seeds");
         }
         Ok(plan) => SubjectFile::Plan(plan),
         Err(_) => SubjectFile::Suite(load_suite(&arguments.what)?),

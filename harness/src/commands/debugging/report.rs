@@ -2,14 +2,14 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use checker::{Finding, Verdict};
 use clap::Args;
 use results::batch::Status;
 use results::printable::one_line;
 use run::judge;
 use run::pipeline::write_reports;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::options::check::CheckerOptions;
 use crate::options::reproduction::{Reproduction, UnpackLocation};
@@ -65,18 +65,18 @@ fn report_history(
 ) -> Result<Verdict, Failure> {
     let directory = reproduction.directory()?;
     if let Some(name) = screen.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
              which leaves the reports as they are"
-        )));
+        );
     }
     let plan = reproduction.recorded_plan()?;
     if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
     {
         let command = one_line(&command.to_string(), 2_000);
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "this run is checked by the command {command}; add --run-checkers if you trust it"
-        )));
+        );
     }
     let source = arguments.directory.to_string_lossy();
     let mut info = results::load_info(&directory)

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
-use anyhow::anyhow;
 use clap::Args;
 use cluster::hosts::agent;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 /// Arguments of `schism agent`
 #[derive(Debug, Args)]
@@ -24,9 +23,7 @@ pub(crate) fn agent(
 ) -> Result<u8, Failure> {
     if !std::fs::read_dir(home).is_ok_and(|mut entries| entries.next().is_none()) {
         let home = home.display();
-        return Err(Failure::usage(anyhow!(
-            "--home must be an empty directory, but {home} is not"
-        )));
+        bail_usage!("--home must be an empty directory, but {home} is not");
     }
     agent::serve(home, ssh_connection).map(|()| 0).map_err(Failure::harness)
 }

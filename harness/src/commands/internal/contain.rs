@@ -3,10 +3,9 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use anyhow::anyhow;
 use clap::Args;
 use sandbox::isolation::{RUN_VARIABLE, container};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 /// Arguments of `schism contain`
 #[derive(Debug, Args)]
@@ -24,9 +23,7 @@ pub(crate) struct ContainArguments {
 /// Runs the subcommand. Returns only after an error.
 pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
     if std::env::var_os(RUN_VARIABLE).is_none() {
-        return Err(Failure::usage(anyhow!(
-            "this command is internal: runs use it to start servers"
-        )));
+        bail_usage!("this command is internal: runs use it to start servers");
     }
     container::run(&arguments.home, arguments.own_network, &arguments.words)
         .map_err(Failure::harness)?;

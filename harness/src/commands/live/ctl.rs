@@ -3,14 +3,13 @@
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
-use anyhow::anyhow;
 use clap::Args;
 use plan::words::duration_or_seconds;
 use run::nemesis::control::{ControlAnswer, ControlRequest, StepRequest};
 use run::pipeline::without_repeated_causes;
 use run::progress::status_line;
 use serde_json::json;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::client::{ClusterOption, ControlClient};
 use super::steps;
@@ -78,9 +77,9 @@ fn call(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
     let client = arguments.cluster.find().map_err(Failure::usage)?;
     let request = match (arguments.call.as_str(), &arguments.arguments[..]) {
         ("status", []) => ControlRequest::Status,
-        ("status", _) => return Err(Failure::usage(anyhow!("`status` takes no arguments"))),
+        ("status", _) => bail_usage!("`status` takes no arguments"),
         ("show", [key]) => ControlRequest::Show { key: key.clone() },
-        ("show", _) => return Err(Failure::usage(anyhow!("`show` takes one key"))),
+        ("show", _) => bail_usage!("`show` takes one key"),
         (call, words) => ControlRequest::Step(StepRequest {
             step: steps::parse(call, words, &node_names(&client)?).map_err(Failure::usage)?,
             timeout: arguments.timeout,

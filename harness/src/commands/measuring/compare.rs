@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use batch::executor::Cancelled;
 use batch::subject::{RunSubject, SubjectFile};
 use bench::compare::text::{comparison_text, headline};
@@ -13,7 +12,7 @@ use clap::Args;
 use cluster::network_mode::NetworkMode;
 use results::Style;
 use results::batch::{Run, Scope};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::options::execution::{ExecutorOptions, conclude};
 use crate::options::input::{load_suite, suite_text};
@@ -99,11 +98,11 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
             run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
         }
         [Some(_), Some(_)] => {
-            Err(Failure::usage(anyhow!("only one side is a benchmark, with the key `bench`")))
+            bail_usage!("only one side is a benchmark, with the key `bench`")
         }
-        _ => Err(Failure::usage(anyhow!(
+        _ => bail_usage!(
             "one side has runs already, and the other is a suite: run the suite first, or name two suites"
-        ))),
+        ),
     }
 }
 
@@ -167,7 +166,7 @@ fn run_both(
     let seeds = arguments.execution.seeds();
     let (mut completed, rounds) = (0, seeds.count());
     if !(3..=1000).contains(&rounds) {
-        return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
+        bail_usage!("a comparison needs 3 to 1000 seeds, not {rounds}");
     }
     print_error(&format!("the runs are in {}", runs.display()));
     let turns = AlternatingRuns {

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, anyhow};
+use anyhow::Result;
 use batch::read;
 use clap::Args;
 use results::marks::Coverage;
 use results::{RunDirectory, Summary};
 use search::explore::ExplorationState;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 use walkdir::{DirEntry, WalkDir};
 
 use crate::output::console::{print_error, print_text};
@@ -29,10 +29,7 @@ pub(crate) fn marks(arguments: &MarksArguments) -> Result<u8, Failure> {
     let mut coverage = Coverage::default();
     add(&arguments.directory, &mut coverage).map_err(Failure::usage)?;
     if coverage.marks.is_empty() {
-        return Err(Failure::usage(anyhow!(
-            "no run in {} has marks",
-            arguments.directory.display()
-        )));
+        bail_usage!("no run in {} has marks", arguments.directory.display());
     }
     print_text(&coverage.text()).map(|()| 0)
 }

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use clap::Args;
 use plan::fault::{CatalogueEntry, FaultKind, FaultParameter};
 use plan::registry;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::output::console::{print_text, style};
 use crate::output::help::FAULT_NAME_WIDTH;
@@ -73,9 +73,7 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     if let (Some(kind), []) = (&arguments.kind, entries.as_slice()) {
         let known: Vec<&str> = catalogue().map(name).collect();
         let known = known.join(", ");
-        return Err(Failure::usage(anyhow::anyhow!(
-            "there is no fault `{kind}`; there are: {known}"
-        )));
+        bail_usage!("there is no fault `{kind}`; there are: {known}");
     }
     for entry in entries {
         print_text(&describe_fault(entry))?;

@@ -5,11 +5,11 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use ::compose::survey::{Subject, neighbouring_override};
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use plan::registry::built_in;
 use results::shell_word;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::options::compose;
 use crate::output::console::{print_error, print_text};
@@ -126,7 +126,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         (&arguments.directory, arguments.client.unwrap_or_default().template());
     let is_eventual = arguments.guarantee == Some(Guarantee::Eventual);
     if arguments.conflicts.is_some() && !is_eventual {
-        return Err(Failure::usage(anyhow!("--conflicts needs --guarantee eventual")));
+        bail_usage!("--conflicts needs --guarantee eventual");
     }
     if arguments.pytest {
         write_files(directory, &[("conftest.py", template!("conftest.py"))])

@@ -5,7 +5,7 @@ use plan::registry;
 use plan::suite::{EmbeddedSuite, OF_TARGETS, Suite};
 use plan::targets::{ResolvedTarget, TargetSpec};
 use sandbox::clock::find_program;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 use targets::yaml::clients;
 
 use crate::output::console::print_text;
@@ -53,9 +53,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
         let why = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
         let known = registry::ready_made().iter().map(|it| it.name).join(", ");
-        return Err(Failure::usage(anyhow::anyhow!(
-            "`{name}` {why}; there are YAML definitions of {known}"
-        )));
+        bail_usage!("`{name}` {why}; there are YAML definitions of {known}");
     }
     for name in in_rust {
         print_text(&format!("{name:<14} defined in this program"))?;

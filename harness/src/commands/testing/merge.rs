@@ -4,13 +4,13 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use batch::home;
 use batch::runs::{BatchRecord, claim, records};
 use clap::Args;
 use run::pipeline::without_repeated_causes;
 use search::explore::ExplorationShards;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::output::console::print_error;
 use crate::output::github;
@@ -60,10 +60,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         }
     }
     if whole.calls.is_empty() {
-        return Err(Failure::usage(anyhow!(
-            "there is nothing to merge\n{}",
-            whole.unread.join("\n")
-        )));
+        bail_usage!("there is nothing to merge\n{}", whole.unread.join("\n"));
     }
     let options = &arguments.result;
     let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));

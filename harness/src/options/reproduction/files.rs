@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use results::Bundle;
 use results::artifact::Screen;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 use vm::Recording;
 
 use super::{Reproduction, ReproductionKind, missing_state};
@@ -40,9 +40,7 @@ impl Reproduction {
             }
             ReproductionKind::CrashState(None) => return Err(missing_state()),
             ReproductionKind::CrashState(Some(_)) if with_recording => {
-                return Err(Failure::usage(anyhow::anyhow!(
-                    "a crash state replays without --recording"
-                )));
+                bail_usage!("a crash state replays without --recording");
             }
             ReproductionKind::CrashState(Some(state)) => {
                 let (suite, _) = self.suite_and_seed()?;

@@ -15,7 +15,7 @@ use crash::{SavedState, SubjectSpec};
 use plan::Plan;
 use results::artifact::complete_copy;
 use results::{Bundle, RunDirectory, shell_word};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 use tempfile::TempDir;
 
 pub(crate) use self::open::UnpackLocation;
@@ -67,9 +67,9 @@ impl Reproduction {
     pub(crate) fn directory(&self) -> Result<RunDirectory, Failure> {
         if self.path.is_file() {
             let path = shell_word(&self.path);
-            return Err(Failure::usage(anyhow!(
+            bail_usage!(
                 "{path} is no run, crash state or bundle; if it is a plan, `schism replay {path}` runs it"
-            )));
+            );
         }
         RunDirectory::open(&self.path).map_err(Failure::usage)
     }
@@ -152,10 +152,10 @@ impl Reproduction {
     pub(crate) fn require_shrinkable(&self) -> Result<(), Failure> {
         match self.kind {
             ReproductionKind::Plan | ReproductionKind::Recording => Ok(()),
-            ReproductionKind::CrashState(_) => Err(Failure::usage(anyhow!(
+            ReproductionKind::CrashState(_) => bail_usage!(
                 "a crash state cannot be shrunk: it is a fixed set of files, and `crash-points` has already reduced its \
                  losses. For a shorter history, search again with a shorter workload or --window"
-            ))),
+            ),
         }
     }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use batch::executor::is_child;
 use clap::Args;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::{Reporter, ResultFormat};
 use crate::output::github;
@@ -86,6 +86,6 @@ pub(crate) fn record_wrong_usage(message: &str) {
         register_secrets();
         let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
         let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-        let _ = options.report("schism", |_| Err(Failure::usage(anyhow::anyhow!("{reason}"))));
+        let _ = options.report("schism", |_| bail_usage!("{reason}"));
     }
 }

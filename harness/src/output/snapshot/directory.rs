@@ -10,12 +10,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use batch::executor::{read_results, signal_count};
 use checker::Verdict;
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
-use store_cli::{Failure, WRONG_USAGE};
+use store_cli::{Failure, WRONG_USAGE, bail_usage};
 use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
@@ -68,15 +67,10 @@ impl SnapshotDirectory<'_> {
         }
         if let Some((snapshot, file)) = pairs.iter().duplicates_by(|it| &it.0).next() {
             let [file, snapshot] = [file, snapshot].map(|it| it.display());
-            return Err(Failure::usage(anyhow!(
-                "{file} would share {snapshot} with another history"
-            )));
+            bail_usage!("{file} would share {snapshot} with another history");
         }
         if pairs.is_empty() {
-            return Err(Failure::usage(anyhow!(
-                "there is no history in {}",
-                histories[0].display()
-            )));
+            bail_usage!("there is no history in {}", histories[0].display());
         }
         let mut codes = Vec::new();
         for (snapshot, file) in &pairs {

@@ -7,12 +7,11 @@ mod file;
 
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use batch::executor::signal_count;
 use checker::{Ruling, Verdict};
 use clap::Args;
 use results::batch::{Run, Status};
-use store_cli::{Failure, WRONG_USAGE};
+use store_cli::{Failure, WRONG_USAGE, bail_usage};
 
 pub(crate) use self::directory::SnapshotDirectory;
 use self::file::SnapshotFile;
@@ -141,9 +140,7 @@ impl SnapshotOptions {
         origin: FindingsOrigin,
     ) -> Result<SnapshotComparison, Failure> {
         if collected.findings.is_empty() {
-            return Err(Failure::usage(anyhow!(
-                "with these options, there are no findings for --snapshot"
-            )));
+            bail_usage!("with these options, there are no findings for --snapshot");
         }
         let default =
             if origin == FindingsOrigin::Live { SnapshotForm::Outline } else { SnapshotForm::Full };

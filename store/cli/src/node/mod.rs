@@ -17,9 +17,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-use crate::Failure;
 use crate::host::host;
 use crate::node_config::NodeIdentity;
+use crate::{Failure, bail_usage};
 
 /// With the value 1, acts as `insecure: true`. A run may start earlier releases, which refuse that key.
 pub const INSECURE_VARIABLE: &str = "SCHISM_INSECURE";
@@ -140,7 +140,7 @@ pub fn require_planted_bugs(is_needed: bool) -> Result<(), Failure> {
     }
     let why =
         "this build has no planted bugs: use one with the default Cargo feature `planted-bugs`";
-    Err(Failure::usage(anyhow::anyhow!(why)))
+    bail_usage!(why)
 }
 
 /// Starts a recording if `variable` names a file. After a failure the node still runs, or it would count as crashed.

@@ -6,7 +6,6 @@ mod exact;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use batch::luck::{BugRate, ConsecutivePasses};
 use batch::{RunOutcome, Seeds};
 use checker::{Signature, Verdict};
@@ -14,7 +13,7 @@ use clap::Args;
 use cluster::network_mode::NetworkMode;
 use plan::Plan;
 use results::{RunDirectory, shell_word};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use self::crash_state::check_state;
 use self::exact::{ExactArguments, replay_exactly};
@@ -95,7 +94,7 @@ fn replay_reproduction(
     match &reproduction.kind {
         ReproductionKind::CrashState(None) => Err(missing_state()),
         ReproductionKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
-            Err(Failure::usage(anyhow!("--record and --exact need a run, not a crash state")))
+            bail_usage!("--record and --exact need a run, not a crash state")
         }
         ReproductionKind::CrashState(Some(state)) => {
             let finding = check_state(reproduction, state, arguments.times)?;
@@ -175,7 +174,7 @@ fn replay_plan(
 fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
     let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
     if !batch::executor::is_child() || directory.history().exists() {
-        return Err(Failure::usage(anyhow!("--repeat is internal; use --times to repeat a plan")));
+        bail_usage!("--repeat is internal; use --times to repeat a plan");
     }
     Ok(directory)
 }

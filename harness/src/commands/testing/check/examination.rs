@@ -4,12 +4,11 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::anyhow;
 use checker::{Finding, Format, Function, History, Property, Reason, Ruling, Terms, Undecided};
 use itertools::Itertools as _;
 use results::known::KnownOutcome;
 use results::printable::one_line;
-use store_cli::{Failure, OutputGuard};
+use store_cli::{Failure, OutputGuard, bail_usage};
 
 use super::arguments::CheckArguments;
 use super::history_result::HistoryResult;
@@ -51,11 +50,11 @@ pub(super) fn check_history<'a>(
         .as_ref()
         .filter(|it| arguments.named_properties.is_empty() || it.plan_file().exists());
     if let Some(option) = run.and(arguments.interpreting_option()) {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
              that without the plan",
             path.display()
-        )));
+        );
     }
     let waivers = &arguments.waive.waivers;
     if !arguments.needs_history()
@@ -225,13 +224,13 @@ impl HistoryCheck<'_> {
         };
         let quote = |name: &str| format!("`{}`", one_line(name, 100));
         if let Some(field) = fields.iter().filter(|it| it.is_ambiguous).min_by_key(|it| it.line) {
-            return Err(Failure::usage(anyhow!(
+            bail_usage!(
                 "{} would be invalid, but its field {} (first on line {}) is ignored, and may hold the outcome, result \
                  or key of an operation. Record that as docs/reference/histories.md says, or remove the field",
                 self.path.display(),
                 quote(&field.name),
                 field.line
-            )));
+            );
         }
         let names =
             fields.iter().filter(|it| it.name != "index").map(|it| quote(&it.name)).join(", ");

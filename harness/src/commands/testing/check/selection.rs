@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use checker::{Finding, History, Level, Property, Terms, Verdict};
 use itertools::Itertools as _;
 use results::printable::one_line;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
 use crate::options::reproduction::Reproduction;
@@ -33,9 +33,9 @@ pub(super) fn check(
     if arguments.named_properties.iter().any(|it| it.is_item_only)
         && checker::Transactions::has_predicate_reads(history)
     {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "repeatable-read is not checked for predicate reads; use read-committed, snapshot-isolation or serializable"
-        )));
+        );
     }
     let mut properties = arguments.properties();
     let Some(run) = run else {

@@ -6,7 +6,6 @@ mod recorded;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use cluster::network_mode::NetworkMode;
 use crash::{Commands, Fault, Options, SubjectSpec};
@@ -18,7 +17,7 @@ use plan::words::duration_or_seconds;
 use sandbox::disk::recording::Model;
 use search::crash_points::live::Enumeration;
 use search::crash_points::server::needs_live_runs;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 pub(crate) use self::recorded::worker;
 use crate::options::crash_sandbox::enter_sandbox;
@@ -203,7 +202,7 @@ pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failu
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     if arguments.snapshot.snapshot_form == Some(SnapshotForm::Full) {
-        return Err(Failure::usage(anyhow!("the snapshot of a search is always an outline")));
+        bail_usage!("the snapshot of a search is always an outline");
     }
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
         return test_commands(
@@ -234,15 +233,13 @@ fn test_commands(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.live || arguments.window.is_some() || !arguments.command.is_empty() {
-        return Err(Failure::usage(anyhow!(
-            "--live, --window and a command after `--` need a suite with a server"
-        )));
+        bail_usage!("--live, --window and a command after `--` need a suite with a server");
     }
     if arguments.by == Some(CrashMethod::Corruption) && commands.corruption_exit_code.is_none() {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "--by corruption must tell a clear error from wrong data. Let the check exit with a code of its own when the \
              program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
-        )));
+        );
     }
     let mut options = arguments.options(
         commands.suite.as_deref().unwrap_or(name),
@@ -268,9 +265,9 @@ fn test_server(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.consistency_only {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "--consistency-only is for commands; a server is checked by the workloads of its suite"
-        )));
+        );
     }
     let (suite, spec) = arguments.load_suite(name)?;
     let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
@@ -297,9 +294,9 @@ fn test_server(
     }
     let reason = live_reason.unwrap_or("its server does not work on a copy of its data");
     if matches!(arguments.by, Some(CrashMethod::FsyncError | CrashMethod::Corruption)) {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "this kind of --by needs a recording, which {name} cannot have because {reason}; use the fault `disk` or `file-corruption`"
-        )));
+        );
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });

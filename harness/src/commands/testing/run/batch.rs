@@ -12,7 +12,7 @@ use batch::{Seeds, home};
 use clap::Args;
 use results::batch::Run;
 use run::pipeline::setup;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::options::RunOptions;
 use crate::options::execution::ExecutorOptions;
@@ -55,7 +55,7 @@ pub(super) fn run(
     reporter: &mut Reporter,
 ) -> Result<(), Failure> {
     if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
-        return Err(Failure::usage(anyhow!("a directory of snapshots needs --seeds or --seed")));
+        bail_usage!("a directory of snapshots needs --seeds or --seed");
     }
     let suites = members(arguments)?;
     let selection = selection(arguments, options, &suites)?;
@@ -136,14 +136,12 @@ fn selection(
 ) -> Result<Selection, Failure> {
     let (seeds, shard) = (options.execution.seeds, options.shard);
     if arguments.plan_only {
-        return Err(Failure::usage(anyhow!(
-            "--plan-only takes one suite, and no option of a batch"
-        )));
+        bail_usage!("--plan-only takes one suite, and no option of a batch");
     }
     if shard.is_some() && seeds.is_none() && arguments.seed.is_none() {
-        let why =
-            "--shard needs --seeds or --seed, because each shard would generate a different seed";
-        return Err(Failure::usage(anyhow!(why)));
+        bail_usage!(
+            "--shard needs --seeds or --seed, because each shard would generate a different seed"
+        );
     }
     let seeds = seeds.map_or_else(|| seed(arguments.seed).map(Seeds::only), Ok)?;
     let selection = Selection {

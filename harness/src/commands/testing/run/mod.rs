@@ -12,7 +12,7 @@ use cluster::network_mode::NetworkMode;
 use plan::Plan;
 use results::shell_word;
 use run::pipeline::setup;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
@@ -72,9 +72,7 @@ pub(crate) fn run(
                     hold_text();
                     run_one(source, options, reporter)
                 }
-                _ => Err(Failure::usage(anyhow::anyhow!(
-                    "for a batch, give --snapshot a directory, such as snapshots/"
-                ))),
+                _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
             }),
         ),
         [source] if is_single && options.plan_only => {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use cluster::network_mode::NetworkMode;
 use plan::suite::Suite;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::options::check::CheckerOptions;
 use crate::options::input::load_suite_with;
@@ -59,9 +59,7 @@ impl RunOptions {
             preflight::check_recordable(&suite)?;
         }
         if self.is_control && suite.bug.is_none() {
-            let message =
-                anyhow::anyhow!("--control disables a planted bug, but {} has none", suite.suite);
-            return Err(Failure::usage(message));
+            bail_usage!("--control disables a planted bug, but {} has none", suite.suite);
         }
         Ok(if self.is_control { suite.healthy() } else { suite })
     }
