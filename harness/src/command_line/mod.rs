@@ -20,9 +20,7 @@ use crate::commands::setup::{
     adapter, doctor, faults, init, manual, schema, suites, targets, workloads,
 };
 use crate::commands::testing::{check, crash_points, explore, merge, run};
-use crate::output::console::{self, print_error};
-use crate::output::failure::failure_text;
-use crate::output::{github, help, invocation, result};
+use crate::output::{console, failure_text, github, help, invocation, print_error, result};
 
 /// Jepsen-style testing: run a cluster under faults and check its history
 #[derive(Debug, Parser)]

@@ -7,7 +7,7 @@ use plan::references::require_secrets;
 use run::pipeline::setup;
 use store_cli::Failure;
 
-use crate::output::terminal::Terminal;
+use crate::output::Terminal;
 
 /// Returns the failure for an error of a search or of a crash state.
 pub(crate) fn failure(error: anyhow::Error) -> Failure {

@@ -13,8 +13,7 @@ use plan::words::duration_or_seconds;
 use store_cli::Failure;
 
 use super::check::CheckerOptions;
-use crate::output::console::print_error;
-use crate::output::failure::exit_code;
+use crate::output::{exit_code, print_error};
 
 /// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
 const GRACE: Duration = Duration::from_secs(30);

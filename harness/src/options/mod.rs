@@ -2,7 +2,7 @@
 //!
 //! This module may import `output`, but no command.
 
-pub(crate) mod check;
+mod check;
 pub(crate) mod compose;
 pub(crate) mod crash_sandbox;
 pub(crate) mod execution;
@@ -11,5 +11,12 @@ pub(crate) mod preflight;
 pub(crate) mod reproduction;
 pub(crate) mod search;
 pub(crate) mod single_run;
-pub(crate) mod variables;
+mod variables;
 pub(crate) mod waive;
+
+pub(crate) use self::check::CheckerOptions;
+pub(crate) use self::execution::{ExecutorOptions, conclude};
+pub(crate) use self::input::{load_suite, load_suite_with, read_plan, seed, suite_text};
+pub(crate) use self::reproduction::{Reproduction, UnpackLocation};
+pub(crate) use self::variables::VariableOptions;
+pub(crate) use self::waive::{WaiveOption, refuse_known_gaps};

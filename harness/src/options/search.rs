@@ -10,7 +10,7 @@ use plan::words::duration_or_seconds;
 use store_cli::Failure;
 
 use super::execution::ExecutorOptions;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::output::{Reporter, ResultOptions};
 
 #[derive(Debug, Args)]
 #[command(mut_arg("jobs", |it| it.default_value("2")))]

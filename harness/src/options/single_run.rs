@@ -17,10 +17,7 @@ use store_cli::Failure;
 use vm::Ending;
 
 use super::check::CheckerOptions;
-use crate::output::failure::exit_code;
-use crate::output::invocation::command_name;
-use crate::output::result::Reporter;
-use crate::output::terminal::{Terminal, print_header, print_verdict};
+use crate::output::{Reporter, Terminal, command_name, exit_code, print_header, print_verdict};
 
 pub(crate) fn plan_text(plan: &Plan) -> Result<String, Failure> {
     plan::references::to_yaml(plan).context("failed to write the plan").map_err(Failure::harness)

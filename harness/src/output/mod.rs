@@ -9,6 +9,16 @@ pub(crate) mod help;
 pub(crate) mod invocation;
 pub(crate) mod profile;
 pub(crate) mod result;
-pub(crate) mod snapshot;
-pub(crate) mod terminal;
-pub(crate) mod withhold;
+mod snapshot;
+mod terminal;
+mod withhold;
+
+pub(crate) use self::console::{
+    hold_text, print_data, print_error, print_text, print_verbatim, style,
+};
+pub(crate) use self::failure::{exit_code, failure_text};
+pub(crate) use self::invocation::{command_line, command_name, default_runs, runs_option};
+pub(crate) use self::result::{Reporter, ResultFormat, ResultOptions, SnapshotForm};
+pub(crate) use self::snapshot::{FindingsOrigin, SnapshotDirectory, SnapshotOptions};
+pub(crate) use self::terminal::{Terminal, print_header, print_verdict};
+pub(crate) use self::withhold::protect_results;

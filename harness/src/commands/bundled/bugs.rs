@@ -4,7 +4,7 @@ use clap::Args;
 use plan::suite::EmbeddedSuite;
 use store_cli::Failure;
 
-use crate::output::console::print_text;
+use crate::output::print_text;
 
 /// Arguments of `schism bugs`
 #[derive(Debug, Args)]

@@ -8,7 +8,7 @@ use run::pipeline::until_signal;
 use run::progress::signals::Interrupted;
 use store_cli::{AccessArguments, Failure, OutputGuard};
 
-use crate::output::console::print_text;
+use crate::output::print_text;
 
 const AFTER_HELP: &str = "\
 The policy is a YAML file (docs/store/scaling.md has every key):

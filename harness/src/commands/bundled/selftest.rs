@@ -9,10 +9,9 @@ use clap::Args;
 use results::batch::Run;
 use store_cli::Failure;
 
-use crate::options::execution::conclude;
+use crate::options::conclude;
 use crate::options::search::SearchOptions;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::result::Reporter;
+use crate::output::{Reporter, print_error, print_text, style};
 
 const EXAMPLES: &str = "\
 For each bug and seed, the suite of the bug is run until the expected checker reports a violation.

@@ -4,7 +4,7 @@ use std::io::Read;
 
 use store_cli::{Failure, Host};
 
-use crate::output::console::{print_error, print_text};
+use crate::output::{print_error, print_text};
 
 pub(crate) struct StoreHost;
 

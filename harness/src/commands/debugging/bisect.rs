@@ -14,12 +14,10 @@ use results::batch::Run;
 use search::bisect::{BuildResult, first_bad};
 use store_cli::{Failure, bail_usage};
 
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::input::{load_suite, read_plan};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::default_runs;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::{ExecutorOptions, conclude, load_suite, read_plan};
+use crate::output::{
+    Reporter, ResultOptions, default_runs, exit_code, print_error, print_text, style,
+};
 
 const EXAMPLES: &str = "\
 A build is the `program` of the suite's target; for the bundled store it is a schism binary. It is

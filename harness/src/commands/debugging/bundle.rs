@@ -8,8 +8,8 @@ use clap::Args;
 use results::Bundle;
 use store_cli::Failure;
 
-use crate::options::reproduction::{Reproduction, UnpackLocation};
-use crate::output::console::{print_error, print_text};
+use crate::options::{Reproduction, UnpackLocation};
+use crate::output::{print_error, print_text};
 
 /// Arguments of `schism bundle`
 #[derive(Debug, Args)]

@@ -13,8 +13,7 @@ use results::events::{Filter, OutputFormat, RunEvents};
 use run::judge::read_history;
 use store_cli::Failure;
 
-use crate::output::console::print_error;
-use crate::output::result::ResultFormat;
+use crate::output::{ResultFormat, print_error};
 
 const HELP: &str = "\
 Times are seconds since the history began, and negative while the cluster starts. Lines are marked:

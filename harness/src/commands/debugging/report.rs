@@ -11,14 +11,11 @@ use run::judge;
 use run::pipeline::write_reports;
 use store_cli::{Failure, bail_usage};
 
-use crate::options::check::CheckerOptions;
-use crate::options::reproduction::{Reproduction, UnpackLocation};
-use crate::output::console::{hold_text, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::default_runs;
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
-use crate::output::terminal::print_verdict;
+use crate::options::{CheckerOptions, Reproduction, UnpackLocation};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, default_runs, exit_code, hold_text,
+    print_text, print_verdict, style,
+};
 
 /// Arguments of `schism report`
 #[derive(Debug, Args)]

@@ -12,11 +12,8 @@ use results::{Bundle, shell_word};
 use search::shrink::{NoViolation, Shrink, SmallestPlan, TargetAnomaly, faults_of, told};
 use store_cli::{Failure, OutputGuard};
 
-use crate::options::execution::ExecutorOptions;
-use crate::options::reproduction::{Reproduction, UnpackLocation};
-use crate::output::console::{print_error, print_text};
-use crate::output::invocation::{command_name, default_runs};
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::{ExecutorOptions, Reproduction, UnpackLocation};
+use crate::output::{Reporter, ResultOptions, command_name, default_runs, print_error, print_text};
 
 const AFTER_HELP: &str = "\
 The whole plan is replayed first, and no plan is saved unless it has failed.

@@ -5,7 +5,7 @@ use clap::Args;
 use cluster::network_mode::NetworkMode;
 use store_cli::Failure;
 
-use crate::options::input::read_plan;
+use crate::options::read_plan;
 
 #[derive(Debug, Args)]
 pub(crate) struct GuestArguments {

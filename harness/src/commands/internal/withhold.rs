@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use store_cli::Failure;
 
-use crate::output::withhold::protect_results;
+use crate::output::protect_results;
 
 /// Arguments of `schism withhold`
 #[derive(Debug, Args)]

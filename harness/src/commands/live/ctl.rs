@@ -13,8 +13,7 @@ use store_cli::{Failure, bail_usage};
 
 use super::client::{ClusterOption, ControlClient};
 use super::steps;
-use crate::output::console::print_data;
-use crate::output::result::ResultFormat;
+use crate::output::{ResultFormat, print_data};
 
 const AFTER_HELP: &str = "\
 Calls:

@@ -13,8 +13,7 @@ use serde_json::{Value, json};
 use targets::yaml as yaml_target;
 use workloads::{Protocol, WorkloadSpec};
 
-use crate::options::compose;
-use crate::options::input::suite_text;
+use crate::options::{compose, suite_text};
 
 pub(super) const BUNDLED: &str = "schism";
 /// The keys that a suite for `schism up` may omit.

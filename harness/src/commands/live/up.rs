@@ -33,17 +33,13 @@ use super::attach::{command_or_shell, run_attached};
 use super::client::ControlClient;
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
-use crate::options::check::CheckerOptions;
-use crate::options::input::seed;
-use crate::options::preflight;
 use crate::options::single_run::{check_run, create_directory, with_known_failures};
-use crate::options::variables::VariableOptions;
-use crate::options::waive::WaiveOption;
-use crate::output::console::print_error;
-use crate::output::failure::{exit_code, failure_text};
-use crate::output::invocation::{command_line_with, command_name, quote, runs_option};
-use crate::output::result::{Reporter, ResultFormat, ResultOptions};
-use crate::output::terminal::Terminal;
+use crate::options::{CheckerOptions, VariableOptions, WaiveOption, preflight, seed};
+use crate::output::invocation::{command_line_with, quote};
+use crate::output::{
+    Reporter, ResultFormat, ResultOptions, Terminal, command_name, exit_code, failure_text,
+    print_error, runs_option,
+};
 
 const SAVED_SUITE: &str = "suite.yaml";
 

@@ -14,13 +14,11 @@ use results::Style;
 use results::batch::{Run, Scope};
 use store_cli::{Failure, bail_usage};
 
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::input::{load_suite, suite_text};
-use crate::options::waive::{WaiveOption, refuse_known_gaps};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
+use crate::options::{
+    ExecutorOptions, WaiveOption, conclude, load_suite, refuse_known_gaps, suite_text,
+};
 use crate::output::profile::warn_about_measurements;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
 
 const EXAMPLES: &str = "\
 Two suites are run alternately, so that both see the machine in the same state. A difference is

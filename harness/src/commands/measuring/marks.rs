@@ -11,7 +11,7 @@ use search::explore::ExplorationState;
 use store_cli::{Failure, bail_usage};
 use walkdir::{DirEntry, WalkDir};
 
-use crate::output::console::{print_error, print_text};
+use crate::output::{print_error, print_text};
 
 /// Arguments of `schism marks`
 #[derive(Debug, Args)]

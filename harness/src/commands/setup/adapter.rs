@@ -13,7 +13,7 @@ use workloads::{
     BrokenClient, Client, Completion, Connector, Invocation, Protocol, WorkloadOptions as _,
 };
 
-use crate::output::console::print_text;
+use crate::output::print_text;
 
 const EXAMPLES: &str = "\
 The client is started once for each connection, and speaks JSON lines on its standard input and

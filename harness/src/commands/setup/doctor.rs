@@ -6,7 +6,7 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_op
 use sandbox::doctor::{Outcome, Probe, is_healthy, probe};
 use store_cli::{Failure, HARNESS_FAILED};
 
-use crate::output::console::print_text;
+use crate::output::print_text;
 
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {

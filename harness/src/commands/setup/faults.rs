@@ -7,8 +7,8 @@ use plan::fault::{CatalogueEntry, FaultKind, FaultParameter};
 use plan::registry;
 use store_cli::{Failure, bail_usage};
 
-use crate::output::console::{print_text, style};
 use crate::output::help::FAULT_NAME_WIDTH;
+use crate::output::{print_text, style};
 
 /// The beginning of the page `docs/reference/faults.md`.
 const PREFACE: &str = "\

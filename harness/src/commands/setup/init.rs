@@ -12,8 +12,8 @@ use results::shell_word;
 use store_cli::{Failure, bail_usage};
 
 use crate::options::compose;
-use crate::output::console::{print_error, print_text};
 use crate::output::help::manual_location;
+use crate::output::{print_error, print_text};
 
 macro_rules! template {
     ($name:literal) => {

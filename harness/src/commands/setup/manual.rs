@@ -8,7 +8,7 @@ use clap::{Args, Command};
 use clap_complete::Shell;
 use store_cli::Failure;
 
-use crate::output::console::print_verbatim;
+use crate::output::print_verbatim;
 
 /// Arguments of `schism completions`
 #[derive(Debug, Args)]

@@ -2,7 +2,7 @@
 
 use store_cli::Failure;
 
-use crate::output::console::print_text;
+use crate::output::print_text;
 
 /// The end of `schism schema --help`.
 pub(crate) const EXAMPLE: &str = "\

@@ -4,7 +4,7 @@ use clap::Args;
 use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS, Suite};
 use store_cli::Failure;
 
-use crate::output::console::{print_text, style};
+use crate::output::{print_text, style};
 
 /// Arguments of `schism suites`
 #[derive(Debug, Args)]

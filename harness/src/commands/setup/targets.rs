@@ -8,7 +8,7 @@ use sandbox::clock::find_program;
 use store_cli::{Failure, bail_usage};
 use targets::yaml::clients;
 
-use crate::output::console::print_text;
+use crate::output::print_text;
 
 const HINT: &str = "\n`schism targets NAME` prints a definition.\n\
     For any other server, start with `schism init`.";

@@ -7,7 +7,7 @@ use schemars::generate::SchemaSettings;
 use store_cli::Failure;
 use workloads::registry::{self, Entry};
 
-use crate::output::console::{print_text, style};
+use crate::output::{print_text, style};
 
 /// Arguments of `schism workloads`
 #[derive(Debug, Args)]

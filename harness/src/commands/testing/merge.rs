@@ -12,11 +12,10 @@ use run::pipeline::without_repeated_causes;
 use search::explore::ExplorationShards;
 use store_cli::{Failure, bail_usage};
 
-use crate::output::console::print_error;
-use crate::output::github;
-use crate::output::invocation::{command_name, default_runs};
-use crate::output::result::{ResultOptions, conclusion_code};
-use crate::output::withhold::protect_results;
+use crate::output::result::conclusion_code;
+use crate::output::{
+    ResultOptions, command_name, default_runs, github, print_error, protect_results,
+};
 
 const EXAMPLES: &str = "\
 If a suite and seed were run more than once, the worst verdict counts. Run directories stay where they are.

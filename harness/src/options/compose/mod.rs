@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 pub(crate) use self::draft::draft;
 use self::draft::flow;
-use crate::output::console::print_error;
+use crate::output::print_error;
 
 /// Whether `text` is a Compose file.
 pub(crate) fn is_in(text: &str) -> bool {

@@ -20,8 +20,7 @@ use tempfile::TempDir;
 
 pub(crate) use self::open::UnpackLocation;
 use super::input::read_plan;
-use crate::output::invocation::command_name;
-use crate::output::result::Reporter;
+use crate::output::{Reporter, command_name};
 
 pub(crate) struct Reproduction {
     pub(crate) kind: ReproductionKind,

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use vm::Recording;
 
 use super::{Reproduction, ReproductionKind};
-use crate::output::console::print_error;
+use crate::output::print_error;
 
 /// Where an archive is unpacked.
 #[derive(Clone, Copy)]

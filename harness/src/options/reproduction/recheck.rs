@@ -9,7 +9,7 @@ use store_cli::Failure;
 use workloads::CheckerCommand;
 
 use super::{Reproduction, ReproductionKind};
-use crate::output::console::print_error;
+use crate::output::print_error;
 
 impl Reproduction {
     /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.

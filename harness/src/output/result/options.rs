@@ -7,9 +7,8 @@ use clap::Args;
 use store_cli::{Failure, bail_usage};
 
 use super::{Reporter, ResultFormat};
-use crate::output::github;
-use crate::output::invocation::{default_runs, register_secrets};
-use crate::output::withhold::protect_results;
+use crate::output::invocation::register_secrets;
+use crate::output::{default_runs, github, protect_results};
 
 const HEADING: &str = "Result";
 

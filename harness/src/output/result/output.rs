@@ -8,8 +8,7 @@ use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
 use store_cli::{Failure, HARNESS_FAILED};
 
-use crate::output::console::{print_data, print_text, style};
-use crate::output::failure::exit_code;
+use crate::output::{exit_code, print_data, print_text, style};
 
 /// The version of the events of `--output ndjson`.
 const NDJSON_VERSION: u64 = 1;

@@ -17,10 +17,9 @@ use store_cli::{Failure, WRONG_USAGE};
 
 use super::output::conclusion_code;
 use super::{CollectedFindings, ResultFormat, ResultOptions};
-use crate::output::console::{self, print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::github;
-use crate::output::invocation::{self, command_line};
+use crate::output::{
+    command_line, console, exit_code, github, invocation, print_error, print_text, style,
+};
 
 /// The result of a command that is under way.
 pub(crate) struct Reporter {

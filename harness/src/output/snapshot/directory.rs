@@ -19,10 +19,8 @@ use walkdir::WalkDir;
 
 use super::file::SnapshotFile;
 use super::{FindingsOrigin, SnapshotOptions};
-use crate::output::console::print_error;
-use crate::output::failure::exit_code;
-use crate::output::invocation::command_line;
-use crate::output::result::{CollectedFindings, Reporter};
+use crate::output::result::CollectedFindings;
+use crate::output::{Reporter, command_line, exit_code, print_error};
 
 const EXTENSION: &str = "snap";
 

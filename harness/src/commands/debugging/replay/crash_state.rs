@@ -5,9 +5,10 @@ use checker::{Finding, Reason};
 use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
 use store_cli::Failure;
 
+use crate::options::Reproduction;
 use crate::options::crash_sandbox::{enter_sandbox, failure};
-use crate::options::reproduction::{Reproduction, parse_saved};
-use crate::output::console::{print_error, print_text, style};
+use crate::options::reproduction::parse_saved;
+use crate::output::{print_error, print_text, style};
 
 /// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
 const NOT_STARTED: [&str; 6] = [

@@ -7,12 +7,9 @@ use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
 use vm::Recording;
 
-use crate::options::check::CheckerOptions;
-use crate::options::input::read_plan;
 use crate::options::single_run::{check_run, create_directory};
-use crate::output::invocation::{command_name, runs_option};
-use crate::output::result::Reporter;
-use crate::output::terminal::{Terminal, print_header};
+use crate::options::{CheckerOptions, read_plan};
+use crate::output::{Reporter, Terminal, command_name, print_header, runs_option};
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Exact replay")]

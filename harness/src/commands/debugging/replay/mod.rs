@@ -17,16 +17,15 @@ use store_cli::{Failure, bail_usage};
 
 use self::crash_state::check_state;
 use self::exact::{ExactArguments, replay_exactly};
-use crate::options::check::CheckerOptions;
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::preflight;
-use crate::options::reproduction::{Reproduction, ReproductionKind, UnpackLocation, missing_state};
+use crate::options::reproduction::{ReproductionKind, missing_state};
 use crate::options::single_run::{create_directory, execute};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::{command_name, runs_option};
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::options::{
+    CheckerOptions, ExecutorOptions, Reproduction, UnpackLocation, conclude, preflight,
+};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, command_name, exit_code, print_error,
+    print_text, runs_option, style,
+};
 
 /// Arguments of `schism replay`
 #[derive(Debug, Args)]

@@ -29,8 +29,7 @@ use tokio::net::TcpListener;
 
 use self::pages::Site;
 use self::root::DocumentRoot;
-use crate::output::console::{print_error, print_text};
-use crate::output::invocation::default_runs;
+use crate::output::{default_runs, print_error, print_text};
 
 const EXAMPLES: &str = "\
 Examples:

@@ -23,11 +23,8 @@ use store_cli::Failure;
 use super::{
     BenchArguments, NO_THRESHOLDS, PreparedBenchmark, case, describe_machine, interruption,
 };
-use crate::options::execution::ExecutorOptions;
-use crate::options::waive::refuse_known_gaps;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::{ExecutorOptions, refuse_known_gaps};
+use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
 
 const DEFAULT_ROUNDS: u64 = 5;
 /// The arguments that each round gets in another way.

@@ -24,15 +24,11 @@ use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use crate::options::input::{seed, suite_text};
-use crate::options::preflight;
-use crate::options::waive::{WaiveOption, refuse_known_gaps};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::command_line;
+use crate::options::{WaiveOption, preflight, refuse_known_gaps, seed, suite_text};
 use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::terminal::Terminal;
+use crate::output::{
+    Reporter, ResultOptions, Terminal, command_line, exit_code, print_error, print_text, style,
+};
 
 const EXAMPLES: &str = "\
 Operations are scheduled at the target rate whether or not earlier ones have ended, and latencies

@@ -16,9 +16,8 @@ use store_cli::Failure;
 use sweep::{DynamoTable, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
-use crate::options::execution::conclude;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::conclude;
+use crate::output::{Reporter, ResultOptions, print_error, print_text, style};
 
 /// The name under which the cases are reported.
 const SUITE: &str = "dynamo";

@@ -20,12 +20,11 @@ use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
 use sweep::{Axes, Fault, Faults, Grid, Measurements, SweepRunner, Table, Variation, vary};
 
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::waive::WaiveOption;
-use crate::output::console::{print_error, print_text, print_verbatim, style};
-use crate::output::invocation::command_line;
+use crate::options::{ExecutorOptions, WaiveOption, conclude};
 use crate::output::profile::warn_about_measurements;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::output::{
+    Reporter, ResultOptions, command_line, print_error, print_text, print_verbatim, style,
+};
 
 const EXAMPLES: &str = "\
 The page shows for each configuration under each fault: observed and predicted properties,

@@ -12,10 +12,8 @@ use itertools::Itertools as _;
 
 use super::HistorySource;
 use super::names::{FormatName, NamedProperty, Tuples, model_parser, property_parser};
-use crate::options::check::CheckerOptions;
-use crate::options::waive::WaiveOption;
-use crate::output::result::ResultOptions;
-use crate::output::snapshot::SnapshotOptions;
+use crate::options::{CheckerOptions, WaiveOption};
+use crate::output::{ResultOptions, SnapshotOptions};
 
 /// Arguments of `schism check`
 #[derive(Debug, Args)]

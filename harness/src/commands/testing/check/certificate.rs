@@ -11,8 +11,8 @@ use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undeci
 use store_cli::OutputGuard;
 
 use super::selection::{SelectedFindings, is_about};
-use crate::options::reproduction::Reproduction;
-use crate::output::console::print_error;
+use crate::options::Reproduction;
+use crate::output::print_error;
 
 /// Refuses a `path` that holds anything but an earlier certificate.
 pub(super) fn guard_output(guard: &OutputGuard, path: &Path) -> Result<()> {

@@ -16,8 +16,8 @@ use super::reading::{self, TimedHistory};
 use super::selection::{self, SelectedFindings};
 use super::source::HistorySource;
 use super::{MESSAGE_CHARS, certificate, exporting, pictures};
-use crate::options::reproduction::Reproduction;
-use crate::output::console::print_error;
+use crate::options::Reproduction;
+use crate::output::print_error;
 
 /// The name of the finding with the gaps of a history's files.
 const INPUT_FINDING: &str = "input";

@@ -10,8 +10,7 @@ use serde::Serialize;
 
 use super::MESSAGE_CHARS;
 use super::selection::SelectedFindings;
-use crate::output::console::style;
-use crate::output::result::Reporter;
+use crate::output::{Reporter, style};
 
 /// The result for one history, as `--json` prints it.
 #[derive(Serialize)]

@@ -21,10 +21,9 @@ pub(crate) use self::arguments::CheckArguments;
 use self::history_result::HistoryResult;
 use self::selection::SelectedFindings;
 use self::source::HistorySource;
-use crate::output::console::{hold_text, print_error, print_text};
-use crate::output::failure::{exit_code, failure_text};
-use crate::output::result::Reporter;
-use crate::output::snapshot::FindingsOrigin;
+use crate::output::{
+    FindingsOrigin, Reporter, exit_code, failure_text, hold_text, print_error, print_text,
+};
 
 /// Largest number of characters of a path or an error that is printed.
 const MESSAGE_CHARS: usize = 2_000;

@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use checker::{Format, History, HistoryError, Independent, Options, Order};
 
-use crate::output::console::print_error;
-use crate::output::profile;
+use crate::output::{print_error, profile};
 
 /// Interval at which progress is printed.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);

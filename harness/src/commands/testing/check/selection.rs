@@ -11,7 +11,7 @@ use results::printable::one_line;
 use store_cli::{Failure, bail_usage};
 
 use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
-use crate::options::reproduction::Reproduction;
+use crate::options::Reproduction;
 
 /// The checks of a keyspace on which the verdicts of all its properties depend.
 const EVIDENCE_CHECKERS: [&str; 2] = ["activity", "evidence"];

@@ -13,7 +13,7 @@ use results::RunDirectory;
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::options::reproduction::{Reproduction, UnpackLocation};
+use crate::options::{Reproduction, UnpackLocation};
 
 /// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.
 const SEARCH_DEPTH: usize = 3;

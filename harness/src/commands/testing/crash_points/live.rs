@@ -12,11 +12,8 @@ use search::crash_points::live::{CrashTrial, Enumeration, EnumerationTally, NoOp
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::options::execution::conclude;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::command_name;
-use crate::output::result::Reporter;
+use crate::options::conclude;
+use crate::output::{Reporter, command_name, exit_code, print_error, print_text, style};
 
 /// Enumerates the crash points for each seed, and prints the results.
 pub(super) fn enumerate(

@@ -21,13 +21,11 @@ use store_cli::{Failure, bail_usage};
 
 pub(crate) use self::recorded::worker;
 use crate::options::crash_sandbox::enter_sandbox;
-use crate::options::execution::ExecutorOptions;
-use crate::options::input::{load_suite, suite_text};
-use crate::options::waive::WaiveOption;
-use crate::output::console::print_error;
-use crate::output::invocation::command_name;
-use crate::output::result::{Reporter, ResultOptions, SnapshotForm};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::options::{ExecutorOptions, WaiveOption, load_suite, suite_text};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotForm, SnapshotOptions, command_name,
+    print_error,
+};
 
 const AFTER_HELP: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.

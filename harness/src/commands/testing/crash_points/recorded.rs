@@ -9,10 +9,7 @@ use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::options::crash_sandbox::failure;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::command_line;
-use crate::output::result::Reporter;
+use crate::output::{Reporter, command_line, exit_code, print_error, print_text, style};
 
 /// Searches with each seed. Returns the exit code, or `None` if only live runs can test the subject.
 pub(super) fn search(

@@ -15,16 +15,11 @@ use run::pipeline::setup;
 use store_cli::{Failure, bail_usage};
 
 use super::options::RunOptions;
-use crate::options::execution::ExecutorOptions;
-use crate::options::input::seed;
-use crate::options::preflight;
-use crate::output::console::print_error;
-use crate::output::failure::failure_text;
-use crate::output::github;
-use crate::output::invocation::command_name;
-use crate::output::result::{Reporter, ResultFormat};
-use crate::output::snapshot::SnapshotDirectory;
-use crate::output::terminal::Terminal;
+use crate::options::{ExecutorOptions, preflight, seed};
+use crate::output::{
+    Reporter, ResultFormat, SnapshotDirectory, Terminal, command_name, failure_text, github,
+    print_error,
+};
 
 /// The options of `schism run` that make a batch.
 #[derive(Debug, Default, PartialEq, Args)]

@@ -16,15 +16,12 @@ use store_cli::{Failure, bail_usage};
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
-use crate::options::input::seed;
-use crate::options::preflight;
 use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
-use crate::output::console::{hold_text, print_text, print_verbatim};
-use crate::output::invocation::{command_name, runs_option};
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
-use crate::output::terminal::Terminal;
-use crate::output::{github, help};
+use crate::options::{preflight, seed};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, Terminal, command_name, github, help,
+    hold_text, print_text, print_verbatim, runs_option,
+};
 
 /// Arguments of `schism run`
 #[derive(Debug, Default, Args)]

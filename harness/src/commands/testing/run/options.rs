@@ -7,12 +7,8 @@ use cluster::network_mode::NetworkMode;
 use plan::suite::Suite;
 use store_cli::{Failure, bail_usage};
 
-use crate::options::check::CheckerOptions;
-use crate::options::input::load_suite_with;
-use crate::options::preflight;
-use crate::options::variables::VariableOptions;
-use crate::options::waive::WaiveOption;
-use crate::output::invocation::default_runs;
+use crate::options::{CheckerOptions, VariableOptions, WaiveOption, load_suite_with, preflight};
+use crate::output::default_runs;
 
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
