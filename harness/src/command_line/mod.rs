@@ -178,66 +178,58 @@ fn run_command_line() -> u8 {
             return code;
         }
     };
-    // A recording would keep a copy of the file, if a process in its guest read it.
-    if !matches!(
-        arguments.command,
-        Some(
-            Command::Guest(_)
-                | Command::Node(_)
-                | Command::Store(_)
-                | Command::Contain(_)
-                | Command::Adapter(_)
-        )
-    ) {
-        invocation::register_secrets();
+    let command = arguments.command.unwrap_or_else(|| Command::Run(run::RunArguments::default()));
+    // A recording would keep a copy of `.env`, if a process in its guest read it.
+    match command {
+        Command::Guest(_)
+        | Command::Node(_)
+        | Command::Store(_)
+        | Command::Contain(_)
+        | Command::Adapter(_) => {}
+        _ => invocation::register_secrets(),
     }
-    let result = match arguments.command {
-        None => run::run(&run::RunArguments::default()),
-        Some(Command::Run(arguments)) => run::run(&arguments),
-        Some(Command::Merge(arguments)) => {
-            merge::merge(&arguments).inspect_err(github::publish_failure)
-        }
-        Some(Command::Init(arguments)) => init::init(&arguments),
-        Some(Command::Up(arguments)) => live::up(&arguments),
-        Some(Command::Ctl(arguments)) => live::ctl(&arguments),
-        Some(Command::Exec(arguments)) => live::exec(&arguments),
-        Some(Command::Demo(arguments)) => run::demo(&arguments),
-        Some(Command::Explore(arguments)) => explore::explore(&arguments),
-        Some(Command::CrashPoints(arguments)) => crash_points::crash_points(&arguments),
-        Some(Command::CrashWorker) => crash_points::worker(),
-        Some(Command::Guest(arguments)) => guest::guest(&arguments),
-        Some(Command::Marks(arguments)) => marks::marks(&arguments),
-        Some(Command::Replay(arguments)) => replay::replay(&arguments),
-        Some(Command::Shrink(arguments)) => shrink::shrink(&arguments),
-        Some(Command::Logs(arguments)) => logs::logs(&arguments),
-        Some(Command::Bundle(arguments)) => bundle::bundle(&arguments),
-        Some(Command::Withhold(arguments)) => withhold::withhold(&arguments),
-        Some(Command::Bisect(arguments)) => bisect::bisect(&arguments),
-        Some(Command::Bench(arguments)) => bench::bench(&arguments),
-        Some(Command::Sweep(arguments)) => sweep::sweep(&arguments),
-        Some(Command::Compare(arguments)) => compare::compare(&arguments),
-        Some(Command::Check(arguments)) => check::check(&arguments),
-        Some(Command::Report(arguments)) => report::report(&arguments),
-        Some(Command::Serve(arguments)) => serve::serve(&arguments),
-        Some(Command::Suites(arguments)) => suites::suites(&arguments),
-        Some(Command::Schema) => schema::schema(),
-        Some(Command::Targets(arguments)) => targets::targets(&arguments),
-        Some(Command::Adapter(arguments)) => adapter::adapter(&arguments),
-        Some(Command::Workloads(arguments)) => workloads::workloads(&arguments),
-        Some(Command::Faults(arguments)) => faults::faults(&arguments),
-        Some(Command::Bugs(arguments)) => bugs::bugs(&arguments),
-        Some(Command::Selftest(arguments)) => selftest::selftest(&arguments),
-        Some(Command::Matrix(arguments)) => matrix::matrix(&arguments),
-        Some(Command::Doctor) => doctor::doctor(),
-        Some(Command::Node(arguments)) => store_cli::run_node::<NodeHooks>(&arguments),
-        Some(Command::Store(arguments)) => store_cli::run_store_command(&arguments),
-        Some(Command::Scale(arguments)) => scale::scale(&arguments),
-        Some(Command::Completions(arguments)) => {
-            manual::completions(&arguments, Arguments::command())
-        }
-        Some(Command::Man(arguments)) => manual::man(&arguments, Arguments::command()),
-        Some(Command::Agent(arguments)) => agent::agent(&arguments),
-        Some(Command::Contain(arguments)) => contain::contain(&arguments),
+    let result = match command {
+        Command::Run(arguments) => run::run(&arguments),
+        Command::Merge(arguments) => merge::merge(&arguments).inspect_err(github::publish_failure),
+        Command::Init(arguments) => init::init(&arguments),
+        Command::Up(arguments) => live::up(&arguments),
+        Command::Ctl(arguments) => live::ctl(&arguments),
+        Command::Exec(arguments) => live::exec(&arguments),
+        Command::Demo(arguments) => run::demo(&arguments),
+        Command::Explore(arguments) => explore::explore(&arguments),
+        Command::CrashPoints(arguments) => crash_points::crash_points(&arguments),
+        Command::CrashWorker => crash_points::worker(),
+        Command::Guest(arguments) => guest::guest(&arguments),
+        Command::Marks(arguments) => marks::marks(&arguments),
+        Command::Replay(arguments) => replay::replay(&arguments),
+        Command::Shrink(arguments) => shrink::shrink(&arguments),
+        Command::Logs(arguments) => logs::logs(&arguments),
+        Command::Bundle(arguments) => bundle::bundle(&arguments),
+        Command::Withhold(arguments) => withhold::withhold(&arguments),
+        Command::Bisect(arguments) => bisect::bisect(&arguments),
+        Command::Bench(arguments) => bench::bench(&arguments),
+        Command::Sweep(arguments) => sweep::sweep(&arguments),
+        Command::Compare(arguments) => compare::compare(&arguments),
+        Command::Check(arguments) => check::check(&arguments),
+        Command::Report(arguments) => report::report(&arguments),
+        Command::Serve(arguments) => serve::serve(&arguments),
+        Command::Suites(arguments) => suites::suites(&arguments),
+        Command::Schema => schema::schema(),
+        Command::Targets(arguments) => targets::targets(&arguments),
+        Command::Adapter(arguments) => adapter::adapter(&arguments),
+        Command::Workloads(arguments) => workloads::workloads(&arguments),
+        Command::Faults(arguments) => faults::faults(&arguments),
+        Command::Bugs(arguments) => bugs::bugs(&arguments),
+        Command::Selftest(arguments) => selftest::selftest(&arguments),
+        Command::Matrix(arguments) => matrix::matrix(&arguments),
+        Command::Doctor => doctor::doctor(),
+        Command::Node(arguments) => store_cli::run_node::<NodeHooks>(&arguments),
+        Command::Store(arguments) => store_cli::run_store_command(&arguments),
+        Command::Scale(arguments) => scale::scale(&arguments),
+        Command::Completions(arguments) => manual::completions(&arguments, Arguments::command()),
+        Command::Man(arguments) => manual::man(&arguments, Arguments::command()),
+        Command::Agent(arguments) => agent::agent(&arguments),
+        Command::Contain(arguments) => contain::contain(&arguments),
     };
     result.unwrap_or_else(|failure| {
         print_error(&failure_text(&failure));

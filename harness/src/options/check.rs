@@ -14,7 +14,7 @@ pub(crate) struct CheckerOptions {
     /// Time limit for checks that search for an order of the operations, per history. What is undecided by then is
     /// unknown (exit code 2); violations found by then count. 0s skips the searches
     #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = duration_or_seconds)]
-    time_budget: Duration,
+    pub(crate) time_budget: Duration,
     /// Print every checker's result, including the harness's checks of itself
     #[arg(short, long)]
     pub(crate) verbose: bool,
@@ -27,11 +27,6 @@ impl Default for CheckerOptions {
 }
 
 impl CheckerOptions {
-    /// Returns the time limit.
-    pub(crate) fn time_budget(self) -> Duration {
-        self.time_budget
-    }
-
     /// Starts the time limit.
     pub(crate) fn start(self) -> TimeBudget {
         TimeBudget::start(self.time_budget)

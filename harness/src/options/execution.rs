@@ -63,7 +63,7 @@ impl ExecutorOptions {
     ) -> Result<Executor, Failure> {
         let mut executor = self.executor(network_mode)?;
         executor.options.extend(checkers.words().split_whitespace().map(str::to_owned));
-        executor.grace = checkers.time_budget().saturating_add(GRACE);
+        executor.grace = checkers.time_budget.saturating_add(GRACE);
         Ok(executor)
     }
 }

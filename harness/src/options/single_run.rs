@@ -79,7 +79,7 @@ fn with_pipeline(
         plan,
         directory,
         repeat,
-        time_budget: checkers.time_budget(),
+        time_budget: checkers.time_budget,
         is_child: is_child(),
         observer: &Terminal,
         on_checked: &|summary, findings| {

@@ -1,6 +1,7 @@
 //! Writes to standard output and standard error.
 
 use std::io::{self, IsTerminal, Write};
+use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -71,6 +72,11 @@ pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
         return Ok(());
     }
     print_data(text)
+}
+
+/// Prints `text`, which ends with a line break, and then the path of the full `report`.
+pub(crate) fn print_with_report(text: &str, report: &Path) -> Result<(), Failure> {
+    print_text(&format!("{text}Report  {}", report.display()))
 }
 
 /// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.

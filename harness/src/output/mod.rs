@@ -14,7 +14,7 @@ mod terminal;
 mod withhold;
 
 pub(crate) use self::console::{
-    hold_text, print_data, print_error, print_text, print_verbatim, style,
+    hold_text, print_data, print_error, print_text, print_verbatim, print_with_report, style,
 };
 pub(crate) use self::failure::{exit_code, failure_text};
 pub(crate) use self::invocation::{command_line, command_name, default_runs, runs_option};

@@ -101,9 +101,8 @@ pub(crate) fn hash_password(arguments: &HashArguments) -> Result<u8, Failure> {
         );
     }
     let password = read_password(&mut io::stdin()).map_err(Failure::usage)?;
-    host().print(
-        &PasswordHash::new(&password, arguments.iterations).map_err(Failure::harness)?.to_string(),
-    )?;
+    let hash = PasswordHash::new(&password, arguments.iterations).map_err(Failure::harness)?;
+    host().print(&hash.to_string())?;
     Ok(0)
 }
 

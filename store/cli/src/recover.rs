@@ -50,10 +50,8 @@ fn describe(recovery: &Recovery) -> String {
     let mut effects = vec![if dropped.is_empty() {
         "keeps all members; if its records are from an old copy, deleted keys come back".to_owned()
     } else {
-        format!(
-            "continues without {}; writes that only they hold are lost",
-            dropped.iter().join(", ")
-        )
+        let nodes = dropped.iter().join(", ");
+        format!("continues without {nodes}; writes that only they hold are lost")
     }];
     if *converted > 0 {
         effects.push(format!("converts {} to the new keyspaces", count_keys(*converted)));

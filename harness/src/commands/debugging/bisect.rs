@@ -137,12 +137,7 @@ fn search(
     let scope = executor.scope();
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);
-    reporter.add(Run {
-        message: answer.clone(),
-        details: answer.clone(),
-        directory: kept,
-        scope,
-        ..case
-    });
+    let (message, details) = (answer.clone(), answer.clone());
+    reporter.add(Run { message, details, directory: kept, scope, ..case });
     print_text(&answer).map(|()| exit_code(verdict))
 }

@@ -96,13 +96,10 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
             log.display()
         ));
     }
-    let format = match arguments {
-        LogsArguments { trace: true, .. } => OutputFormat::Trace,
-        LogsArguments { json: true, .. }
-        | LogsArguments { output: ResultFormat::Json | ResultFormat::Ndjson, .. } => {
-            OutputFormat::Json
-        }
-        _ => OutputFormat::Text,
+    let format = match arguments.output {
+        _ if arguments.trace => OutputFormat::Trace,
+        ResultFormat::Text if !arguments.json => OutputFormat::Text,
+        _ => OutputFormat::Json,
     };
     let mut out = BufWriter::new(io::stdout().lock());
     match events.write(&filter, format, &mut out).and_then(|()| out.flush()) {
@@ -123,19 +120,12 @@ impl LogsArguments {
     ) -> Result<Filter> {
         ensure!(self.to.is_none() || self.from <= self.to, "--from is after --to");
         let nodes = events.nodes();
-        for node in &self.node {
-            ensure!(
-                nodes.is_empty() || nodes.contains(&&**node),
-                "there is no node {node}; there are {}",
-                nodes.join(", ")
-            );
+        if let Some(node) = self.node.iter().find(|it| !nodes.contains(&it.as_str())) {
+            ensure!(nodes.is_empty(), "there is no node {node}; there are {}", nodes.join(", "));
         }
         if let Some(key) = &self.key {
-            let example = history
-                .operations()
-                .iter()
-                .find_map(|it| it.key.as_deref())
-                .unwrap_or("register:0");
+            let example = history.operations().iter().find_map(|it| it.key.as_deref());
+            let example = example.unwrap_or("register:0");
             ensure!(
                 events.has_key(key),
                 "no operation has the key {key}; keys look like {example}"
@@ -145,12 +135,9 @@ impl LogsArguments {
         if let Some(number) = self.counterexample {
             let findings: Vec<Finding> = batch::read(&run.findings())?;
             let all = events.counterexamples(&findings);
-            ensure!(
-                number.get() <= all.len(),
-                "there is no counterexample {number}: the run has {}",
-                all.len()
-            );
-            filter.counterexample = Some(all[number.get() - 1].clone());
+            let missing =
+                || format!("there is no counterexample {number}: the run has {}", all.len());
+            filter.counterexample = Some(all.get(number.get() - 1).with_context(missing)?.clone());
         }
         (filter.from, filter.to, filter.all_operations) =
             (self.from, self.to, self.operations || self.trace);

@@ -14,7 +14,7 @@ use store_cli::{Failure, bail_usage};
 use crate::options::{CheckerOptions, Reproduction, UnpackLocation};
 use crate::output::{
     FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, default_runs, exit_code, hold_text,
-    print_text, print_verdict, style,
+    print_verdict, print_with_report, style,
 };
 
 /// Arguments of `schism report`
@@ -35,23 +35,21 @@ pub(crate) struct ReportArguments {
 }
 
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    arguments.result.report(
-        "report",
-        arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
-            if arguments.snapshot.is_given() {
-                hold_text();
-            }
-            let reproduction =
-                Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
-            // The new reports must mask what the old ones did.
-            let screen = reproduction.screen()?;
-            let verdict = match reproduction.findings_without_history() {
-                Some(findings) => report_findings(&reproduction, &findings, reporter),
-                None => report_history(&reproduction, &screen, arguments, reporter),
-            };
-            verdict.map(exit_code)
-        }),
-    )
+    let work = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
+        if arguments.snapshot.is_given() {
+            hold_text();
+        }
+        let reproduction =
+            Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
+        // The new reports must mask what the old ones did.
+        let screen = reproduction.screen()?;
+        let verdict = match reproduction.findings_without_history() {
+            Some(findings) => report_findings(&reproduction, &findings, reporter),
+            None => report_history(&reproduction, &screen, arguments, reporter),
+        };
+        verdict.map(exit_code)
+    });
+    arguments.result.report("report", work)
 }
 
 fn report_history(
@@ -110,10 +108,6 @@ fn report_findings(
     let path = reproduction.directory()?.junit();
     let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
     results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
-    print_text(&format!(
-        "{}\nReport  {}",
-        results::findings_text(findings, &[], style()),
-        path.display()
-    ))?;
+    print_with_report(&(results::findings_text(findings, &[], style()) + "\n"), &path)?;
     reproduction.add_case(findings, reporter)
 }

@@ -18,9 +18,8 @@ pub(crate) struct AgentArguments {
 }
 
 /// Serves a run on standard input and output, until it leaves.
-pub(crate) fn agent(
-    AgentArguments { home, ssh_connection }: &AgentArguments,
-) -> Result<u8, Failure> {
+pub(crate) fn agent(arguments: &AgentArguments) -> Result<u8, Failure> {
+    let AgentArguments { home, ssh_connection } = arguments;
     if !std::fs::read_dir(home).is_ok_and(|mut entries| entries.next().is_none()) {
         let home = home.display();
         bail_usage!("--home must be an empty directory, but {home} is not");

@@ -222,12 +222,8 @@ impl PendingSession<'_> {
     }
 
     fn checked_keys(&self) -> String {
-        self.plan
-            .suite
-            .workloads
-            .iter()
-            .map(|it| format!("{}:*", it.workload.keyspace()))
-            .join(", ")
+        let workloads = self.plan.suite.workloads.iter();
+        workloads.map(|it| format!("{}:*", it.workload.keyspace())).join(", ")
     }
 
     fn run_harness(&self, listener: UnixListener, reporter: &mut Reporter) -> Result<u8, Failure> {

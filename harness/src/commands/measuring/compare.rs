@@ -74,23 +74,15 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
         let (subject, _) = load(suite)?;
         let runs = reporter.home(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
-        return run_both(
-            [with(before, "before.yaml")?, with(after, "after.yaml")?],
-            runs,
-            arguments,
-            reporter,
-        );
+        let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
+        return run_both(subjects, runs, arguments, reporter);
     }
     let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
     match [side(&arguments.before)?, side(&arguments.after)?] {
-        [None, None] => report(
-            [before, after],
-            (Scope::default(), None),
-            &arguments.waive.waivers,
-            arguments,
-            reporter,
-        )
-        .map(exit_code),
+        [None, None] => {
+            let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
+            report([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
+        }
         [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
             refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
             run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
@@ -167,13 +159,8 @@ fn run_both(
         bail_usage!("a comparison needs 3 to 1000 seeds, not {rounds}");
     }
     print_error(&format!("the runs are in {}", runs.display()));
-    let turns = AlternatingRuns {
-        before: Some(before),
-        after,
-        seeds,
-        executor: arguments.execution.executor(arguments.network_mode)?,
-        runs,
-    };
+    let executor = arguments.execution.executor(arguments.network_mode)?;
+    let turns = AlternatingRuns { before: Some(before), after, seeds, executor, runs };
     let result = turns.execute(|| {
         completed += 1;
         print_error(&format!("round {completed} of {rounds} done"));
@@ -190,18 +177,9 @@ fn run_both(
             "the time limit ended the comparison after {completed} of {rounds} rounds"
         ))
     });
-    conclude(
-        if has_failed || completed == 0 {
-            Verdict::Unknown
-        } else {
-            report(
-                [&before, &after],
-                (turns.executor.scope(), stop),
-                &waivers(&turns.after, arguments),
-                arguments,
-                reporter,
-            )?
-        },
-        result,
-    )
+    if has_failed || completed == 0 {
+        return conclude(Verdict::Unknown, result);
+    }
+    let (runs, waivers) = ((turns.executor.scope(), stop), waivers(&turns.after, arguments));
+    conclude(report([&before, &after], runs, &waivers, arguments, reporter)?, result)
 }

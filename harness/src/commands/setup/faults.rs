@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use clap::Args;
+use itertools::Itertools as _;
 use plan::fault::{CatalogueEntry, FaultKind, FaultParameter};
 use plan::registry;
 use store_cli::{Failure, bail_usage};
@@ -49,10 +50,6 @@ fn catalogue() -> impl Iterator<Item = &'static CatalogueEntry> {
     ENTRIES.iter()
 }
 
-fn name(entry: &CatalogueEntry) -> &'static str {
-    entry.kind
-}
-
 /// Returns what the fault needs of a target, as a sentence.
 fn requirements(entry: &CatalogueEntry) -> Option<String> {
     let needs: Vec<_> =
@@ -66,13 +63,11 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
         print_text(markdown().trim_end())?;
         return Ok(0);
     }
-    let is_asked = |entry: &&CatalogueEntry| {
-        arguments.kind.as_ref().is_none_or(|kind| kind == entry.kind || kind == name(entry))
-    };
-    let entries: Vec<&CatalogueEntry> = catalogue().filter(is_asked).collect();
+    let is_requested =
+        |entry: &&CatalogueEntry| arguments.kind.as_ref().is_none_or(|it| it == entry.kind);
+    let entries = catalogue().filter(is_requested).collect_vec();
     if let (Some(kind), []) = (&arguments.kind, entries.as_slice()) {
-        let known: Vec<&str> = catalogue().map(name).collect();
-        let known = known.join(", ");
+        let known = catalogue().map(|it| it.kind).join(", ");
         bail_usage!("there is no fault `{kind}`; there are: {known}");
     }
     for entry in entries {
@@ -85,7 +80,7 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 }
 
 fn describe_fault(entry: &CatalogueEntry) -> String {
-    let mut text = paragraph(name(entry), entry.what);
+    let mut text = paragraph(entry.kind, entry.what);
     text.extend(requirements(entry).map(|it| paragraph("", &it)));
     for parameter in entry.parameters {
         let line = format!("{} ({}): {}", parameter.name, parameter.takes, parameter.means);
@@ -108,7 +103,7 @@ fn paragraph(head: &str, text: &str) -> String {
 fn markdown() -> String {
     let lacking = |key: &str| {
         let faults = catalogue().filter(|entry| entry.parameters.iter().all(|it| it.name != key));
-        faults.map(name).collect::<Vec<_>>().join("`, `")
+        faults.map(|it| it.kind).join("`, `")
     };
     let preface = format!(
         "{PREFACE}\nThere is no `at-once` for `{}`, and no `nodes` for `{}`.\n",
@@ -126,8 +121,9 @@ fn is_common(parameter: &FaultParameter) -> bool {
 
 fn section(entry: &CatalogueEntry) -> String {
     let CatalogueEntry { what, parameters, evidence, example, .. } = entry;
-    let kind = name(entry);
-    let first = catalogue().find(|it| it.evidence == *evidence).map(name).filter(|it| *it != kind);
+    let kind = entry.kind;
+    let first =
+        catalogue().find(|it| it.evidence == *evidence).map(|it| it.kind).filter(|it| *it != kind);
     let evidence = first.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
     let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
     let row = |it: &FaultParameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
@@ -146,7 +142,7 @@ mod tests {
     #[test]
     fn every_name_is_set_apart_from_its_description() {
         for entry in catalogue() {
-            assert_eq!(describe_fault(entry).split(' ').next(), Some(name(entry)));
+            assert_eq!(describe_fault(entry).split(' ').next(), Some(entry.kind));
         }
     }
 }

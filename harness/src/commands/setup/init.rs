@@ -139,10 +139,8 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     if let Some(file) = &arguments.compose {
-        return print_text(
-            &write_compose_suite(file, directory, arguments.client).map_err(Failure::usage)?,
-        )
-        .map(|()| 0);
+        let next_steps = write_compose_suite(file, directory, arguments.client);
+        return print_text(&next_steps.map_err(Failure::usage)?).map(|()| 0);
     }
     let conflicts = arguments.conflicts.as_deref().unwrap_or("wall-clock");
     let (suite, server, advice) = if is_eventual {

@@ -1,8 +1,9 @@
 //! `schism suites`: lists the embedded suites, or prints one.
 
 use clap::Args;
+use itertools::Itertools as _;
 use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS, Suite};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::output::{print_text, style};
 
@@ -16,13 +17,10 @@ pub(crate) struct SuitesArguments {
 
 pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
-        let known = || EMBEDDED.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
-        let embedded = EmbeddedSuite::named(name).ok_or_else(|| {
-            Failure::usage(anyhow::anyhow!(
-                "there is no embedded suite {name:?}; there are {}",
-                known()
-            ))
-        })?;
+        let Some(embedded) = EmbeddedSuite::named(name) else {
+            let known = EMBEDDED.iter().map(|it| it.name).join(", ");
+            bail_usage!("there is no embedded suite {name:?}; there are {known}");
+        };
         print_text(embedded.text.trim_end())?;
         return Ok(0);
     }

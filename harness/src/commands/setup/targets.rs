@@ -38,28 +38,25 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         print_text(SUPPORT_NOTE)?;
         return Ok(0);
     }
-    let mut files = registry::ready_made()
-        .iter()
-        .map(|it| (it.name, it.text))
-        .chain(clients::FILES.iter().copied());
+    let ready_made = registry::ready_made();
+    let mut files =
+        ready_made.iter().map(|it| (it.name, it.text)).chain(clients::FILES.iter().copied());
     if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
         print_text(text.trim_end())?;
         return Ok(0);
     }
-    let in_rust = registry::target_names()
-        .into_iter()
-        .filter(|name| registry::ready_made().iter().all(|it| it.name != name))
-        .collect_vec();
+    let mut in_rust = registry::target_names();
+    in_rust.retain(|name| ready_made.iter().all(|it| it.name != name));
     if let Some(name) = &arguments.name {
         let why = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
-        let known = registry::ready_made().iter().map(|it| it.name).join(", ");
+        let known = ready_made.iter().map(|it| it.name).join(", ");
         bail_usage!("`{name}` {why}; there are YAML definitions of {known}");
     }
     for name in in_rust {
         print_text(&format!("{name:<14} defined in this program"))?;
     }
     let suites = OF_TARGETS.iter().map(|suite| (suite, target_of(suite))).collect_vec();
-    for target in registry::ready_made() {
+    for target in ready_made {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {
             Some(path) => path.display().to_string(),
@@ -85,14 +82,9 @@ fn support_table() -> String {
         "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
     );
     let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
-    let targets = specs
-        .map(|it| {
-            ResolvedTarget::new(
-                registry::resolve_target(Some(&it)).expect("a known target"),
-                &["n1".to_owned()],
-            )
-        })
-        .collect_vec();
+    let resolve = |spec| registry::resolve_target(Some(&spec)).expect("a known target");
+    let targets =
+        specs.map(|it| ResolvedTarget::new(resolve(it), &["n1".to_owned()])).collect_vec();
     names.push("subprocess client".to_owned());
     let row = |label: String, supports: &dyn Fn(&ResolvedTarget) -> bool| {
         let cells = targets.iter().map(|it| if supports(it) { "yes" } else { "no" }.to_owned());
@@ -109,7 +101,7 @@ fn support_table() -> String {
             workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
         }));
     }
-    for fault in plan::registry::faults() {
+    for fault in registry::faults() {
         rows.push(row(format!("fault `{}`", fault.info.name), &|target| {
             fault.info.requires.iter().all(|it| target.supports(*it))
         }));

@@ -101,11 +101,7 @@ fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
 }
 
 fn read(file: &Path) -> Result<BatchRecord> {
-    let parsed = || {
-        BatchRecord::parse(
-            &String::from_utf8(decoding::read(file)?)?,
-            file.parent().unwrap_or(file),
-        )
-    };
+    let directory = file.parent().unwrap_or(file);
+    let parsed = || BatchRecord::parse(&String::from_utf8(decoding::read(file)?)?, directory);
     parsed().with_context(|| format!("failed to read {}", file.display()))
 }

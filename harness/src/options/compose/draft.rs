@@ -86,11 +86,8 @@ faults: # each waits until the application has recovered from the previous one",
     )?;
     for (index, (kind, node)) in faults.iter().enumerate() {
         let at = index * (FAULT_SECONDS + 1);
-        writeln!(
-            text,
-            "  - {kind}: {{ nodes: [{}], at: {at}s, lasting: {FAULT_SECONDS}s }}",
-            json!(node)
-        )?;
+        let node = json!(node);
+        writeln!(text, "  - {kind}: {{ nodes: [{node}], at: {at}s, lasting: {FAULT_SECONDS}s }}")?;
     }
     Ok(())
 }
@@ -117,17 +114,9 @@ fn write_client(text: &mut String, database: &Database) -> Result<()> {
         writeln!(text, "      {key}: {}", flow(value))?;
     }
     if database.target == "rabbitmq" && database.nodes.len() > 1 {
-        let command = json!([
-            "{{exec}}",
-            "rabbitmqctl",
-            "await_online_nodes",
-            database.nodes.len().to_string()
-        ]);
-        writeln!(
-            text,
-            "    setup: {} # a broker that joins later drops its messages",
-            flow(&command)
-        )?;
+        let count = database.nodes.len().to_string();
+        let command = flow(&json!(["{{exec}}", "rabbitmqctl", "await_online_nodes", count]));
+        writeln!(text, "    setup: {command} # a broker that joins later drops its messages")?;
     }
     Ok(())
 }
@@ -180,17 +169,11 @@ fn write_random_faults(
         writeln!(text, "  - partition: {{ {links}every: 6s, lasting: 4s }}")?;
     }
     if !killable.is_empty() {
-        writeln!(
-            text,
-            "  - kill: {{ {}every: 8s, lasting: 2s }}",
-            selector(killable).unwrap_or_default()
-        )?;
+        let targets = selector(killable).unwrap_or_default();
+        writeln!(text, "  - kill: {{ {targets}every: 8s, lasting: 2s }}")?;
     }
-    writeln!(
-        text,
-        "  - pause: {{ {}every: 10s, lasting: 2s }}",
-        selector(peers).unwrap_or_default()
-    )?;
+    let targets = selector(peers).unwrap_or_default();
+    writeln!(text, "  - pause: {{ {targets}every: 10s, lasting: 2s }}")?;
     Ok(())
 }
 
@@ -199,10 +182,8 @@ pub(super) fn flow(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(flow).join(", ")),
         Value::Object(fields) => {
-            format!(
-                "{{ {} }}",
-                fields.iter().map(|(key, it)| format!("{key}: {}", flow(it))).join(", ")
-            )
+            let mut fields = fields.iter().map(|(key, it)| format!("{key}: {}", flow(it)));
+            format!("{{ {} }}", fields.join(", "))
         }
         other => other.to_string(),
     }

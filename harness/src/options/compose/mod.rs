@@ -36,11 +36,8 @@ pub(crate) fn default_suite(file: &str) -> Result<Suite> {
         bail!("{file}: {refusal}. `{init}` writes a suite that leaves the service out");
     }
     if !survey.has_tests() {
-        let missing = survey
-            .project
-            .open_images()
-            .err()
-            .map(|it| format!(" Not all images could be searched: {it}."));
+        let error = survey.project.open_images().err();
+        let missing = error.map(|it| format!(" Not all images could be searched: {it}."));
         bail!(
             "{file} has no workload, so a run would check nothing: no service has a name such as `workload` or `client`, \
              or has tests in /opt/antithesis/test/v1.{}\n`{init}` writes a suite with a client. If a service \
@@ -101,9 +98,6 @@ pub(crate) fn cluster_text(survey: &Survey) -> Result<String> {
 }
 
 fn suite_name(file: &str) -> String {
-    Path::new(file)
-        .file_stem()
-        .unwrap_or_default()
-        .to_string_lossy()
-        .replace(|it: char| !it.is_ascii_alphanumeric(), "-")
+    let stem = Path::new(file).file_stem().unwrap_or_default().to_string_lossy();
+    stem.replace(|it: char| !it.is_ascii_alphanumeric(), "-")
 }

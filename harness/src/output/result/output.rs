@@ -53,12 +53,8 @@ impl ResultFormat {
         let Batch { selection, directory, .. } = batch;
         match *event {
             BatchEvent::Started(runs) => {
-                self.line(&NdjsonEvent::BatchStarted {
-                    format: NDJSON_VERSION,
-                    selection,
-                    runs,
-                    directory,
-                });
+                let format = NDJSON_VERSION;
+                self.line(&NdjsonEvent::BatchStarted { format, selection, runs, directory });
             }
             BatchEvent::RunStarted(run) => {
                 self.line(&NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed });

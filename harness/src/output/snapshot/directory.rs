@@ -72,12 +72,8 @@ impl SnapshotDirectory<'_> {
         }
         let mut codes = Vec::new();
         for (snapshot, file) in &pairs {
-            codes.push(self.options.run_and_compare(
-                snapshot,
-                FindingsOrigin::Recorded,
-                reporter,
-                |it| check(file, it),
-            )?);
+            let (origin, work) = (FindingsOrigin::Recorded, |it: &mut Reporter| check(file, it));
+            codes.push(self.options.run_and_compare(snapshot, origin, reporter, work)?);
         }
         if codes.contains(&WRONG_USAGE) {
             return Ok(WRONG_USAGE);
@@ -90,11 +86,8 @@ impl SnapshotDirectory<'_> {
             let leftovers: Vec<_> =
                 outermost.map(|home| self.leftovers(home, is_unused)).flatten_ok().try_collect()?;
             for (file, message) in leftovers {
-                let case = reporter.case(
-                    "histories",
-                    &format!("snapshot {}", file.display()),
-                    Verdict::Invalid,
-                );
+                let name = format!("snapshot {}", file.display());
+                let case = reporter.case("histories", &name, Verdict::Invalid);
                 reporter.add(Run { message, ..case });
                 codes.push(exit_code(Verdict::Invalid));
             }

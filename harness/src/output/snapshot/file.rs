@@ -26,12 +26,8 @@ impl SnapshotFile {
         };
         let is_snapshot =
             || text.as_deref().is_none_or(|it| it.trim().is_empty() || Snapshot::is_in(it));
-        OutputGuard::default().allow_only(
-            "--snapshot",
-            path,
-            "a snapshot of version 2",
-            is_snapshot,
-        )?;
+        let guard = OutputGuard::default();
+        guard.allow_only("--snapshot", path, "a snapshot of version 2", is_snapshot)?;
         let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
         Ok(SnapshotFile { name, path, text })
     }

@@ -110,10 +110,8 @@ impl SnapshotOptions {
                 && signal_count() == 0
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
-        console::release_text(!matches!(
-            comparison,
-            Some(Ok(SnapshotComparison { is_match: true, .. }))
-        ))?;
+        let is_match = matches!(comparison, Some(Ok(SnapshotComparison { is_match: true, .. })));
+        console::release_text(!is_match)?;
         let code = code?;
         let Some(comparison) = comparison.transpose()? else {
             print_error("note: the snapshot was not compared, because the result is incomplete");

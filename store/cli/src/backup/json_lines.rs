@@ -72,10 +72,8 @@ pub(super) fn write(
     expires_at_ms: Option<u64>,
 ) -> io::Result<()> {
     let values = Some(values.iter().map(JsonBytes::of).collect());
-    serde_json::to_writer(
-        &mut *output,
-        &Line { key: JsonBytes::of(key), value: None, values, expires_at_ms },
-    )?;
+    let line = Line { key: JsonBytes::of(key), value: None, values, expires_at_ms };
+    serde_json::to_writer(&mut *output, &line)?;
     output.write_all(b"\n")
 }
 

@@ -65,11 +65,8 @@ pub(super) fn restore(arguments: &RestoreArguments) -> Result<()> {
         .and_then(|it| Restore::check(it, archive, options));
     let restore = restore.context(UNCHANGED)?;
     let created = jiff::Timestamp::from_second(header.created_seconds.cast_signed())?;
-    host().print_error(&format!(
-        "{} of {}, from {created}",
-        count_keys(restore.keys()),
-        header.source
-    ));
+    let keys = count_keys(restore.keys());
+    host().print_error(&format!("{keys} of {}, from {created}", header.source));
     warn_if_incomplete(&header);
     if *dry_run {
         host().print_error(&format!("the archive is intact and fits the cluster; {UNCHANGED}"));

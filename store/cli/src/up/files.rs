@@ -32,12 +32,8 @@ impl NodeFile {
     fn new(path: PathBuf, config: Config) -> Result<NodeFile> {
         store::node::check(&config)?;
         let member = config.members.iter().find(|it| it.node == config.node);
-        Ok(NodeFile {
-            member: member.expect("the file was validated").clone(),
-            path,
-            config,
-            is_new: false,
-        })
+        let member = member.expect("the file was validated").clone();
+        Ok(NodeFile { path, config, member, is_new: false })
     }
 
     pub(super) fn log(&self) -> PathBuf {
@@ -138,10 +134,8 @@ fn render(arguments: &UpArguments, number: u16) -> Result<String> {
 fn default_keyspace(files: &[NodeFile]) -> Keyspace {
     let chosen = files.iter().rev().map(|NodeFile { config, .. }| {
         // The node reports an unreadable identity itself.
-        let identity =
-            store::migration::read_identity(store::Machine::default().disk, &config.data)
-                .ok()
-                .flatten();
+        let disk = store::Machine::default().disk;
+        let identity = store::migration::read_identity(disk, &config.data).ok().flatten();
         let epoch = identity.as_ref().map(|it| it.map.as_ref().map_or(0, |map| map.epoch));
         let stored = identity.and_then(|it| it.keyspaces);
         let keyspaces = keyspaces::choose(&Keyspaces::of(config), stored.as_ref(), &[]).current;

@@ -44,11 +44,8 @@ impl NodeProcess<'_> {
             .spawn();
         let mut child = child.context("failed to start a node")?;
         let output = child.stderr.take().expect("it is piped");
-        Ok(NodeProcess {
-            file,
-            child,
-            log: LogForwarder::start(file.member.node.clone(), output, log),
-        })
+        let log = LogForwarder::start(file.member.node.clone(), output, log);
+        Ok(NodeProcess { file, child, log })
     }
 
     pub(super) fn pid(&self) -> Pid {
@@ -97,11 +94,9 @@ pub(super) async fn await_start(nodes: &mut Vec<NodeProcess<'_>>) {
     let deadline = Instant::now() + START_TIMEOUT;
     while let Some(file) = first_unready(nodes).await {
         if Instant::now() > deadline {
-            return host().print_error(&format!(
-                "{} does not serve yet: see {}",
-                file.member.node,
-                file.log().display()
-            ));
+            let (node, log) = (&file.member.node, file.log());
+            return host()
+                .print_error(&format!("{node} does not serve yet: see {}", log.display()));
         }
         sleep(POLL_INTERVAL).await;
         report_exits(nodes);

@@ -59,7 +59,7 @@ fn compare(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
     }
     let saved = cause.symptom().summary;
     if NOT_STARTED.iter().any(|it| symptom.summary.contains(it) && !saved.contains(it)) {
-        symptom.kind = crash::SymptomKind::Undecided(Reason::UnreliableCheck);
+        symptom.kind = SymptomKind::Undecided(Reason::UnreliableCheck);
     }
     print_text(style().wrap("Before  ", &saved).trim_end())
 }

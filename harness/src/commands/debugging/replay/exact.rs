@@ -49,12 +49,8 @@ pub(super) fn replay_exactly(
     // The link `latest` of the suite keeps naming the recording.
     let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
-    let repeat = format!(
-        "{} replay --exact {source}{}{}",
-        command_name(),
-        runs_option(runs),
-        checkers.words()
-    );
+    let options = runs_option(runs) + &checkers.words();
+    let repeat = format!("{} replay --exact {source}{options}", command_name());
     print_header(&plan, &directory, &repeat);
     let ending = batch::recording::replay(&recording, &directory, stop, &Terminal);
     let code = check_run(&plan, &directory, &ending, &repeat, checkers, None);

@@ -73,15 +73,12 @@ pub(crate) struct ReplayArguments {
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     let origin =
         if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
-    arguments.result.report_with_runs(
-        "replay",
-        &arguments.runs,
-        arguments.snapshot.with_comparison(origin, |reporter| {
-            let reproduction =
-                Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
-            replay_reproduction(&reproduction, arguments, reporter)
-        }),
-    )
+    let work = arguments.snapshot.with_comparison(origin, |reporter| {
+        let reproduction =
+            Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
+        replay_reproduction(&reproduction, arguments, reporter)
+    });
+    arguments.result.report_with_runs("replay", &arguments.runs, work)
 }
 
 /// Replays `reproduction` in the way that its kind and the options ask for.
@@ -103,13 +100,8 @@ fn replay_reproduction(
         ReproductionKind::Plan | ReproductionKind::Recording if arguments.exact.exact => {
             let runs = reproduction.resolve(&arguments.runs)?;
             let _entered = reproduction.enter()?;
-            replay_exactly(
-                &reproduction.path,
-                &runs,
-                &arguments.exact,
-                arguments.checkers,
-                reporter,
-            )
+            let ReplayArguments { exact, checkers, .. } = arguments;
+            replay_exactly(&reproduction.path, &runs, exact, *checkers, reporter)
         }
         ReproductionKind::Recording => {
             print_error("note: this runs the plan again; --exact replays the recording");
@@ -125,29 +117,19 @@ fn replay_plan(
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let ReplayArguments {
-        plan: source,
-        network_mode,
-        times,
-        execution,
-        checkers,
-        repeat,
-        pcap,
-        record,
-        ..
-    } = arguments;
+    let ReplayArguments { network_mode, execution, checkers, repeat, record, .. } = arguments;
     let runs = &reproduction.resolve(&arguments.runs)?;
     let _entered = reproduction.enter()?;
     let mut plan = reproduction.plan()?;
     if let Some(note) = plan.replay_note.take() {
         print_error(&format!("note: {note}"));
     }
-    plan.suite.pcap |= pcap;
+    plan.suite.pcap |= arguments.pcap;
     preflight::check(&plan.suite, *network_mode)?;
     if *record {
         preflight::check_recordable(&plan.suite)?;
     }
-    if *times > 1
+    if arguments.times > 1
         || arguments.rate.is_some()
         || execution.seeds.is_some()
         || execution.time_limit.is_some()
@@ -165,7 +147,7 @@ fn replay_plan(
         format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.words())
     });
     let result = execute(&plan, &directory, *network_mode, *record, &repeat, *checkers);
-    reporter.add_run(directory.path(), &source.to_string_lossy());
+    reporter.add_run(directory.path(), &arguments.plan.to_string_lossy());
     result
 }
 
@@ -198,12 +180,9 @@ fn replay_many(
     };
     let result = executor.for_each(tasks, work, |_, outcome| {
         if arguments.record && outcome.verdict == Verdict::Invalid {
-            print_text(&format!(
-                "Recorded a failure: {} replay --exact {}",
-                command_name(),
-                shell_word(&outcome.directory)
-            ))
-            .map_err(|it| it.error)?;
+            let command =
+                format!("{} replay --exact {}", command_name(), shell_word(&outcome.directory));
+            print_text(&format!("Recorded a failure: {command}")).map_err(|it| it.error)?;
         }
         reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());
         outcomes.push(outcome);
@@ -221,11 +200,8 @@ fn replay_many(
         reporter.waivers_used().iter().try_for_each(|it| print_text(it))?;
         let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
         if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
-            print_text(
-                style()
-                    .wrap("", &ConsecutivePasses { count, rate: arguments.rate }.to_string())
-                    .trim_end(),
-            )?;
+            let passes = ConsecutivePasses { count, rate: arguments.rate };
+            print_text(style().wrap("", &passes.to_string()).trim_end())?;
         }
         print_text(&format!("\nThe runs are in {}", runs.display()))?;
     }

@@ -23,12 +23,9 @@ pub(super) fn difference(
     let settings = before.zip(after).map(|(before, after)| changed(&before, &after));
     let (headline, properties, figures) = match comparison(root, runs) {
         Ok(it) => {
+            let headline = changed_properties(&it).unwrap_or_else(|| summary(&it));
             let properties = it.promises.iter().map(property_row).collect();
-            (
-                changed_properties(&it).unwrap_or_else(|| summary(&it)),
-                properties,
-                it.figures.iter().map(figure_row).collect(),
-            )
+            (headline, properties, it.figures.iter().map(figure_row).collect())
         }
         Err(why) => (format!("Properties and figures were not compared: {why:#}."), vec![], vec![]),
     };

@@ -122,10 +122,6 @@ fn streamed_body(file: File) -> Body {
         (&file).take(CHUNK_BYTES).read_to_end(&mut piece)?;
         Ok((!piece.is_empty()).then(|| (Frame::data(Bytes::from(piece)), file)))
     };
-    let pieces =
-        stream::try_unfold(
-            file,
-            move |file| async move { spawn_blocking(move || next(file)).await? },
-        );
-    StreamBody::new(pieces).boxed_unsync()
+    let read_chunk = move |file| async move { spawn_blocking(move || next(file)).await? };
+    StreamBody::new(stream::try_unfold(file, read_chunk)).boxed_unsync()
 }

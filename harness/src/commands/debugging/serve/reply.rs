@@ -36,10 +36,8 @@ impl HttpError {
 
     /// Reports a failure of the server. `action` continues "failed to …".
     pub(super) fn failure(action: impl Display) -> HttpError {
-        HttpError {
-            status: StatusCode::INTERNAL_SERVER_ERROR,
-            message: format!("Failed to {action}"),
-        }
+        let message = format!("Failed to {action}");
+        HttpError { status: StatusCode::INTERNAL_SERVER_ERROR, message }
     }
 }
 

@@ -24,7 +24,7 @@ use super::{
     BenchArguments, NO_THRESHOLDS, PreparedBenchmark, case, describe_machine, interruption,
 };
 use crate::options::{ExecutorOptions, refuse_known_gaps};
-use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
+use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_with_report, style};
 
 const DEFAULT_ROUNDS: u64 = 5;
 /// The arguments that each round gets in another way.
@@ -110,17 +110,10 @@ pub(super) fn run(
     unfinished.save(&home).map_err(Failure::harness)?;
     execute(&turns, &prepared.info.suite).map_err(Failure::harness)?;
     let [before, after] = turns.sides();
-    let baseline = if turns.before.is_some() {
-        read_rounds(&before).map_err(Failure::harness)?
-    } else {
-        stored
-    };
+    let are_pairs = turns.before.is_some();
+    let baseline = if are_pairs { read_rounds(&before).map_err(Failure::harness)? } else { stored };
     let candidate = read_rounds(&after).map_err(Failure::harness)?;
-    let rounds = GateRounds {
-        baseline: &baseline,
-        candidate: &candidate,
-        are_pairs: turns.before.is_some(),
-    };
+    let rounds = GateRounds { baseline: &baseline, candidate: &candidate, are_pairs };
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
     let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
@@ -131,11 +124,7 @@ pub(super) fn run(
     gate.write(&home, &steps, [&old, &new]).map_err(Failure::harness)?;
     let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
     reporter.add(Run { directory: Some(home.clone()), ..case });
-    print_text(&format!(
-        "\n{}\nReport  {}",
-        gate.text(style()),
-        home.join("report.html").display()
-    ))?;
+    print_with_report(&format!("\n{}\n", gate.text(style())), &home.join("report.html"))?;
     Ok(exit_code(gate.ruling.verdict()))
 }
 

@@ -27,7 +27,8 @@ use self::gate::GateArguments;
 use crate::options::{WaiveOption, preflight, refuse_known_gaps, seed, suite_text};
 use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
 use crate::output::{
-    Reporter, ResultOptions, Terminal, command_line, exit_code, print_error, print_text, style,
+    Reporter, ResultOptions, Terminal, command_line, exit_code, print_error, print_with_report,
+    style,
 };
 
 const EXAMPLES: &str = "\
@@ -118,13 +119,8 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
     preflight::check(&plan.suite, arguments.network_mode)?;
     warn_about_measurements();
-    Ok(PreparedBenchmark {
-        info: info(arguments, &benchmark, &plan),
-        text,
-        benchmark,
-        plan,
-        addresses,
-    })
+    let info = info(arguments, &benchmark, &plan);
+    Ok(PreparedBenchmark { text, benchmark, plan, info, addresses })
 }
 
 fn measure(
@@ -173,21 +169,12 @@ fn measure(
     };
     if !recordings.is_empty() {
         if !bench.run.interrupted {
-            let case = case(
-                &bench.run,
-                "thresholds",
-                &bench.ruling,
-                &bench.checks,
-                bench.text(Style::PLAIN),
-            );
+            let details = bench.text(Style::PLAIN);
+            let case = case(&bench.run, "thresholds", &bench.ruling, &bench.checks, details);
             reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
         }
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
-        print_text(&format!(
-            "\n{}\nReport  {}",
-            bench.text(style()),
-            directory.report_html().display()
-        ))?;
+        print_with_report(&format!("\n{}\n", bench.text(style())), &directory.report_html())?;
     }
     error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
 }
@@ -213,11 +200,8 @@ fn interruption() -> Gap {
 /// Returns what the settings of `benchmark` leave out.
 fn scope(benchmark: &Benchmark) -> Vec<Gap> {
     let faults = benchmark.omits_faults.then_some("the suite's faults, without --faults");
-    faults
-        .into_iter()
-        .chain(benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS))
-        .map(Gap::scope)
-        .collect()
+    let thresholds = benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS);
+    faults.into_iter().chain(thresholds).map(Gap::scope).collect()
 }
 
 /// Describes what decides the speed of this machine, and of the generator on it.
@@ -225,10 +209,8 @@ fn describe_machine() -> String {
     let processors = procfs::CpuInfo::current().ok();
     let field = |name: &str| processors.as_ref()?.get_field(0, name);
     // A virtual machine may have the same name for several generations.
-    let numbers = ["cpu family", "model", "CPU implementer", "CPU part"]
-        .into_iter()
-        .filter_map(field)
-        .join("/");
+    let numbers = ["cpu family", "model", "CPU implementer", "CPU part"];
+    let numbers = numbers.into_iter().filter_map(field).join("/");
     let name = field("model name").unwrap_or(std::env::consts::ARCH);
     let count = std::thread::available_parallelism().map_or(0, usize::from);
     let build = if IS_OPTIMIZED { "" } else { ", with an unoptimized schism" };

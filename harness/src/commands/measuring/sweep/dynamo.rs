@@ -17,7 +17,7 @@ use sweep::{DynamoTable, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::options::conclude;
-use crate::output::{Reporter, ResultOptions, print_error, print_text, style};
+use crate::output::{Reporter, ResultOptions, print_error, print_with_report, style};
 
 /// The name under which the cases are reported.
 const SUITE: &str = "dynamo";
@@ -85,13 +85,8 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     });
     let scope = condense(runner.executor.scope());
     reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
-    let page = home.join("report.html");
-    print_text(&format!(
-        "\n{}\n{}Report  {}",
-        tradeoffs.text(style()),
-        scope.text(style()),
-        page.display()
-    ))?;
+    let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
+    print_with_report(&text, &home.join("report.html"))?;
     conclude(verdict.max(completeness), ended)
 }
 

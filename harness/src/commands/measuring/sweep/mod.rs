@@ -23,7 +23,7 @@ use sweep::{Axes, Fault, Faults, Grid, Measurements, SweepRunner, Table, Variati
 use crate::options::{ExecutorOptions, WaiveOption, conclude};
 use crate::output::profile::warn_about_measurements;
 use crate::output::{
-    Reporter, ResultOptions, command_line, print_error, print_text, print_verbatim, style,
+    Reporter, ResultOptions, command_line, print_error, print_verbatim, print_with_report, style,
 };
 
 const EXAMPLES: &str = "\
@@ -142,13 +142,8 @@ fn run_cells(
         };
         reporter.add_table(&name, &text(Style::PLAIN), &scope);
         sweep.write_with(&runner.home, &policies, &samples).map_err(Failure::harness)?;
-        let page = runner.home.join("report.html");
-        print_text(&format!(
-            "\n{}\n{}Report  {}",
-            text(style()),
-            scope.text(style()),
-            page.display()
-        ))?;
+        let text = format!("\n{}\n{}", text(style()), scope.text(style()));
+        print_with_report(&text, &runner.home.join("report.html"))?;
     }
     conclude(verdict, ended)
 }
@@ -160,12 +155,8 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) ->
         let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
         let (directory, verdict) = (home.join(&cell.worst_run), verdict(cell));
         let gaps = if verdict == Verdict::Unknown { undecided(cell, home) } else { Vec::new() };
-        let details = gaps
-            .iter()
-            .map(ToString::to_string)
-            .chain(remedies(&gaps, WaiverSyntax::Option))
-            .unique()
-            .join("\n");
+        let lines = gaps.iter().map(ToString::to_string);
+        let details = lines.chain(remedies(&gaps, WaiverSyntax::Option)).unique().join("\n");
         reporter.add(Run {
             message: explain(cell),
             details,

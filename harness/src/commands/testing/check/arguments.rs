@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use anyhow::{Result, bail, ensure};
 use checker::model::{FailedCas, ModelName};
 use checker::pbs::PartialQuorum;
 use checker::{Amount, BankSetup, Budget, Conflicts, History, Property, Terms, Value};
@@ -217,7 +218,7 @@ impl CheckArguments {
     }
 
     /// Returns an error if options contradict each other, or if one would have no effect.
-    pub(super) fn validate(&self) -> anyhow::Result<()> {
+    pub(super) fn validate(&self) -> Result<()> {
         let beside = [
             ("--certificate", &self.certificate),
             ("--verify", &self.verify),
@@ -226,20 +227,20 @@ impl CheckArguments {
         ];
         for (option, path) in beside {
             let is_alone = path.is_none() || self.histories.len() == 1;
-            anyhow::ensure!(is_alone, "{option} takes one history, and several were given");
+            ensure!(is_alone, "{option} takes one history, and several were given");
         }
         let files = beside.iter().map(|it| it.1).chain([&self.snapshot.file]).flatten();
         if let Some(file) = files.flat_map(std::path::absolute).duplicates().next() {
-            anyhow::bail!("two options name {}; give each a file of its own", file.display());
+            bail!("two options name {}; give each a file of its own", file.display());
         }
         if self.snapshot.directory().is_some() {
             let is_plain = !self.result.json && beside.iter().all(|it| it.1.is_none());
-            anyhow::ensure!(
+            ensure!(
                 is_plain,
                 "with a directory of snapshots, use --output json, and write no other files"
             );
         } else {
-            anyhow::ensure!(
+            ensure!(
                 !self.snapshot.is_given()
                     || self.histories.len() == 1 && HistorySource::is_at(&self.histories[0]),
                 "for several histories, give --snapshot a directory, such as snapshots/"
@@ -252,16 +253,16 @@ impl CheckArguments {
         for (option, is_given) in
             [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
         {
-            anyhow::ensure!(
+            ensure!(
                 is_order_checked || !is_given,
                 "{option} only affects linearizability: it needs -p linearizability"
             );
         }
-        anyhow::ensure!(
+        ensure!(
             self.conflicts.is_none() || asks(Property::LostWrites) || asks(Property::Resurrection),
             "--conflicts needs -p lost-writes or -p resurrection"
         );
-        anyhow::ensure!(
+        ensure!(
             self.bank().is_unknown()
                 || asks(Property::Bank)
                 || asks(Property::ConstantSum)
@@ -271,7 +272,7 @@ impl CheckArguments {
         if self.certificate.is_some() {
             self.certified()?;
         }
-        anyhow::ensure!(
+        ensure!(
             self.quorum.is_none() || asks(Property::Staleness),
             "--quorum only affects staleness: it needs -p staleness"
         );
@@ -279,15 +280,15 @@ impl CheckArguments {
     }
 
     /// Returns the property for `--certificate`, if one was given.
-    pub(super) fn certified(&self) -> anyhow::Result<Option<Property>> {
+    pub(super) fn certified(&self) -> Result<Option<Property>> {
         let property = match self.named_properties[..] {
             [] => return Ok(None),
             [named] => named.property,
-            _ => anyhow::bail!("--certificate takes one property, and several were given"),
+            _ => bail!("--certificate takes one property, and several were given"),
         };
         let is_listed = |it: &Property| it.is_certified() && !matches!(it, Property::Isolation(_));
         let known: Vec<&str> = Property::all().filter(is_listed).map(Property::name).collect();
-        anyhow::ensure!(
+        ensure!(
             property.is_certified(),
             "no certificate exists for {property}, only for {} and isolation levels",
             known.join(", ")

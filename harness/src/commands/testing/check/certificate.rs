@@ -85,13 +85,9 @@ pub(super) fn verify(
         unproven(&certificate)
             .unwrap_or_else(|| Reason::Unproven.because("the certificate has no claim"))
     });
-    let proof = Finding::new(property.name(), format!("{name} is verified"))
-        .with_anomalies(if verdict == Verdict::Invalid {
-            anomalies(&certificate)
-        } else {
-            Vec::new()
-        })
-        .with_undecided(gap);
+    let anomalies = if verdict == Verdict::Invalid { anomalies(&certificate) } else { Vec::new() };
+    let proof = Finding::new(property.name(), format!("{name} is verified"));
+    let proof = proof.with_anomalies(anomalies).with_undecided(gap);
     assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
     let mut findings = vec![proof];
     let observes = certificate.keys.iter().any(|it| it.model == Some(Kind::RegisterObserved));
@@ -107,10 +103,8 @@ fn unproven(certificate: &Certificate) -> Option<Undecided> {
         let Claim::Unknown { why } = claim else { return None };
         let key = key.as_ref().map_or_default(|it| format!(" of {it}"));
         let property = certificate.property;
-        Some(
-            Reason::Unproven
-                .because(format!("the certificate proves nothing about {property}{key}: {why}")),
-        )
+        let detail = format!("the certificate proves nothing about {property}{key}: {why}");
+        Some(Reason::Unproven.because(detail))
     })
 }
 

@@ -45,10 +45,8 @@ pub(super) fn check_history<'a>(
     arguments: &CheckArguments,
 ) -> Result<HistoryResult<'a>, Failure> {
     let source = HistorySource::at(path).map_err(Failure::usage)?;
-    let run = source
-        .run
-        .as_ref()
-        .filter(|it| arguments.named_properties.is_empty() || it.plan_file().exists());
+    let names_no_property = arguments.named_properties.is_empty();
+    let run = source.run.as_ref().filter(|it| names_no_property || it.plan_file().exists());
     if let Some(option) = run.and(arguments.interpreting_option()) {
         bail_usage!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
@@ -112,17 +110,13 @@ impl HistoryCheck<'_> {
     fn read(&self, read: reading::Reader) -> anyhow::Result<TimedHistory> {
         let CheckArguments { format, tuples, .. } = *self.arguments;
         let reading = read(&self.source.files, format.map(Format::from), tuples.into())?;
-        Ok(TimedHistory {
-            history: self.arguments.prepare(reading.history, self.run.is_some()),
-            ..reading
-        })
+        let history = self.arguments.prepare(reading.history, self.run.is_some());
+        Ok(TimedHistory { history, ..reading })
     }
 
     fn warn(&mut self, warning: String) {
-        print_error(&one_line(
-            &format!("warning: {}: {warning}", self.path.display()),
-            MESSAGE_CHARS,
-        ));
+        let line = format!("warning: {}: {warning}", self.path.display());
+        print_error(&one_line(&line, MESSAGE_CHARS));
         self.warnings.push(warning);
     }
 
@@ -277,13 +271,8 @@ impl HistoryCheck<'_> {
             certificate::guard_output(&self.guard, path)?;
             let property =
                 arguments.certified()?.unwrap_or_else(|| checker::usual_property(history));
-            let gap = certificate::issue(
-                history,
-                property.applied_to(history),
-                terms,
-                &selected.findings,
-                path,
-            )?;
+            let property = property.applied_to(history);
+            let gap = certificate::issue(history, property, terms, &selected.findings, path)?;
             selected.findings.extend(gap);
         }
         if let Some(directory) = &arguments.pictures {

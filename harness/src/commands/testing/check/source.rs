@@ -32,10 +32,8 @@ impl HistorySource {
     /// Finds the history that `path` names.
     pub(super) fn at(path: &Path) -> Result<HistorySource> {
         if !path.is_dir() && !Reproduction::is_at(path) {
-            return Ok(HistorySource {
-                unread: rest_of_report(path)?,
-                ..HistorySource::file(path.to_owned())
-            });
+            let unread = rest_of_report(path)?;
+            return Ok(HistorySource { unread, ..HistorySource::file(path.to_owned()) });
         }
         // The directory of a suite holds many runs, and a link to the newest.
         let latest = path.join("latest");

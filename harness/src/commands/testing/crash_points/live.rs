@@ -3,11 +3,12 @@
 use std::time::Instant;
 
 use batch::{RunOutcome, kinds};
-use checker::Verdict;
+use checker::{Verdict, WaiverSyntax};
 use faults::crash_point::{CrashKind, CrashPoint};
 use plan::Plan;
 use plan::suite::Suite;
 use results::batch::{Run, Scope};
+use results::gaps::remedies_text;
 use search::crash_points::live::{CrashTrial, Enumeration, EnumerationTally, NoOperations};
 use store_cli::Failure;
 
@@ -85,11 +86,8 @@ fn add_cases(tally: &EnumerationTally, suite: &str, mut scope: Scope, reporter: 
             });
         }
     }
-    scope.checked.push(format!(
-        "{} of {} crash points",
-        tally.trials.len(),
-        tally.seen.values().sum::<u64>()
-    ));
+    let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
+    scope.checked.push(format!("{tried} of {seen} crash points"));
     let mut case = reporter.table(suite, &tally.table(), scope);
     case.set_known(tally.known().as_ref());
     reporter.add(case);
@@ -114,10 +112,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
     }
     for finding in outcome.findings.iter().filter(|it| it.verdict() == Verdict::Unknown) {
         print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
-        print_text(
-            results::gaps::remedies_text(&finding.undecided, checker::WaiverSyntax::Key, style())
-                .trim(),
-        )?;
+        print_text(remedies_text(&finding.undecided, WaiverSyntax::Key, style()).trim())?;
     }
     if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
         print_text(entries.trim_end())?;

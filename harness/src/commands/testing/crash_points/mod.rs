@@ -190,12 +190,8 @@ impl CrashPointsArguments {
 
 /// Runs the subcommand.
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
-    arguments.result.report(
-        "crash-points",
-        arguments
-            .snapshot
-            .with_comparison(FindingsOrigin::Live, |reporter| test(arguments, reporter)),
-    )
+    let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, |it| test(arguments, it));
+    arguments.result.report("crash-points", work)
 }
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -203,12 +199,8 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
         bail_usage!("the snapshot of a search is always an outline");
     }
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
-        return test_commands(
-            arguments,
-            Commands::new(workload.clone(), check.clone()),
-            "the commands",
-            reporter,
-        );
+        let commands = Commands::new(workload.clone(), check.clone());
+        return test_commands(arguments, commands, "the commands", reporter);
     }
     let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
     match suite_text(name) {
@@ -239,11 +231,9 @@ fn test_commands(
              program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
         );
     }
-    let mut options = arguments.options(
-        commands.suite.as_deref().unwrap_or(name),
-        &CrashPointSpec::default(),
-        reporter.home(&arguments.runs)?,
-    );
+    let (suite, home) =
+        (commands.suite.as_deref().unwrap_or(name), reporter.home(&arguments.runs)?);
+    let mut options = arguments.options(suite, &CrashPointSpec::default(), home);
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);

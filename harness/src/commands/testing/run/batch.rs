@@ -81,10 +81,9 @@ pub(super) fn run(
         snapshots.filter(|_| options.execution.seeds.is_some() && shard.has_run(0))
     {
         for suite in suites {
-            snapshots
-                .leftover_runs(suite, seeds.iter())?
-                .into_iter()
-                .for_each(|run| reporter.add(run));
+            for run in snapshots.leftover_runs(suite, seeds.iter())? {
+                reporter.add(run);
+            }
         }
     }
     Ok(())

@@ -110,14 +110,8 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
         "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
     );
     let directory = create_directory(&plan, &arguments.runs, reporter)?;
-    let result = execute(
-        &plan,
-        &directory,
-        arguments.network_mode,
-        arguments.record,
-        &repeat,
-        arguments.checkers,
-    );
+    let RunOptions { network_mode, record, checkers, .. } = *arguments;
+    let result = execute(&plan, &directory, network_mode, record, &repeat, checkers);
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| with_known_failures(code, status))
 }
