@@ -16,7 +16,7 @@ use super::check::CheckerOptions;
 use crate::output::{exit_code, print_error};
 
 /// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
-const GRACE: Duration = Duration::from_secs(30);
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default, PartialEq, Args)]
 pub(crate) struct ExecutorOptions {
@@ -63,7 +63,7 @@ impl ExecutorOptions {
     ) -> Result<Executor, Failure> {
         let mut executor = self.executor(network_mode)?;
         executor.options.extend(checkers.words().split_whitespace().map(str::to_owned));
-        executor.grace = checkers.time_budget.saturating_add(GRACE);
+        executor.grace = checkers.time_budget.saturating_add(SHUTDOWN_GRACE);
         Ok(executor)
     }
 }

@@ -23,14 +23,14 @@ pub(crate) fn suite_text(name: &str) -> Result<String> {
 
 /// Reads a plan from a file.
 pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
-    let shown = path.display().to_string();
-    let is_suite = || Failure::usage(anyhow::anyhow!("{shown} is a suite: `schism run {shown}`"));
+    let name = path.display().to_string();
+    let not_a_plan = || Failure::usage(anyhow::anyhow!("{name} is a suite: `schism run {name}`"));
     let text = match decoding::read_text(path) {
-        Err(_) if EmbeddedSuite::named(&shown).is_some() => return Err(is_suite()),
-        text => text.with_context(|| format!("failed to read {shown}")).map_err(Failure::usage)?,
+        Err(_) if EmbeddedSuite::named(&name).is_some() => return Err(not_a_plan()),
+        text => text.with_context(|| format!("failed to read {name}")).map_err(Failure::usage)?,
     };
-    Plan::parse(&shown, &text).map_err(|error| match Suite::parse(&shown, &text) {
-        Ok(_) => is_suite(),
+    Plan::parse(&name, &text).map_err(|error| match Suite::parse(&name, &text) {
+        Ok(_) => not_a_plan(),
         Err(_) => Failure::usage(error),
     })
 }
@@ -42,11 +42,11 @@ pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
 /// Loads a suite with `values` in place of the defaults of its variables.
 pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Suite, Failure> {
     let embedded = EmbeddedSuite::named(name).map(|embedded| embedded.text.to_owned());
-    let is_plan = |what: &str| {
-        Failure::usage(anyhow::anyhow!("{name} is a {what}, not a suite: `schism replay {name}`"))
+    let not_a_suite = |kind: &str| {
+        Failure::usage(anyhow::anyhow!("{name} is a {kind}, not a suite: `schism replay {name}`"))
     };
     if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
-        return Err(is_plan("run directory"));
+        return Err(not_a_suite("run directory"));
     }
     let text = embedded
         .map_or_else(|| decoding::read_text(Path::new(name)), Ok)
@@ -74,7 +74,7 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
         return parsed.map_err(Failure::usage);
     }
     parsed.map_err(|error| match Plan::parse(name, &text) {
-        Ok(_) => is_plan("plan"),
+        Ok(_) => not_a_suite("plan"),
         Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => {
             Failure::usage(anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"))
         }

@@ -104,7 +104,7 @@ pub(crate) fn run_command(command: &MembershipCommand) -> Result<u8, Failure> {
 /// Lists the members of the cluster, and their health as the contacted member sees it.
 async fn list(server: &Endpoint) -> Result<String> {
     let rows = send_request(server, &["KV.MEMBERS"]).await?;
-    let map = map(server).await?;
+    let map = fetch_map(server).await?;
     Ok(host().align_columns(&table(&rows)?) + &describe_change(&map) + &awaited_members(&rows))
 }
 
@@ -130,28 +130,28 @@ pub(crate) async fn request_change(
     send_request(server, &["PING"]).await?;
     send_request(server, &[&["KV.CHANGE"], request].concat()).await?;
     if wait.no_wait {
-        return Ok(describe_change(&map(server).await?));
+        return Ok(describe_change(&fetch_map(server).await?));
     }
     // The removal of a joiner cancels its join.
-    until_complete(server, matches!(request[0], "CANCEL" | "REMOVE")).await
+    await_completion(server, matches!(request[0], "CANCEL" | "REMOVE")).await
 }
 
 /// Waits for the end of the change, and prints each step.
-async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<String> {
+async fn await_completion(server: &Endpoint, expects_cancel: bool) -> Result<String> {
     let start = Instant::now();
-    let (mut answered, mut reported) = (start, start);
+    let (mut last_reply, mut last_report) = (start, start);
     let (mut last_state, mut last_awaited) = (String::new(), String::new());
     loop {
         sleep(POLL_INTERVAL).await;
-        let map = match map(server).await {
+        let map = match fetch_map(server).await {
             Ok(map) => map,
-            // The asked member may be paused or restarted meanwhile.
-            Err(_) if answered.elapsed() < UNREACHABLE_TIMEOUT => continue,
+            // The contacted member may be paused or restarted meanwhile.
+            Err(_) if last_reply.elapsed() < UNREACHABLE_TIMEOUT => continue,
             Err(error) => bail!(
                 "{error:#}; the change continues: ask another member with `schism store members`"
             ),
         };
-        answered = Instant::now();
+        last_reply = Instant::now();
         if map.is_complete() && has_settled(server).await.unwrap_or(false) {
             let seconds = start.elapsed().as_secs_f64();
             return Ok(format!("complete after {seconds:.1} s, epoch {}\n", map.epoch));
@@ -160,10 +160,10 @@ async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<Strin
             bail!("the change was cancelled");
         }
         print_if_new(describe_change(&map), &mut last_state);
-        if reported.elapsed() > REPORT_INTERVAL
+        if last_report.elapsed() > REPORT_INTERVAL
             && let Ok(rows) = send_request(server, &["KV.MEMBERS"]).await
         {
-            reported = Instant::now();
+            last_report = Instant::now();
             print_if_new(awaited_members(&rows), &mut last_awaited);
         }
     }
@@ -181,13 +181,13 @@ fn print_if_new(progress: String, last: &mut String) {
 fn awaited_members(rows: &Reply) -> String {
     let Reply::Array(rows) = rows else { return String::new() };
     let lines = rows.iter().filter_map(fields).filter_map(|member| {
-        let (node, why) = (text(member.get("node")?), text(member.get("awaited")?));
-        (!why.is_empty()).then(|| format!("waiting for {node}, which {why}\n"))
+        let (node, reason) = (text(member.get("node")?), text(member.get("awaited")?));
+        (!reason.is_empty()).then(|| format!("waiting for {node}, which {reason}\n"))
     });
     lines.collect()
 }
 
-/// Whether the asked member knows that all members have what they need for the next change.
+/// Whether the contacted member knows that all members have what they need for the next change.
 async fn has_settled(server: &Endpoint) -> Result<bool> {
     let info = info(server).await?;
     let is_zero = |name: &str| info.lines().any(|line| line == format!("{name}:0"));
@@ -209,7 +209,7 @@ pub(crate) async fn send_request(server: &Endpoint, request: &[&str]) -> Result<
     })
 }
 
-async fn map(server: &Endpoint) -> Result<ClusterMap> {
+async fn fetch_map(server: &Endpoint) -> Result<ClusterMap> {
     let Reply::Bulk(text) = send_request(server, &["KV.MAP"]).await? else {
         bail!("KV.MAP did not return a string")
     };
@@ -279,7 +279,7 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
         let fields = fields(row).context("KV.MEMBERS has an entry without names")?;
         let field = |name: &str| fields.get(name).map_or_else(String::new, |reply| text(reply));
         let share: f64 = field("share").parse().unwrap_or_default();
-        let missed = match fields.get("suspected-by") {
+        let suspected_by = match fields.get("suspected-by") {
             Some(Reply::Array(observers)) => observers.iter().map(describe_observer).join(", "),
             _ => String::new(),
         };
@@ -291,7 +291,7 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
             field("weight"),
             format!("{:.1} %", share * 100.0),
             field("health"),
-            missed,
+            suspected_by,
         ]);
     }
     let site = names.iter().position(|name| *name == "site").expect("it is a column");
@@ -306,7 +306,7 @@ fn site(datacentre: &str, rack: &str) -> String {
     if rack.is_empty() { datacentre.to_owned() } else { format!("{datacentre}/{rack}") }
 }
 
-/// A member that misses another, and for how long.
+/// Describes a member that marks another down, and for how long it has.
 fn describe_observer(reply: &Reply) -> String {
     match reply {
         Reply::Array(pair) if pair.len() == 2 => {
@@ -323,9 +323,9 @@ mod tests {
     #[test]
     fn members_are_a_table_in_either_version_of_the_protocol() {
         let pairs = || {
-            let missed = Reply::Array(vec![Reply::bulk("n2"), Reply::bulk("3.1")]);
+            let suspected_by = Reply::Array(vec![Reply::bulk("n2"), Reply::bulk("3.1")]);
             let bulk = |name, value| (Reply::bulk(name), Reply::bulk(value));
-            let suspected = (Reply::bulk("suspected-by"), Reply::Array(vec![missed]));
+            let suspected = (Reply::bulk("suspected-by"), Reply::Array(vec![suspected_by]));
             vec![bulk("node", "n1"), bulk("share", "0.25"), bulk("health", "down"), suspected]
         };
         let flat = pairs().into_iter().flat_map(|(name, value)| [name, value]).collect();

@@ -43,9 +43,9 @@ pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
 
 fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(true)?;
-    let begun = Instant::now();
-    let is_asked = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
-    let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_asked).collect();
+    let start = Instant::now();
+    let is_requested = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
+    let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_requested).collect();
     let search = arguments.search.start(reporter)?;
     let (rows, result) = run_trials(&search, &bugs, print_error);
     let scope = search.executor.scope();
@@ -57,11 +57,11 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     reporter.add_table("", &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(bundled::selftest::SelftestRow::verdict));
-    let kept = if verdict == Verdict::Valid || rows.is_empty() {
+    let location = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()
     } else {
         format!("; unexpected runs are in {}", search.runs.display())
     };
-    print_error(&format!("\n{} bugs in {:.0?}{kept}", rows.len(), begun.elapsed()));
+    print_error(&format!("\n{} bugs in {:.0?}{location}", rows.len(), start.elapsed()));
     conclude(verdict, result)
 }

@@ -94,10 +94,12 @@ fn search(
     let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
     let home = reporter.home(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
-    let kept = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
-    let test = |index: usize| {
+    let kept_runs =
+        (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
+    let test_build = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
-        let home = kept.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
+        let home =
+            kept_runs.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
         let build =
             subject.with_build(builds[index], home.join("build.yaml")).map_err(Failure::usage)?;
         let result =
@@ -106,7 +108,7 @@ fn search(
         Ok(result)
     };
     for (index, expected) in [(0, Verdict::Valid), (last, Verdict::Invalid)] {
-        let (result, build) = (test(index)?, builds[index].display());
+        let (result, build) = (test_build(index)?, builds[index].display());
         return Err(match result.verdict() {
             verdict if verdict == expected => continue,
             Verdict::Invalid => {
@@ -124,7 +126,8 @@ fn search(
             }
         });
     }
-    let candidates = &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?];
+    let candidates =
+        &builds[first_bad(last, |index| test_build(index).map(|result| result.verdict()))?];
     let answer = if let [first] = candidates {
         format!("{} is the first bad build", first.display())
     } else {
@@ -138,6 +141,6 @@ fn search(
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);
     let (message, details) = (answer.clone(), answer.clone());
-    reporter.add(Run { message, details, directory: kept, scope, ..case });
+    reporter.add(Run { message, details, directory: kept_runs, scope, ..case });
     print_text(&answer).map(|()| exit_code(verdict))
 }

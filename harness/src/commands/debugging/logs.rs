@@ -44,10 +44,10 @@ pub(crate) struct LogsArguments {
     #[arg(long, value_delimiter = ',')]
     node: Vec<String>,
     /// Begin at this time, such as 12.5 or 12500ms
-    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     from: Option<i64>,
     /// End at this time
-    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     to: Option<i64>,
     /// What to print; both forms of JSON have an object for each event, on a line of its own
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t, conflicts_with_all = ["json", "trace"])]
@@ -61,7 +61,7 @@ pub(crate) struct LogsArguments {
 }
 
 /// Parses a time, and returns nanoseconds.
-fn time(text: &str) -> Result<i64, String> {
+fn parse_time(text: &str) -> Result<i64, String> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
     let time = seconds.map_or_else(|| plan::words::duration(text), Ok)?;
@@ -134,10 +134,15 @@ impl LogsArguments {
         let mut filter = Filter::default();
         if let Some(number) = self.counterexample {
             let findings: Vec<Finding> = batch::read(&run.findings())?;
-            let all = events.counterexamples(&findings);
-            let missing =
-                || format!("there is no counterexample {number}: the run has {}", all.len());
-            filter.counterexample = Some(all.get(number.get() - 1).with_context(missing)?.clone());
+            let counterexamples = events.counterexamples(&findings);
+            let missing = || {
+                format!(
+                    "there is no counterexample {number}: the run has {}",
+                    counterexamples.len()
+                )
+            };
+            filter.counterexample =
+                Some(counterexamples.get(number.get() - 1).with_context(missing)?.clone());
         }
         (filter.from, filter.to, filter.all_operations) =
             (self.from, self.to, self.operations || self.trace);

@@ -32,7 +32,7 @@ pub(crate) struct ShrinkArguments {
     #[arg(long, value_name = "NAME")]
     checker: Option<String>,
     /// Time after which to stop, such as 90s or 10m; a number alone is seconds; if omitted, two minutes plus ten times the length of the plan
-    #[arg(long, value_name = "DURATION", value_parser = parse_budget)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_time_limit)]
     time_limit: Option<Duration>,
     /// Runs of each candidate; more than half must show the anomaly
     #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..))]
@@ -48,10 +48,10 @@ pub(crate) struct ShrinkArguments {
 }
 
 /// Parses the time for the search: a duration, or a number of seconds. A week is the longest.
-fn parse_budget(text: &str) -> Result<Duration, String> {
-    const BUDGET_MAX: Duration = Duration::from_hours(7 * 24);
-    let budget = duration_or_seconds(text)?;
-    if budget > BUDGET_MAX { Err("at most a week, 604800s".to_owned()) } else { Ok(budget) }
+fn parse_time_limit(text: &str) -> Result<Duration, String> {
+    const LIMIT_MAX: Duration = Duration::from_hours(7 * 24);
+    let limit = duration_or_seconds(text)?;
+    if limit > LIMIT_MAX { Err("at most a week, 604800s".to_owned()) } else { Ok(limit) }
 }
 
 /// Shrinks the plan of a run, and writes the result.
@@ -76,23 +76,23 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let _entered = reproduction.enter()?;
     let plan = reproduction.plan()?;
     let default_limit = Duration::from_mins(2) + plan.working_time() * 10;
-    let begun = Instant::now();
-    let how = Shrink {
+    let start = Instant::now();
+    let shrinker = Shrink {
         tries: arguments.times.into(),
         was_replayed: false,
-        deadline: begun + arguments.time_limit.unwrap_or(default_limit),
+        deadline: start + arguments.time_limit.unwrap_or(default_limit),
         scratch: batch::home(&out.with_file_name("shrinking")),
         out: out.clone(),
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
-    let wanted = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
-    let smallest = how.carry_out(plan, &directory, wanted, &print_error);
+    let anomaly = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
+    let smallest = shrinker.carry_out(plan, &directory, anomaly, &print_error);
     let SmallestPlan { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
     let size = told(&plan);
     let faults = faults_of(&plan);
-    print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", begun.elapsed()))?;
+    print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
     print_text(&format!("Fails   in {rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;
     let repeat =

@@ -29,11 +29,11 @@ pub(super) fn is_target(source: &str) -> bool {
 /// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
 pub(super) fn load(sources: &[String], values: &VariableValues) -> Result<Suite> {
     let mut suite = match sources {
-        [source] if source != BUNDLED && !is_target(source) => of_file(source, values)?,
+        [source] if source != BUNDLED && !is_target(source) => file_suite(source, values)?,
         _ if !values.is_empty() => bail!("--set needs a suite, not a target"),
         [source] if source == BUNDLED => parse(source, include_str!("dynamo.yaml"))?,
-        [source] => of_target(source)?,
-        _ => of_targets(sources)?,
+        [source] => target_suite(source)?,
+        _ => combined_suite(sources)?,
     };
     suite.faults.clear();
     suite.explore_workloads.clear();
@@ -65,7 +65,7 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
 }
 
 /// Takes the size, timeouts and workloads from the target's first embedded suite.
-fn of_target(name: &str) -> Result<Suite> {
+fn target_suite(name: &str) -> Result<Suite> {
     let embedded = OF_TARGETS.iter().find(|it| it.name.starts_with(name));
     let Some(embedded) = embedded.filter(|_| registry::built_in(name).is_some()) else {
         return parse(name, &format!("suite: {name}\ncluster: {{ nodes: 3, target: {name} }}"));
@@ -77,19 +77,19 @@ fn of_target(name: &str) -> Result<Suite> {
 }
 
 /// Gives each target a role of its name, and as many nodes as it has alone. The workloads are those of the first.
-fn of_targets(names: &[String]) -> Result<Suite> {
+fn combined_suite(names: &[String]) -> Result<Suite> {
     if let Some(name) = names.iter().find(|it| !is_target(it)) {
         bail!(
             "`{name}` is no target, and only targets can be combined; see `schism targets`. \
              A command goes after `--`, and a suite adds a target as a role with `like`"
         );
     }
-    let mut suite = of_target(&names[0])?;
+    let mut suite = target_suite(&names[0])?;
     let mut roles = Vec::new();
     suite.cluster.nodes = 0;
     for (index, name) in names.iter().enumerate() {
         yaml_target::for_role(name).map_err(anyhow::Error::msg)?;
-        let alone = of_target(name)?;
+        let alone = target_suite(name)?;
         let first = suite.cluster.nodes + 1;
         suite.cluster.nodes += alone.cluster.nodes;
         suite.timeouts = suite.timeouts.longest(alone.timeouts);
@@ -110,7 +110,7 @@ fn of_targets(names: &[String]) -> Result<Suite> {
     Ok(suite)
 }
 
-fn of_file(source: &str, values: &VariableValues) -> Result<Suite> {
+fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
     let text = match suite_text(source) {
         Err(_) if !Path::new(source).exists() => bail!(
             "`{source}` is no file, target or embedded suite; see `schism targets` and `schism suites`. \

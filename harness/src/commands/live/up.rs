@@ -115,13 +115,13 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         let without_steps =
             Plan::resolve(LiveRecording::default().to_suite(&plan.suite), plan.seed);
         let directory = create_directory(&without_steps, &arguments.runs, reporter)?;
-        let launch = PendingSession { arguments, suite, plan, directory };
+        let session = PendingSession { arguments, suite, plan, directory };
         let Some(harness) = Background::fork().map_err(Failure::harness)? else {
-            return launch.run_harness(listener, reporter);
+            return session.run_harness(listener, reporter);
         };
         drop(listener);
         let client = ControlClient { sockets, name };
-        launch.run_command(&client, &harness);
+        session.run_command(&client, &harness);
         let code = harness.wait().map_err(Failure::harness)?;
         // This removes the socket. If it fails, the next listing does.
         let _ = client.sockets.running();
@@ -141,7 +141,7 @@ impl UpArguments {
         );
         let wants_workload =
             self.workload || !(self.no_workload || source::is_target(&self.sources[0]));
-        let running = if wants_workload && !suite.workloads.is_empty() {
+        let running_suite = if wants_workload && !suite.workloads.is_empty() {
             source::separate_keyspaces(&mut suite)?;
             suite.clone()
         } else {
@@ -154,10 +154,10 @@ impl UpArguments {
         ensure!(
             self.result.results.is_none()
                 || !self.command.is_empty()
-                || !running.workloads.is_empty(),
+                || !running_suite.workloads.is_empty(),
             "--results needs a test: give a command after `--`, or run a workload"
         );
-        Ok((suite, Plan::live(&running, seed, self.fault_tags(&running))))
+        Ok((suite, Plan::live(&running_suite, seed, self.fault_tags(&running_suite))))
     }
 
     /// Returns the tags of the faults for which the cluster must be prepared.

@@ -75,7 +75,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
         let runs = reporter.home(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
         let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
-        return run_both(subjects, runs, arguments, reporter);
+        return run_alternately(subjects, runs, arguments, reporter);
     }
     let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
     match [side(&arguments.before)?, side(&arguments.after)?] {
@@ -85,7 +85,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
         }
         [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
             refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
-            run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
+            run_alternately([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
         }
         [Some(_), Some(_)] => {
             bail_usage!("only one side is a benchmark, with the key `bench`")
@@ -101,22 +101,22 @@ fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
     [&after.suite().waive[..], &arguments.waive.waivers].concat()
 }
 
-/// Prints what differs between two directories. Runs that were made now have a `scope`, and `stop` says why some
-/// are missing.
+/// Prints what differs between two directories. Runs that were made now have a `scope`, and `interruption` says
+/// why some are missing.
 fn report(
     [before, after]: [&Path; 2],
-    (mut scope, stop): (Scope, Option<Undecided>),
+    (mut scope, interruption): (Scope, Option<Undecided>),
     waivers: &[Waiver],
     arguments: &CompareArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let mut comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
-    comparison.gaps.extend(stop);
+    comparison.gaps.extend(interruption);
     let mut ruling = comparison.ruling(waivers);
     ruling.not_checked.append(&mut scope.not_checked);
     // The ruling has them.
     scope.waived.clear();
-    let covered = scope.text(style());
+    let scope_text = scope.text(style());
     let case =
         reporter.case(&arguments.after, &format!("against {}", arguments.before), ruling.verdict());
     let mut case = Run { message: headline(&comparison, &ruling), ..case };
@@ -129,7 +129,7 @@ fn report(
         .checked
         .extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
     reporter.add(Run { details: comparison_text(&comparison, &ruling, Style::PLAIN), ..case });
-    print_text((comparison_text(&comparison, &ruling, style()) + &covered).trim_end())
+    print_text((comparison_text(&comparison, &ruling, style()) + &scope_text).trim_end())
         .map(|()| ruling.verdict())
 }
 
@@ -147,7 +147,7 @@ fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
 }
 
 /// Runs both sides alternately below `runs`, and compares them.
-fn run_both(
+fn run_alternately(
     [before, after]: [RunSubject; 2],
     runs: PathBuf,
     arguments: &CompareArguments,
@@ -160,19 +160,19 @@ fn run_both(
     }
     print_error(&format!("the runs are in {}", runs.display()));
     let executor = arguments.execution.executor(arguments.network_mode)?;
-    let turns = AlternatingRuns { before: Some(before), after, seeds, executor, runs };
-    let result = turns.execute(|| {
+    let schedule = AlternatingRuns { before: Some(before), after, seeds, executor, runs };
+    let result = schedule.execute(|| {
         completed += 1;
         print_error(&format!("round {completed} of {rounds} done"));
     });
-    let [before, after] = turns.sides();
+    let [before, after] = schedule.sides();
     let has_failed =
         result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Cancelled::TimeLimit));
     if has_failed && completed > 0 {
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
     }
-    let stop = result.is_err().then(|| {
+    let interruption = result.is_err().then(|| {
         Reason::Interrupted.because(format!(
             "the time limit ended the comparison after {completed} of {rounds} rounds"
         ))
@@ -180,6 +180,7 @@ fn run_both(
     if has_failed || completed == 0 {
         return conclude(Verdict::Unknown, result);
     }
-    let (runs, waivers) = ((turns.executor.scope(), stop), waivers(&turns.after, arguments));
+    let (runs, waivers) =
+        ((schedule.executor.scope(), interruption), waivers(&schedule.after, arguments));
     conclude(report([&before, &after], runs, &waivers, arguments, reporter)?, result)
 }

@@ -66,39 +66,45 @@ pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
 /// Runs every test, prints its result, and returns how many have failed.
 async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
     let mut failed = 0;
-    let mut tell = |what: &str, result: Result<()>| {
+    let mut report = |test: &str, result: Result<()>| {
         failed += usize::from(result.is_err());
         print_text(&match result {
-            Ok(()) => format!("ok      {what}"),
-            Err(why) => format!("failed  {what}\n        {why:#}"),
+            Ok(()) => format!("ok      {test}"),
+            Err(error) => format!("failed  {test}\n        {error:#}"),
         })
     };
     let key = format!("register:check-{}", std::process::id());
     let connector = connector(arguments);
-    let mut one = match connector.connect(arguments.node, TIMEOUT).await {
+    let mut client = match connector.connect(arguments.node, TIMEOUT).await {
         Ok(client) => client,
         Err(error) if BrokenClient::of(&error).is_some() => {
-            tell("starts, and answers `init`", Err(error.into()))?;
+            report("starts, and answers `init`", Err(error.into()))?;
             return Ok(1);
         }
         Err(error) => {
-            let why = format!("the client did not reach {}: {error}", arguments.node);
-            return Err(Failure::harness(anyhow::anyhow!(why)));
+            let error = format!("the client did not reach {}: {error}", arguments.node);
+            return Err(Failure::harness(anyhow::anyhow!(error)));
         }
     };
-    tell("starts, and answers `init`", Ok(()))?;
+    report("starts, and answers `init`", Ok(()))?;
     let (read, write) = (Function::Read, Function::Write);
-    let unwritten = expect(&mut *one, &read, &key, Value::Nil, &Value::Nil).await;
-    tell("reads null where nothing was written", unwritten)?;
-    tell("writes", expect(&mut *one, &write, &key, Value::Int(7), &Value::Int(7)).await)?;
-    let own = expect(&mut *one, &read, &key, Value::Nil, &Value::Int(7)).await;
-    tell("reads what it wrote, as a number", own)?;
+    let unwritten = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Nil).await;
+    report("reads null where nothing was written", unwritten)?;
+    report(
+        "writes",
+        expect_reply(&mut *client, &write, &key, Value::Int(7), &Value::Int(7)).await,
+    )?;
+    let read_back = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Int(7)).await;
+    report("reads what it wrote, as a number", read_back)?;
     let other = async {
         let mut other = connector.connect(arguments.node, TIMEOUT).await?;
-        expect(&mut *other, &read, &key, Value::Nil, &Value::Int(7)).await
+        expect_reply(&mut *other, &read, &key, Value::Nil, &Value::Int(7)).await
     };
-    tell("reads it through a second client", other.await)?;
-    tell("rejects an unsupported operation, and keeps running", refusal(&mut *one, &key).await)?;
+    report("reads it through a second client", other.await)?;
+    report(
+        "rejects an unsupported operation, and keeps running",
+        expect_rejection(&mut *client, &key).await,
+    )?;
     Ok(failed)
 }
 
@@ -120,7 +126,7 @@ async fn invoke(
     client.broken().cloned().map_or(Ok(completion), |broken| Err(broken.into()))
 }
 
-async fn expect(
+async fn expect_reply(
     client: &mut dyn Client,
     f: &Function,
     key: &str,
@@ -132,16 +138,16 @@ async fn expect(
             ensure!(value == *reply, "the reply is {value}, where {reply} was expected");
             Ok(())
         }
-        Completion::Fail(why) | Completion::Info(why) => anyhow::bail!("{why}"),
+        Completion::Fail(error) | Completion::Info(error) => anyhow::bail!("{error}"),
     }
 }
 
-async fn refusal(client: &mut dyn Client, key: &str) -> Result<()> {
+async fn expect_rejection(client: &mut dyn Client, key: &str) -> Result<()> {
     let unknown = Function::Other("no-such-operation".to_owned());
-    let refused = invoke(client, &unknown, key, Value::Nil).await?;
+    let completion = invoke(client, &unknown, key, Value::Nil).await?;
     ensure!(
-        matches!(refused, Completion::Fail(_)),
-        "the reply must be an error with code 10 (not supported), not {refused:?}"
+        matches!(completion, Completion::Fail(_)),
+        "the reply must be an error with code 10 (not supported), not {completion:?}"
     );
     let next = invoke(client, &Function::Read, key, Value::Nil).await?;
     ensure!(matches!(next, Completion::Ok(..)), "the next read ends with {next:?}");

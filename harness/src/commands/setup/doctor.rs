@@ -16,7 +16,7 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
     let (parts, conclusion) = probes.split_at(probes.len() - 1);
     for probe in &[parts, &optional, conclusion].concat() {
         match &probe.outcome {
-            Outcome::Ok(what) => print_text(&format!("ok      {:<24} {what}", probe.name))?,
+            Outcome::Ok(detail) => print_text(&format!("ok      {:<24} {detail}", probe.name))?,
             Outcome::Failed { why, remedy } => {
                 let label = if optional.contains(probe) { "missing" } else { "failed " };
                 print_text(&format!("{label} {:<24} {why}", probe.name))?;

@@ -101,14 +101,14 @@ fn paragraph(head: &str, text: &str) -> String {
 
 /// Returns the page `docs/reference/faults.md`.
 fn markdown() -> String {
-    let lacking = |key: &str| {
+    let faults_without = |key: &str| {
         let faults = catalogue().filter(|entry| entry.parameters.iter().all(|it| it.name != key));
         faults.map(|it| it.kind).join("`, `")
     };
     let preface = format!(
         "{PREFACE}\nThere is no `at-once` for `{}`, and no `nodes` for `{}`.\n",
-        lacking("at-once"),
-        lacking("nodes"),
+        faults_without("at-once"),
+        faults_without("nodes"),
     );
     catalogue().fold(preface, |page, entry| page + &section(entry))
 }

@@ -134,7 +134,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         print_text(&format!(
             "Created {} with the fixture `cluster`.\nRun your tests: {}schism up TARGET -- pytest",
             directory.join("conftest.py").display(),
-            enter(directory)
+            cd_prefix(directory)
         ))?;
         return Ok(0);
     }
@@ -167,8 +167,8 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         files.push((".gitignore", "/results\n/runs\n__pycache__\n"));
     }
     write_files(directory, &files).map_err(Failure::usage)?;
-    let enter = enter(directory);
-    let hosting = if WORKFLOW.contains("OWNER") {
+    let cd_prefix = cd_prefix(directory);
+    let workflow_note = if WORKFLOW.contains("OWNER") {
         "The workflow cannot run yet, because schism has no public repository: push a copy of\n\
          schism to GitHub, and replace OWNER in the workflow with your account.\n\n"
     } else {
@@ -181,7 +181,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
          {:30}the protocol loop, which needs no changes\n  \
          server.py                     an example server, until you use yours\n  \
          {WORKFLOW_PATH:30}runs the suite on GitHub\n\n\
-         {hosting}{advice}Manual: {}\nRun it: {enter}schism run suite.yaml",
+         {workflow_note}{advice}Manual: {}\nRun it: {cd_prefix}schism run suite.yaml",
         directory.display(),
         client.files[0].0,
         client.files[1].0,
@@ -268,7 +268,7 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
     Ok(format!(
         "Created {}:\n\n{suite}\n{next}\nRun it: {}schism run suite.yaml",
         directory.join("suite.yaml").display(),
-        enter(directory)
+        cd_prefix(directory)
     ))
 }
 
@@ -284,7 +284,7 @@ fn relative_to(directory: &Path, file: &str) -> Result<String> {
 }
 
 /// Returns the start of a command that runs in `directory`.
-fn enter(directory: &Path) -> String {
+fn cd_prefix(directory: &Path) -> String {
     if directory == Path::new(".") {
         String::new()
     } else {

@@ -78,10 +78,14 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
 /// Returns the table of `--support`, from the three registries.
 fn support_table() -> String {
     let mut names = registry::target_names();
-    let own = serde_yaml::from_str(
+    let custom_target = serde_yaml::from_str(
         "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
     );
-    let specs = names.iter().cloned().map(TargetSpec::Named).chain([own.expect("a valid target")]);
+    let specs = names
+        .iter()
+        .cloned()
+        .map(TargetSpec::Named)
+        .chain([custom_target.expect("a valid target")]);
     let resolve = |spec| registry::resolve_target(Some(&spec)).expect("a known target");
     let targets =
         specs.map(|it| ResolvedTarget::new(resolve(it), &["n1".to_owned()])).collect_vec();

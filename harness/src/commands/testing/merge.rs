@@ -43,48 +43,48 @@ pub(crate) struct MergeArguments {
 
 /// Joins all records in the directories, and prints the result.
 pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
-    let mut whole = BatchRecord { merged: true, ..BatchRecord::default() };
+    let mut merged = BatchRecord { merged: true, ..BatchRecord::default() };
     let mut explorations = ExplorationShards::default();
     for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
-        let beside = file
+        let shard_errors = file
             .iter()
             .filter_map(|it| it.parent())
             .flat_map(|it| explorations.add(&Path::new(".").join(it)));
-        let errors: Vec<_> = beside.map(Err).collect();
+        let errors: Vec<_> = shard_errors.map(Err).collect();
         for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
-            whole.join(part.unwrap_or_else(|error| {
-                let why = format!("Not merged: {}.", without_repeated_causes(&error));
-                BatchRecord { unread: vec![why], ..BatchRecord::default() }
+            merged.join(part.unwrap_or_else(|error| {
+                let note = format!("Not merged: {}.", without_repeated_causes(&error));
+                BatchRecord { unread: vec![note], ..BatchRecord::default() }
             }));
         }
     }
-    if whole.calls.is_empty() {
-        bail_usage!("there is nothing to merge\n{}", whole.unread.join("\n"));
+    if merged.calls.is_empty() {
+        bail_usage!("there is nothing to merge\n{}", merged.unread.join("\n"));
     }
     let options = &arguments.result;
     let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
     let _lock = claim(&directory).map_err(Failure::usage)?;
     match explorations.unite(&directory, &command_name()) {
-        Ok(united) => united.into_iter().for_each(|it| whole.add_exploration(it)),
+        Ok(explorations) => explorations.into_iter().for_each(|it| merged.add_exploration(it)),
         Err(error) => {
-            whole.unread.push(format!("Not united: {}.", without_repeated_causes(&error)));
+            merged.unread.push(format!("Not united: {}.", without_repeated_causes(&error)));
         }
     }
-    for home in whole.explorations.iter().map(|it| &it.home) {
+    for home in merged.explorations.iter().map(|it| &it.home) {
         protect_results(home, &default_runs(), options.include_secrets)?;
     }
-    whole.save(&directory, |_| true).map_err(Failure::harness)?;
+    merged.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {
         results::mark_as_latest(&directory).map_err(Failure::harness)?;
     }
-    let report = whole.report();
+    let report = merged.report();
     let code = conclusion_code(report.conclusion);
-    for united in &whole.explorations {
-        print_error(&format!("Exploration  {}", united.home.join("report.html").display()));
+    for exploration in &merged.explorations {
+        print_error(&format!("Exploration  {}", exploration.home.join("report.html").display()));
     }
     github::publish_result(&report);
     report.runs.iter().for_each(|run| options.output().run_ended(run));
-    options.output().conclude(&whole, &report, Some(&directory), code).map(|()| code)
+    options.output().conclude(&merged, &report, Some(&directory), code).map(|()| code)
 }
 
 /// Returns the records in and below `directory`. If there is none, that is the one error.

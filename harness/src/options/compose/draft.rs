@@ -43,11 +43,11 @@ pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Res
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
     }
-    let spared = nodes.iter().filter(|it| !killable.contains(it)).join(", ");
-    if !spared.is_empty() {
+    let not_killed = nodes.iter().filter(|it| !killable.contains(it)).join(", ");
+    if !not_killed.is_empty() {
         writeln!(
             text,
-            "  # Not killed, because nothing in the file keeps their data over a restart: {spared}"
+            "  # Not killed, because nothing in the file keeps their data over a restart: {not_killed}"
         )?;
     }
     Ok(text)
@@ -160,8 +160,8 @@ fn write_random_faults(
     peers: &[String],
     killable: &[String],
 ) -> Result<()> {
-    let selector = |some: &[String]| {
-        (some.len() < nodes.len()).then(|| format!("nodes: {}, ", flow(&json!(some))))
+    let selector = |selected: &[String]| {
+        (selected.len() < nodes.len()).then(|| format!("nodes: {}, ", flow(&json!(selected))))
     };
     writeln!(text, "faults: # `schism faults` lists all")?;
     if peers.len() > 1 {

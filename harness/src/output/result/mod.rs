@@ -1,8 +1,8 @@
 //! The result of every command with a verdict.
 //!
 //! ```text
-//! command -add-> Reporter -> Record -> batch.json, junit.xml, report.md
-//!                                   -> standard output, job summary, annotations, exit code
+//! command -add-> Reporter -> BatchRecord -> batch.json, junit.xml, report.md
+//!                                        -> standard output, job summary, annotations, exit code
 //! ```
 //!
 //! A command flattens [`ResultOptions`] into its arguments, and does its work inside [`ResultOptions::report`].

@@ -60,14 +60,14 @@ impl ResultOptions {
             let mut reporter = Reporter::start(command, self, is_silent)?;
             // The work may change the working directory.
             let runs = std::path::absolute(runs).unwrap_or_else(|_| runs.to_owned());
-            let ended = work(&mut reporter);
+            let result = work(&mut reporter);
             if is_silent {
-                return ended;
+                return result;
             }
             let results = reporter.recorder.claimed();
             let protected =
                 results.map_or(Ok(()), |it| protect_results(it, &runs, self.include_secrets));
-            reporter.finish(ended.and_then(|code| protected.map(|()| code)))
+            reporter.finish(result.and_then(|code| protected.map(|()| code)))
         };
         report().inspect_err(github::publish_failure)
     }

@@ -157,8 +157,8 @@ impl Reporter {
         let (summary, findings) = is_wanted.then(|| read_results(directory))??;
         let info = &summary.run;
         self.collect(&findings, summary.known.as_ref(), info.interrupted);
-        let is_cut_short = info.interrupted && summary.verdict != Verdict::Invalid;
-        let status = if is_cut_short { Status::CutShort } else { summary.verdict.into() };
+        let is_interrupted = info.interrupted && summary.verdict != Verdict::Invalid;
+        let status = if is_interrupted { Status::CutShort } else { summary.verdict.into() };
         let mut run = Run {
             duration_ms: summary.duration_ms,
             file: github::suite_file(source),
@@ -194,7 +194,7 @@ impl Reporter {
         results::gaps::waived(&all.waived)
     }
 
-    /// Writes and prints the result of work that has `ended` like this.
+    /// Writes and prints the result of the command, whose work has returned `result`.
     pub(super) fn finish(mut self, result: Result<u8, Failure>) -> Result<u8, Failure> {
         self.record_ending(&result);
         let record = self.recorder.record();
@@ -206,7 +206,7 @@ impl Reporter {
             Err(failure) => failure.code,
         };
         // What the command has printed and written is then not its result.
-        let is_overruled = result.as_ref().is_ok_and(|&own| own != code);
+        let is_overruled = result.as_ref().is_ok_and(|&work_code| work_code != code);
         let code = self.exit_code.filter(|_| result.is_ok()).unwrap_or(code);
         let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
         if let Some(results) = self.recorder.claimed().filter(|_| code == WRONG_USAGE) {
@@ -259,15 +259,15 @@ impl Reporter {
             None => InvocationEnd::Failed,
         };
         match verdict {
-            Some(verdict) => self.account_for(verdict, message),
+            Some(verdict) => self.ensure_case_for(verdict, message),
             None => self.recorder.call.error = message.or(self.recorder.call.error.take()),
         }
     }
 
     /// Adds a case with the command's `verdict`, unless its other cases are as bad.
-    fn account_for(&mut self, verdict: Verdict, message: Option<String>) {
+    fn ensure_case_for(&mut self, verdict: Verdict, message: Option<String>) {
         let report = self.recorder.record().report();
-        let (is_shown, meaning) = match verdict {
+        let (is_shown, default_message) = match verdict {
             Verdict::Valid => (!report.runs.is_empty(), ""),
             Verdict::Unknown => (
                 report.runs.iter().any(|it| !it.status.is_success()),
@@ -279,7 +279,7 @@ impl Reporter {
         };
         if !is_shown {
             let suite = report.runs.first().map_or("", |run| &run.suite);
-            let message = message.unwrap_or_else(|| meaning.to_owned());
+            let message = message.unwrap_or_else(|| default_message.to_owned());
             self.add(Run { message, ..self.case(suite, "exit code", verdict) });
         }
     }

@@ -52,14 +52,14 @@ impl SnapshotDirectory<'_> {
     ) -> Result<u8, Failure> {
         let (mut pairs, mut homes) = (Vec::new(), BTreeSet::new());
         for named in histories {
-            let top = if is_history(named) { named.parent().unwrap_or(named) } else { named };
+            let root = if is_history(named) { named.parent().unwrap_or(named) } else { named };
             let mut files = files_below(named, &is_history)?;
             files.retain(|it| it == named || !has_extension(it, &[EXTENSION, "md"]));
             let name = |file: &PathBuf| {
-                file.strip_prefix(top).unwrap_or(file).with_added_extension(EXTENSION)
+                file.strip_prefix(root).unwrap_or(file).with_added_extension(EXTENSION)
             };
             let names: Vec<_> = files.iter().map(name).collect();
-            let home = self.home_of(top, &names);
+            let home = self.snapshot_directory(root, &names);
             pairs.extend(names.iter().map(|it| home.join(it)).zip(files));
             homes.insert(home);
         }
@@ -95,20 +95,20 @@ impl SnapshotDirectory<'_> {
         Ok(codes.into_iter().filter(|it| *it != 0).min().unwrap_or(0))
     }
 
-    /// Returns the directory with the `snapshots` of the histories in `top`. If all snapshots mirror a directory above
-    /// `top`, that is a part of them, as `snapshots/etcd` is for `histories/etcd`.
-    fn home_of(self, top: &Path, snapshots: &[PathBuf]) -> PathBuf {
-        let whole = Path::new(".").join(top).canonicalize().unwrap_or_default();
-        let names: Vec<_> = whole.iter().skip(1).collect();
-        // A subdirectory of `top` with the same name would own these snapshots.
-        let starts = (0..names.len()).filter(|start| !top.join(names[*start]).exists());
+    /// Returns the directory with the `snapshots` of the histories in `root`. If all snapshots mirror a directory above
+    /// `root`, that is a part of them, as `snapshots/etcd` is for `histories/etcd`.
+    fn snapshot_directory(self, root: &Path, snapshots: &[PathBuf]) -> PathBuf {
+        let absolute = Path::new(".").join(root).canonicalize().unwrap_or_default();
+        let names: Vec<_> = absolute.iter().skip(1).collect();
+        // A subdirectory of `root` with the same name would own these snapshots.
+        let starts = (0..names.len()).filter(|start| !root.join(names[*start]).exists());
         let mut homes = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
         let home = homes.clone().find(|home| snapshots.iter().any(|it| home.join(it).is_file()));
         // A new part has no snapshots yet, but its siblings have.
-        let siblings = whole.parent().and_then(|it| it.read_dir().ok()).into_iter().flatten();
+        let siblings = absolute.parent().and_then(|it| it.read_dir().ok()).into_iter().flatten();
         let siblings = siblings.flatten().filter(|it| it.path().is_dir());
         let siblings: Vec<_> =
-            siblings.map(|it| it.file_name()).filter(|it| !top.join(it).exists()).collect();
+            siblings.map(|it| it.file_name()).filter(|it| !root.join(it).exists()).collect();
         let is_new = !snapshots.iter().any(|it| self.path.join(it).is_file());
         let has_sibling =
             |home: &PathBuf| siblings.iter().any(|it| home.with_file_name(it).is_dir());
@@ -116,7 +116,7 @@ impl SnapshotDirectory<'_> {
         home.unwrap_or_else(|| self.path.to_owned())
     }
 
-    fn file_of(self, suite: &str, seed: u64) -> PathBuf {
+    fn snapshot_path(self, suite: &str, seed: u64) -> PathBuf {
         self.path.join(suite).join(format!("seed-{seed}.{EXTENSION}"))
     }
 
@@ -129,7 +129,7 @@ impl SnapshotDirectory<'_> {
         };
         let mut collected = CollectedFindings::default();
         collected.add(&findings, summary.known.as_ref());
-        let file = SnapshotFile::open(&self.file_of(&run.suite, run.seed))?;
+        let file = SnapshotFile::open(&self.snapshot_path(&run.suite, run.seed))?;
         let comparison =
             self.options.compare(&file, &collected, FindingsOrigin::Live).map_err(|it| it.error)?;
         comparison.apply_to(run);
@@ -150,7 +150,7 @@ impl SnapshotDirectory<'_> {
         suite: &str,
         seeds: impl Iterator<Item = u64>,
     ) -> Result<Vec<Run>, Failure> {
-        let used: BTreeSet<_> = seeds.map(|it| self.file_of(suite, it)).collect();
+        let used: BTreeSet<_> = seeds.map(|it| self.snapshot_path(suite, it)).collect();
         let run = |(file, message): (PathBuf, String)| {
             let seed = seed_of(&file);
             let repeat = command_line();
@@ -195,12 +195,12 @@ fn seed_of(snapshot: &Path) -> Option<u64> {
     snapshot.file_stem()?.to_str()?.strip_prefix("seed-")?.parse().ok()
 }
 
-/// Whether `path` links to a directory that the way to it has passed already.
+/// Whether `path` is a link to one of its own ancestors.
 fn is_cycle(path: &Path) -> bool {
     let target = path.canonicalize().ok().filter(|_| path.is_symlink());
-    let mut passed =
+    let mut ancestors =
         path.ancestors().skip(1).filter_map(|it| Path::new(".").join(it).canonicalize().ok());
-    target.is_some_and(|target| passed.any(|it| it.starts_with(&target)))
+    target.is_some_and(|target| ancestors.any(|it| it.starts_with(&target)))
 }
 
 fn has_extension(path: &Path, extensions: &[&str]) -> bool {

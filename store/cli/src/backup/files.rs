@@ -11,7 +11,7 @@ use tempfile::TempPath;
 use super::{progress_bar, refused};
 
 /// Whether `path` stands for standard input or output.
-pub(super) fn is_standard(path: &Path) -> bool {
+pub(super) fn is_stdio(path: &Path) -> bool {
     path == Path::new("-")
 }
 
@@ -31,11 +31,11 @@ pub(super) struct AtomicOutput {
 impl AtomicOutput {
     /// Refuses an existing file unless it `replaces` that.
     pub(super) fn create(path: &Path, replaces: bool) -> Result<AtomicOutput> {
-        if !is_standard(path) && path.is_file() && !replaces {
+        if !is_stdio(path) && path.is_file() && !replaces {
             return Err(refused(format!("{} exists: add --force to replace it", path.display())));
         }
         let open = || -> io::Result<_> {
-            if is_standard(path) {
+            if is_stdio(path) {
                 return Ok((io::stdout().as_fd().try_clone_to_owned()?.into(), None));
             }
             if path.exists() && !path.is_file() {
@@ -69,7 +69,7 @@ impl RereadableInput {
     pub(super) fn open(path: &Path) -> Result<RereadableInput> {
         let unreadable = |error| refused(format!("failed to read {}: {error}", path.display()));
         let mut pipe: Box<dyn Read> = match path {
-            _ if is_standard(path) => Box::new(io::stdin()),
+            _ if is_stdio(path) => Box::new(io::stdin()),
             _ if path.is_dir() => return Err(unreadable(io::ErrorKind::IsADirectory.into())),
             _ if path.is_file() => {
                 return File::open(path).map(RereadableInput).map_err(unreadable);

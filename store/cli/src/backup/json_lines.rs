@@ -36,7 +36,7 @@ struct Line {
 }
 
 /// A key, its values and their expiry time.
-type Parsed = (Bytes, Vec<Bytes>, Option<u64>);
+type ParsedLine = (Bytes, Vec<Bytes>, Option<u64>);
 
 #[derive(Serialize, Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
@@ -77,10 +77,10 @@ pub(super) fn write(
     output.write_all(b"\n")
 }
 
-/// Calls `each` with the key and values of every line that is not blank, and returns their number.
+/// Calls `on_line` with the key and values of every line that is not blank, and returns their number.
 pub(super) fn read(
     input: impl Read,
-    mut each: impl FnMut(Parsed) -> Result<(), BackupError>,
+    mut on_line: impl FnMut(ParsedLine) -> Result<(), BackupError>,
 ) -> Result<u64> {
     let (mut input, mut line, mut keys) = (decode(input)?, Vec::new(), 0);
     for number in 1_u64.. {
@@ -88,9 +88,9 @@ pub(super) fn read(
         if input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? == 0 {
             break;
         }
-        let place = || format!("line {number}");
-        if let Some(parsed) = parse(&line).with_context(place)? {
-            each(parsed).with_context(place)?;
+        let location = || format!("line {number}");
+        if let Some(parsed) = parse(&line).with_context(location)? {
+            on_line(parsed).with_context(location)?;
             keys += 1;
         }
     }
@@ -110,7 +110,7 @@ fn decode(input: impl Read) -> Result<impl BufRead> {
     Ok(BufReader::new(decoding::decode(input)))
 }
 
-fn parse(line: &[u8]) -> Result<Option<Parsed>> {
+fn parse(line: &[u8]) -> Result<Option<ParsedLine>> {
     if line.len() as u64 >= LINE_BYTES_MAX {
         return Err(refused(format!("it is too long; {EXPECTED}")));
     }

@@ -10,7 +10,7 @@ use store::backup::{ArchiveWriter, Header, Salvaged};
 use store::storage::lsm::vfs::SystemDisk;
 use store::storage::lsm::{Owner, inspect};
 
-use super::files::{AtomicOutput, is_standard, parent};
+use super::files::{AtomicOutput, is_stdio, parent};
 use super::{CORRUPTION_FOUND, count_keys, progress_bar, refused};
 use crate::host::host;
 
@@ -52,8 +52,8 @@ pub(super) fn salvage(
         result => result,
     };
     let (mut keys, mut outdated, mut is_corrupt) = (0, 0, false);
-    let result = store::backup::salvage(directory, &mut |found, done| {
-        bar.set_position((done * PROGRESS_STEPS as f64) as u64);
+    let result = store::backup::salvage(directory, &mut |found, fraction_done| {
+        bar.set_position((fraction_done * PROGRESS_STEPS as f64) as u64);
         match found {
             Salvaged::Entry(entry) => {
                 keys += 1;
@@ -97,7 +97,7 @@ fn check_paths(directory: &Path, file: &Path) -> Result<()> {
         format!("{name} is not the data directory of a node")
     } else if inspection.owner == Owner::Another {
         format!("{name} is in use: stop its node, or use `schism store backup`")
-    } else if is_standard(file) || target.starts_with(directory.canonicalize()?) {
+    } else if is_stdio(file) || target.starts_with(directory.canonicalize()?) {
         format!("the archive must be a file outside of {name}")
     } else {
         return Ok(());

@@ -8,7 +8,7 @@ use clap::Args;
 use store::backup::{ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Entry};
 use store::client::Endpoint;
 
-use super::files::{AtomicOutput, RereadableInput, is_standard};
+use super::files::{AtomicOutput, RereadableInput, is_stdio};
 use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};
 use crate::OutputGuard;
 use crate::access::{AccessArguments, ServerArguments};
@@ -57,7 +57,7 @@ struct SaveOptions {
 }
 
 pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments) -> Result<()> {
-    if is_standard(file) && io::stdout().is_terminal() {
+    if is_stdio(file) && io::stdout().is_terminal() {
         return Err(refused("an archive is binary: redirect standard output, or name a file"));
     }
     OutputGuard::new(server.access.files())
@@ -67,7 +67,7 @@ pub(super) fn backup(BackupArguments { server, file, options }: &BackupArguments
     let write = || {
         let snapshot = take_snapshot(&server.endpoint()?, &options.without)?;
         let mut archive = ArchiveWriter::new(&mut output.writer, snapshot.header())?;
-        let keys = copy(snapshot, |entry| Ok(archive.add(entry)?))?;
+        let keys = copy_entries(snapshot, |entry| Ok(archive.add(entry)?))?;
         archive.finish()?;
         output.commit()?;
         anyhow::Ok(keys)
@@ -99,7 +99,10 @@ fn write_lines(ExportArguments { source, access, file, options }: &ExportArgumen
     if let Some(address) =
         source.to_str().filter(|_| !source.exists()).and_then(|it| it.parse().ok())
     {
-        keys = copy(take_snapshot(&access.options()?.endpoint(address), &options.without)?, write)?;
+        keys = copy_entries(
+            take_snapshot(&access.options()?.endpoint(address), &options.without)?,
+            write,
+        )?;
     } else {
         let input =
             RereadableInput::open(source).context("SOURCE must be HOST:PORT or an archive")?;
@@ -121,15 +124,19 @@ fn write_lines(ExportArguments { source, access, file, options }: &ExportArgumen
 }
 
 fn take_snapshot(server: &Endpoint, without: &[String]) -> Result<ClusterSnapshot> {
-    let snapshot = ClusterSnapshot::take(&Cluster::connect_to(server)?, without).map_err(advise)?;
+    let snapshot =
+        ClusterSnapshot::take(&Cluster::connect_to(server)?, without).map_err(add_advice)?;
     warn_if_incomplete(snapshot.header());
     Ok(snapshot)
 }
 
 /// Returns the number of keys.
-fn copy(mut snapshot: ClusterSnapshot, mut write: impl FnMut(Entry) -> Result<()>) -> Result<u64> {
+fn copy_entries(
+    mut snapshot: ClusterSnapshot,
+    mut write: impl FnMut(Entry) -> Result<()>,
+) -> Result<u64> {
     let (bar, mut keys) = (progress_bar("reading", snapshot.progress().1), 0_u64);
-    while let Some(entry) = snapshot.next_entry().map_err(advise)? {
+    while let Some(entry) = snapshot.next_entry().map_err(add_advice)? {
         write(entry)?;
         keys += 1;
         if keys.is_multiple_of(256) {
@@ -139,7 +146,7 @@ fn copy(mut snapshot: ClusterSnapshot, mut write: impl FnMut(Entry) -> Result<()
     Ok(keys)
 }
 
-fn advise(error: BackupError) -> anyhow::Error {
+fn add_advice(error: BackupError) -> anyhow::Error {
     match error {
         BackupError::Cluster(problem) => anyhow!(
             "{problem}. It may hold the only copy of a write: try again when it works, or leave it \

@@ -4,7 +4,7 @@
 //! **Transparent huge pages.** For each request a node reads a dozen distant places in memory: memtable, Merkle trees,
 //! packet buffers. With pages of 4 KiB most of these reads miss the TLB, and in a virtual machine the page walk itself
 //! needs further translations. Many systems give huge pages only to programs that ask for them (`madvise`), as the
-//! allocator does if `glibc.malloc.hugetlb` is set. This saves a tenth to a seventh of the processor time of a write,
+//! allocator does if `glibc.malloc.hugetlb` is set. This saves a tenth to a seventh of the CPU time of a write,
 //! measured with three nodes on two cores. (Redis advises against transparent huge pages because of its forks; a node
 //! never forks.)
 //!
@@ -49,15 +49,15 @@ pub(super) fn restart_with_tunables() {
     let Some(program) = env::current_exe().ok().filter(|program| program.exists()) else { return };
     let mut arguments = env::args_os();
     let name = arguments.next().unwrap_or_else(|| program.clone().into());
-    let mut again = Command::new(program);
-    again.arg0(name).args(arguments).env(TUNABLES, tunables).env(RESTARTED, "1");
+    let mut command = Command::new(program);
+    command.arg0(name).args(arguments).env(TUNABLES, tunables).env(RESTARTED, "1");
     // `exec` returns only if it failed. The node then runs with the defaults.
-    let _ = again.exec();
+    let _ = command.exec();
 }
 
-/// Returns the tunables in `set` with the missing settings added, or `None` if `set` has a value for each.
-fn tunables(set: Option<OsString>) -> Option<OsString> {
-    let mut tunables = set.unwrap_or_default();
+/// Returns the tunables in `current` with the missing settings added, or `None` if `current` has a value for each.
+fn tunables(current: Option<OsString>) -> Option<OsString> {
+    let mut tunables = current.unwrap_or_default();
     let known = tunables.to_string_lossy().into_owned();
     let mut missing = SETTINGS.iter().filter(|(name, _)| !known.contains(name)).peekable();
     missing.peek()?;
@@ -76,7 +76,8 @@ mod tests {
 
     #[test]
     fn what_a_user_has_set_stays_and_is_asked_for_once() {
-        let with = |set: &str| tunables(Some(set.into())).map(|it| it.into_string().unwrap());
+        let with =
+            |current: &str| tunables(Some(current.into())).map(|it| it.into_string().unwrap());
         let kept = "glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864";
         let all = tunables(None).unwrap();
         assert_eq!(all.to_str().unwrap(), format!("glibc.malloc.hugetlb=1:{kept}"));

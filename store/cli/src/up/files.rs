@@ -52,13 +52,13 @@ impl NodeFile {
 
     /// Refuses a directory that was moved or copied, whose nodes would use the old place.
     fn check_data(&self) -> Result<()> {
-        let (beside, data) = (self.path.with_extension(""), &self.config.data);
+        let (default_data, data) = (self.path.with_extension(""), &self.config.data);
         ensure!(
-            !beside.is_dir() || beside.canonicalize().ok() == data.canonicalize().ok(),
+            !default_data.is_dir() || default_data.canonicalize().ok() == data.canonicalize().ok(),
             "{} has `data: {}`, but there is data in {}. If the cluster was moved, correct its files",
             self.path.display(),
             data.display(),
-            beside.display()
+            default_data.display()
         );
         Ok(())
     }
@@ -147,14 +147,14 @@ fn default_keyspace(files: &[NodeFile]) -> Keyspace {
 fn check_existing(files: &[NodeFile], arguments: &UpArguments) -> Result<()> {
     let port = files[0].member.client.port();
     let Keyspace { policy, n, r, w, .. } = default_keyspace(files);
-    let fits = arguments.nodes.is_none_or(|it| usize::from(it) == files.len())
+    let matches_options = arguments.nodes.is_none_or(|it| usize::from(it) == files.len())
         && arguments.port.is_none_or(|it| it == port)
         && arguments.policy.as_ref().is_none_or(|it| *it == policy.to_string())
         && arguments.n.is_none_or(|it| it == n)
         && arguments.r.is_none_or(|it| it.of(n) == r.of(n))
         && arguments.w.is_none_or(|it| it.of(n) == w.of(n));
     ensure!(
-        fits,
+        matches_options,
         "{} has a cluster with other settings: --nodes {} --port {port} --policy {policy} -n {n} -r {r} -w {w}. \
          Leave the options out to start it, or choose another --dir for a new one",
         arguments.dir.display(),

@@ -20,7 +20,7 @@ const NOT_STARTED: [&str; 6] = [
     "python3: can't open file",
 ];
 
-/// Starts the program on copies of the state, until it fails or has passed so many `times`.
+/// Starts the program on copies of the state, until it fails or has passed `times` times.
 pub(crate) fn check_state(
     reproduction: &Reproduction,
     state: &SavedState,
@@ -45,7 +45,7 @@ pub(crate) fn check_state(
             format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim(),
         )?;
         if symptom.kind != SymptomKind::Detected {
-            compare(&mut symptom, &cause)?;
+            compare_with_saved(&mut symptom, &cause)?;
             return Ok(cause.finding(&Some(symptom)));
         }
     }
@@ -53,7 +53,7 @@ pub(crate) fn check_state(
 }
 
 /// Points out a failure other than the saved one. A program that this machine lacks is no violation.
-fn compare(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
+fn compare_with_saved(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
     if cause.has_symptom(symptom) {
         return Ok(());
     }

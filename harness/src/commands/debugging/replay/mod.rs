@@ -134,8 +134,8 @@ fn replay_plan(
         || execution.seeds.is_some()
         || execution.time_limit.is_some()
     {
-        let before = batch::kinds(&reproduction.saved_findings());
-        return replay_many(&plan, &before, runs, arguments, reporter);
+        let original_anomalies = batch::kinds(&reproduction.saved_findings());
+        return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
         Some(_) => (unused_directory(&reproduction.plan_file())?, String::new()),
@@ -163,7 +163,7 @@ fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
 /// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
 fn replay_many(
     plan: &Plan,
-    before: &[Signature],
+    original_anomalies: &[Signature],
     runs: &Path,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
@@ -174,7 +174,7 @@ fn replay_many(
     let runs = reporter.home(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
-    let (mut outcomes, all) = (Vec::new(), tasks.size_hint().0);
+    let (mut outcomes, total) = (Vec::new(), tasks.size_hint().0);
     let work = |&(index, (_, seed)): &(usize, (u16, u64))| {
         executor.run_plan(&Plan { seed, ..plan.clone() }, &runs.join((index + 1).to_string()))
     };
@@ -186,17 +186,17 @@ fn replay_many(
         }
         reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());
         outcomes.push(outcome);
-        if outcomes.len() < all {
-            print_error(&format!("{} of {all} runs done", outcomes.len()));
+        if outcomes.len() < total {
+            print_error(&format!("{} of {total} runs done", outcomes.len()));
         }
         Ok(())
     });
     reporter.collect(&[], None, result.is_err());
     if !outcomes.is_empty() {
         if result.is_err() {
-            print_text(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
+            print_text(&format!("Interrupted after {} of {total} runs.", outcomes.len()))?;
         }
-        print_text(&format_counts(&outcomes, before))?;
+        print_text(&format_counts(&outcomes, original_anomalies))?;
         reporter.waivers_used().iter().try_for_each(|it| print_text(it))?;
         let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
         if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
@@ -212,9 +212,9 @@ fn replay_many(
     }
 }
 
-/// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
-/// which the original run found, are listed even if none of these runs shows them.
-fn format_counts(outcomes: &[RunOutcome], before: &[Signature]) -> String {
+/// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. The
+/// `original_anomalies` are listed even if none of these runs shows them.
+fn format_counts(outcomes: &[RunOutcome], original_anomalies: &[Signature]) -> String {
     let times = outcomes.len();
     let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
         (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
@@ -223,18 +223,18 @@ fn format_counts(outcomes: &[RunOutcome], before: &[Signature]) -> String {
     let verdicts: Vec<String> =
         verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
     let mut counts: BTreeMap<Signature, usize> =
-        before.iter().map(|kind| (kind.clone(), 0)).collect();
+        original_anomalies.iter().map(|kind| (kind.clone(), 0)).collect();
     for kind in outcomes.iter().flat_map(|outcome| batch::kinds(&outcome.findings)) {
         *counts.entry(kind).or_default() += 1;
     }
     let mut lines = vec![format!("{times} runs: {}", verdicts.join(", "))];
     lines.extend(counts.iter().map(|(kind, count)| {
-        let known = match (before.contains(kind), count) {
+        let comparison = match (original_anomalies.contains(kind), count) {
             (false, _) => "",
             (true, 0) => ", unlike the original run",
             (true, _) => ", as in the original run",
         };
-        format!("  {count} of {times}  {kind}{known}")
+        format!("  {count} of {times}  {kind}{comparison}")
     }));
     lines.join("\n")
 }

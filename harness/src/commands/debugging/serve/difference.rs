@@ -15,19 +15,21 @@ use super::root::DocumentRoot;
 /// Renders the difference of the two runs that `query` has chosen.
 pub(super) fn difference(
     root: &DocumentRoot,
-    all: &Catalogue,
+    catalogue: &Catalogue,
     query: &Query,
 ) -> Result<String, HttpError> {
-    let runs = query.pair(&all.runs).map_err(HttpError::bad_request)?;
+    let runs = query.pair(&catalogue.runs).map_err(HttpError::bad_request)?;
     let [before, after] = runs.map(|run| suite(root, run));
-    let settings = before.zip(after).map(|(before, after)| changed(&before, &after));
+    let settings = before.zip(after).map(|(before, after)| changed_settings(&before, &after));
     let (headline, properties, figures) = match comparison(root, runs) {
         Ok(it) => {
             let headline = changed_properties(&it).unwrap_or_else(|| summary(&it));
             let properties = it.promises.iter().map(property_row).collect();
             (headline, properties, it.figures.iter().map(figure_row).collect())
         }
-        Err(why) => (format!("Properties and figures were not compared: {why:#}."), vec![], vec![]),
+        Err(error) => {
+            (format!("Properties and figures were not compared: {error:#}."), vec![], vec![])
+        }
     };
     Ok(Difference { runs, headline, properties, figures, settings }.page()?)
 }
@@ -53,14 +55,15 @@ fn changed_properties(comparison: &Comparison) -> Option<String> {
     ))
 }
 
-fn property_row(of: &PropertyChange) -> [String; 3] {
-    let [before, after] = of.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
-    [of.promise.as_str(), before, after].map(str::to_owned)
+fn property_row(change: &PropertyChange) -> [String; 3] {
+    let [before, after] =
+        change.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
+    [change.promise.as_str(), before, after].map(str::to_owned)
 }
 
-fn figure_row(of: &FigureChange) -> [String; 4] {
-    let [name, before, after] = figure_cells(of);
-    [name, before, after, format!("{:.2}", of.medians[1] / of.medians[0])]
+fn figure_row(change: &FigureChange) -> [String; 4] {
+    let [name, before, after] = figure_cells(change);
+    [name, before, after, format!("{:.2}", change.medians[1] / change.medians[0])]
 }
 
 /// Returns the values in the suite of `run` by their paths, such as `cluster.nodes`.
@@ -75,7 +78,7 @@ fn suite(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<String, String
 }
 
 /// Returns each path whose value differs, with both values.
-fn changed(
+fn changed_settings(
     before: &BTreeMap<String, String>,
     after: &BTreeMap<String, String>,
 ) -> Vec<[String; 3]> {

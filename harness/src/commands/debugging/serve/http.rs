@@ -1,4 +1,4 @@
-//! Protocol HTTP/1 for a [`Site`].
+//! Serves HTTP/1 for a [`Site`].
 //!
 //! Listening on 127.0.0.1 does not keep out other web sites: one that points its own name at this address can make a
 //! browser read from it (DNS rebinding). Such a request names that site as its `Host`, and is refused.
@@ -47,7 +47,7 @@ pub(super) async fn serve(listener: TcpListener, site: Site, on_error: fn(&str))
         match listener.accept().await {
             Ok((stream, _)) => {
                 let site = site.clone();
-                let service = service_fn(move |request| answer(site.clone(), request));
+                let service = service_fn(move |request| handle_request(site.clone(), request));
                 // With a timer, hyper closes connections on which no request arrives.
                 let mut builder = http1::Builder::new();
                 let builder = builder.timer(TokioTimer::new());
@@ -61,7 +61,10 @@ pub(super) async fn serve(listener: TcpListener, site: Site, on_error: fn(&str))
     }
 }
 
-async fn answer(site: Arc<Site>, request: Request<Incoming>) -> Result<Response<Body>, Infallible> {
+async fn handle_request(
+    site: Arc<Site>,
+    request: Request<Incoming>,
+) -> Result<Response<Body>, Infallible> {
     let uri = request.uri().clone();
     let reply = async {
         check_request(&request)?;
@@ -70,7 +73,9 @@ async fn answer(site: Arc<Site>, request: Request<Incoming>) -> Result<Response<
     };
     Ok(match reply.await {
         Ok(HttpReply::Page(page)) => response(StatusCode::OK, HTML, full_body(page)),
-        Ok(HttpReply::File(file, kind)) => response(StatusCode::OK, kind, streamed_body(file)),
+        Ok(HttpReply::File(file, media_type)) => {
+            response(StatusCode::OK, media_type, streamed_body(file))
+        }
         Ok(HttpReply::Redirect(url)) => {
             let mut response = response(StatusCode::SEE_OTHER, HTML, full_body(String::new()));
             let url = HeaderValue::try_from(url).expect("the URL is percent-encoded");
@@ -101,10 +106,10 @@ fn check_request(request: &Request<Incoming>) -> Result<(), HttpError> {
     Ok(())
 }
 
-fn response(status: StatusCode, kind: &'static str, body: Body) -> Response<Body> {
+fn response(status: StatusCode, media_type: &'static str, body: Body) -> Response<Body> {
     let response = Response::builder()
         .status(status)
-        .header(header::CONTENT_TYPE, kind)
+        .header(header::CONTENT_TYPE, media_type)
         .header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY)
         .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
         .header(header::CACHE_CONTROL, "no-cache")
@@ -118,9 +123,9 @@ fn full_body(text: String) -> Body {
 
 fn streamed_body(file: File) -> Body {
     let next = |file: File| {
-        let mut piece = Vec::new();
-        (&file).take(CHUNK_BYTES).read_to_end(&mut piece)?;
-        Ok((!piece.is_empty()).then(|| (Frame::data(Bytes::from(piece)), file)))
+        let mut chunk = Vec::new();
+        (&file).take(CHUNK_BYTES).read_to_end(&mut chunk)?;
+        Ok((!chunk.is_empty()).then(|| (Frame::data(Bytes::from(chunk)), file)))
     };
     let read_chunk = move |file| async move { spawn_blocking(move || next(file)).await? };
     StreamBody::new(stream::try_unfold(file, read_chunk)).boxed_unsync()

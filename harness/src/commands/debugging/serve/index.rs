@@ -23,28 +23,28 @@ impl RunIndex {
     /// Searches `root`, and returns all that is there now.
     pub(super) fn catalogue(&mut self, root: &DocumentRoot) -> Catalogue {
         let mut catalogue = Catalogue { name: root.name.clone(), ..Catalogue::default() };
-        let mut earlier = std::mem::take(&mut self.runs);
-        let mut open = vec![root.path.clone()];
-        while let Some(directory) = open.pop() {
+        let mut cached = std::mem::take(&mut self.runs);
+        let mut pending = vec![root.path.clone()];
+        while let Some(directory) = pending.pop() {
             let name = relative(root, &directory);
-            let (files, mut below) = entries(&directory).unwrap_or_else(|error| {
+            let (files, mut subdirectories) = entries(&directory).unwrap_or_else(|error| {
                 // Explorations remove their runs all the time.
                 if error.kind() != io::ErrorKind::NotFound {
                     catalogue.problems.push(format!("Failed to read {name}: {error}"));
                 }
                 Default::default()
             });
-            let known = earlier.remove(&directory).filter(|(before, _)| *before == files);
+            let known = cached.remove(&directory).filter(|(before, _)| *before == files);
             let run = known.map(|it| it.1).or_else(|| listed_run::read(&directory, &name, &files));
             if let Some(run) = run {
                 // The data of servers has many directories, and no runs.
-                below.retain(|it| !it.ends_with("nodes"));
+                subdirectories.retain(|it| !it.ends_with("nodes"));
                 catalogue.runs.push(run.clone());
                 self.runs.insert(directory, (files, run));
             } else if files.has(REPORT) {
                 catalogue.reports.push(name);
             }
-            open.append(&mut below);
+            pending.append(&mut subdirectories);
         }
         catalogue.reports.sort();
         catalogue
@@ -54,20 +54,20 @@ impl RunIndex {
 /// Returns the path of `directory` below `root`, or `.` for the root itself.
 fn relative(root: &DocumentRoot, directory: &Path) -> String {
     match directory.strip_prefix(&root.path) {
-        Ok(below) if !below.as_os_str().is_empty() => below.to_string_lossy().into_owned(),
+        Ok(path) if !path.as_os_str().is_empty() => path.to_string_lossy().into_owned(),
         _ => ".".to_owned(),
     }
 }
 
 /// Returns the files of a run that are in `directory`, and the directories in it.
 fn entries(directory: &Path) -> io::Result<(RunFiles, Vec<PathBuf>)> {
-    let (mut files, mut below) = (RunFiles::default(), Vec::new());
+    let (mut files, mut subdirectories) = (RunFiles::default(), Vec::new());
     for entry in fs::read_dir(directory)?.flatten() {
         match entry.file_type() {
-            Ok(kind) if kind.is_dir() => below.push(entry.path()),
+            Ok(kind) if kind.is_dir() => subdirectories.push(entry.path()),
             Ok(kind) if kind.is_file() => files.add(&entry),
             _ => {}
         }
     }
-    Ok((files, below))
+    Ok((files, subdirectories))
 }

@@ -43,17 +43,17 @@ impl RunFiles {
 
 /// Reads the run in `directory`, whose path in the list is `name`. Returns `None` if there is no run.
 pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<ListedRun> {
-    let summary = files.has(SUMMARY).then(|| json::<Summary>(directory, SUMMARY));
+    let summary = files.has(SUMMARY).then(|| read_json::<Summary>(directory, SUMMARY));
     let mut run = match summary {
         Some(Ok(summary)) => with_findings(directory, ListedRun::judged(name, &summary), files),
         // Other commands and programs write files called `summary.json`, too.
         _ if ![PLAN, HISTORY, FINDINGS].iter().any(|it| files.has(it)) => return None,
-        Some(Err(why)) => {
-            let mut run = planned(directory, name, files);
-            (run.state, run.notes) = (State::Damaged, vec![why]);
+        Some(Err(note)) => {
+            let mut run = read_unfinished(directory, name, files);
+            (run.state, run.notes) = (State::Damaged, vec![note]);
             run
         }
-        None => planned(directory, name, files),
+        None => read_unfinished(directory, name, files),
     };
     (run.has_report, run.has_history) = (files.has(REPORT), files.has(HISTORY));
     Some(run)
@@ -63,9 +63,9 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
 fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> ListedRun {
     // A valid run has neither anomalies nor open questions, and most runs are valid.
     if run.state != State::Judged(Verdict::Valid) && files.has(FINDINGS) {
-        match json::<Vec<Finding>>(directory, FINDINGS) {
+        match read_json::<Vec<Finding>>(directory, FINDINGS) {
             Ok(findings) => add_findings(&mut run, &findings),
-            Err(why) => run.notes.push(why),
+            Err(note) => run.notes.push(note),
         }
     }
     let missing = [HISTORY, FINDINGS].into_iter().filter(|it| !files.has(it));
@@ -79,14 +79,14 @@ fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> List
 fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
     run.anomalies = kinds(findings).into_iter().map(|kind| kind.anomaly).sorted().dedup().collect();
     if run.state == State::Judged(Verdict::Unknown) {
-        let open = findings.iter().filter(|finding| finding.verdict() == Verdict::Unknown);
-        let open = open.map(|finding| &finding.checker).unique().join(", ");
-        run.notes.extend((!open.is_empty()).then(|| format!("undecided: {open}")));
+        let undecided = findings.iter().filter(|finding| finding.verdict() == Verdict::Unknown);
+        let undecided = undecided.map(|finding| &finding.checker).unique().join(", ");
+        run.notes.extend((!undecided.is_empty()).then(|| format!("undecided: {undecided}")));
     }
 }
 
 /// Returns what the plan says of a run without a summary. The plan is written when the run begins.
-fn planned(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
+fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
     let plan = files.has(PLAN).then(|| plan(&directory.join(PLAN))).flatten().unwrap_or_default();
     let written = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);
@@ -103,10 +103,10 @@ pub(super) fn plan(path: &Path) -> Option<Value> {
 }
 
 /// Reads a JSON file. The error is a note for the list.
-fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
+fn read_json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
     let bytes = decoding::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| {
-        let what = if error.is_data() { "has an unknown format" } else { "is corrupted" };
-        format!("{file} {what}: {error}")
+        let problem = if error.is_data() { "has an unknown format" } else { "is corrupted" };
+        format!("{file} {problem}: {error}")
     })
 }

@@ -102,15 +102,15 @@ pub(super) fn run(
     let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
     refuse_known_gaps(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
     let home = reporter.home(&arguments.runs.join(&prepared.info.suite))?;
-    let turns = turns(arguments, &prepared, !stored.is_empty(), home.clone())?;
+    let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), home.clone())?;
     // Otherwise the rounds of an interrupted gate would look like a baseline that has passed.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
     let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interruption()], &[]));
     unfinished.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
     unfinished.save(&home).map_err(Failure::harness)?;
-    execute(&turns, &prepared.info.suite).map_err(Failure::harness)?;
-    let [before, after] = turns.sides();
-    let are_pairs = turns.before.is_some();
+    execute(&schedule, &prepared.info.suite).map_err(Failure::harness)?;
+    let [before, after] = schedule.sides();
+    let are_pairs = schedule.before.is_some();
     let baseline = if are_pairs { read_rounds(&before).map_err(Failure::harness)? } else { stored };
     let candidate = read_rounds(&after).map_err(Failure::harness)?;
     let rounds = GateRounds { baseline: &baseline, candidate: &candidate, are_pairs };
@@ -128,10 +128,10 @@ pub(super) fn run(
     Ok(exit_code(gate.ruling.verdict()))
 }
 
-fn execute(turns: &AlternatingRuns, suite: &str) -> Result<()> {
-    let (mut completed, count) = (0, turns.seeds.count());
-    print_error(&format!("bench   {suite}: {count} rounds in {}", turns.runs.display()));
-    turns.execute(|| {
+fn execute(schedule: &AlternatingRuns, suite: &str) -> Result<()> {
+    let (mut completed, count) = (0, schedule.seeds.count());
+    print_error(&format!("bench   {suite}: {count} rounds in {}", schedule.runs.display()));
+    schedule.execute(|| {
         completed += 1;
         print_error(&format!("round {completed} of {count} done"));
     })
@@ -158,7 +158,7 @@ fn read_stored(path: &Path) -> Result<Vec<BenchRound>> {
     Ok(rounds)
 }
 
-fn turns(
+fn plan_rounds(
     arguments: &BenchArguments,
     prepared: &PreparedBenchmark,
     has_stored: bool,
@@ -194,12 +194,14 @@ fn forwarded_options() -> Result<Vec<OsString>> {
         .find_subcommand("bench")
         .zip(matches.subcommand_matches("bench"))
         .context("the command is not `bench`")?;
-    let own = ResultOptions::augment_args(GateArguments::augment_args(clap::Command::new("own")));
+    let excluded =
+        ResultOptions::augment_args(GateArguments::augment_args(clap::Command::new("own")));
     let mut words = Vec::new();
     for argument in bench.get_arguments() {
         let id = argument.get_id().as_str();
-        let is_own = NOT_FORWARDED.contains(&id) || own.get_arguments().any(|it| it.get_id() == id);
-        let is_given = !is_own && matches.value_source(id) == Some(ValueSource::CommandLine);
+        let is_excluded =
+            NOT_FORWARDED.contains(&id) || excluded.get_arguments().any(|it| it.get_id() == id);
+        let is_given = !is_excluded && matches.value_source(id) == Some(ValueSource::CommandLine);
         let name = argument
             .get_long()
             .map(|it| format!("--{it}"))

@@ -136,7 +136,7 @@ fn measure(
     let scope = scope(&benchmark);
     let avoids_replicas =
         benchmark.speaks.needs_primary() && (!arguments.skip_load || benchmark.has_writes());
-    let (steps, measured) = mpsc::channel();
+    let (steps, received_steps) = mpsc::channel();
     let session = BenchSession {
         benchmark,
         skip_load: arguments.skip_load,
@@ -145,7 +145,7 @@ fn measure(
         report: print_error,
         steps,
     };
-    let ended = if arguments.address.is_empty() {
+    let result = if arguments.address.is_empty() {
         info.network_mode =
             setup::enter(&plan, arguments.network_mode, &Terminal).map_err(Failure::harness)?;
         until_signal(session.on_cluster(&plan, &directory))
@@ -153,8 +153,8 @@ fn measure(
         let nodes = info.nodes.iter().cloned().zip(addresses).collect();
         until_signal(session.on_servers(Servers { nodes, avoids_replicas }))
     };
-    let recordings: Vec<Recording> = measured.try_iter().collect();
-    let (mut conclusion, error) = match ended {
+    let recordings: Vec<Recording> = received_steps.try_iter().collect();
+    let (mut conclusion, error) = match result {
         Ok(conclusion) => (conclusion, None),
         Err(error) => (BenchChecks { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
     };

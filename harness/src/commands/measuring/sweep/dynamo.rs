@@ -69,9 +69,9 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let (setup, grid) = arguments.table.compose(&subject).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let home = &runner.home;
-    let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
+    let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
     if sweep.runs == 0 {
-        return conclude(Verdict::Unknown, ended);
+        return conclude(Verdict::Unknown, result);
     }
     let verdict = add_cases(reporter, SUITE, &sweep, home);
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, home).map_err(Failure::harness)?;
@@ -87,7 +87,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
     print_with_report(&text, &home.join("report.html"))?;
-    conclude(verdict.max(completeness), ended)
+    conclude(verdict.max(completeness), result)
 }
 
 fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {

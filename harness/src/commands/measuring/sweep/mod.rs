@@ -130,7 +130,7 @@ fn run_cells(
 ) -> Result<u8, Failure> {
     let grid = grid(arguments, faults).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
-    let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
+    let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
     let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
     let verdict = add_cases(reporter, &name, &sweep, &runner.home);
     if sweep.runs > 0 {
@@ -145,12 +145,12 @@ fn run_cells(
         let text = format!("\n{}\n{}", text(style()), scope.text(style()));
         print_with_report(&text, &runner.home.join("report.html"))?;
     }
-    conclude(verdict, ended)
+    conclude(verdict, result)
 }
 
 /// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
 fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) -> Verdict {
-    let mut open = Vec::new();
+    let mut all_gaps = Vec::new();
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
         let (directory, verdict) = (home.join(&cell.worst_run), verdict(cell));
@@ -158,15 +158,15 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) ->
         let lines = gaps.iter().map(ToString::to_string);
         let details = lines.chain(remedies(&gaps, WaiverSyntax::Option)).unique().join("\n");
         reporter.add(Run {
-            message: explain(cell),
+            message: explain_failure(cell),
             details,
             directory: Some(directory),
             ..reporter.case(name, &title, verdict)
         });
-        open.extend(gaps);
+        all_gaps.extend(gaps);
     }
-    if !open.is_empty() {
-        print_error(remedies_text(&open, WaiverSyntax::Option, style()).trim_end());
+    if !all_gaps.is_empty() {
+        print_error(remedies_text(&all_gaps, WaiverSyntax::Option, style()).trim_end());
     }
     Verdict::worst(sweep.cells.iter().map(verdict))
 }
@@ -209,7 +209,7 @@ fn verdict(cell: &Cell) -> Verdict {
 }
 
 /// Says why a cell fails.
-fn explain(cell: &Cell) -> String {
+fn explain_failure(cell: &Cell) -> String {
     let baseline = cell.failing_baseline().map(|it| format!("The baseline already fails: {it}."));
     let properties = cell.properties.iter().filter_map(|property| {
         let result = match property.verdict {

@@ -37,7 +37,7 @@ pub(crate) struct CheckArguments {
     pub(super) model: Option<ModelName>,
     /// Initial value of registers and counters, such as 0 or nil. If omitted, counters start at 0,
     /// and register reads that an unknown initial value could explain are not violations
-    #[arg(long, value_name = "VALUE", value_parser = value)]
+    #[arg(long, value_name = "VALUE", value_parser = parse_value)]
     pub(super) initial: Option<Value>,
     /// A failed compare-and-set proves that the register held another value; by default it proves nothing
     #[arg(long)]
@@ -55,7 +55,7 @@ pub(crate) struct CheckArguments {
     #[arg(long, value_name = "AMOUNT", conflicts_with = "verify", allow_negative_numbers = true)]
     total: Option<Amount>,
     /// A bank's accounts: a count (8 for 0 to 7), or names (a,b,c)
-    #[arg(long, value_parser = accounts, conflicts_with = "verify")]
+    #[arg(long, value_parser = parse_accounts, conflicts_with = "verify")]
     accounts: Option<BTreeSet<String>>,
     /// Quorums of the store, such as 3/1/2, to print the expected staleness beside the measured one
     #[arg(long, value_name = "N/R/W")]
@@ -151,7 +151,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage or a file that cannot
 harness failed. The worst verdict of all histories decides.";
 
 /// Parses the value of `--initial`: `nil`, JSON, a number or keyword of EDN, or else a text without quotes.
-fn value(text: &str) -> Result<Value, String> {
+fn parse_value(text: &str) -> Result<Value, String> {
     if text == "nil" {
         return Ok(Value::Nil);
     }
@@ -166,7 +166,7 @@ fn value(text: &str) -> Result<Value, String> {
 }
 
 /// Parses the value of `--accounts`.
-fn accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
+fn parse_accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
     let names = text.split(',').map(|name| name.trim().trim_start_matches(':').to_owned());
     let names: BTreeSet<String> = names.collect();
     match text.parse() {
@@ -219,22 +219,22 @@ impl CheckArguments {
 
     /// Returns an error if options contradict each other, or if one would have no effect.
     pub(super) fn validate(&self) -> Result<()> {
-        let beside = [
+        let file_options = [
             ("--certificate", &self.certificate),
             ("--verify", &self.verify),
             ("--export", &self.export),
             ("--pictures", &self.pictures),
         ];
-        for (option, path) in beside {
+        for (option, path) in file_options {
             let is_alone = path.is_none() || self.histories.len() == 1;
             ensure!(is_alone, "{option} takes one history, and several were given");
         }
-        let files = beside.iter().map(|it| it.1).chain([&self.snapshot.file]).flatten();
+        let files = file_options.iter().map(|it| it.1).chain([&self.snapshot.file]).flatten();
         if let Some(file) = files.flat_map(std::path::absolute).duplicates().next() {
             bail!("two options name {}; give each a file of its own", file.display());
         }
         if self.snapshot.directory().is_some() {
-            let is_plain = !self.result.json && beside.iter().all(|it| it.1.is_none());
+            let is_plain = !self.result.json && file_options.iter().all(|it| it.1.is_none());
             ensure!(
                 is_plain,
                 "with a directory of snapshots, use --output json, and write no other files"
@@ -247,9 +247,10 @@ impl CheckArguments {
             );
         }
         // An option without effect is refused, because users would believe that it counts.
-        let asks =
+        let is_requested =
             |property: Property| self.named_properties.iter().any(|it| it.property == property);
-        let is_order_checked = asks(Property::Linearizability) || self.named_properties.is_empty();
+        let is_order_checked =
+            is_requested(Property::Linearizability) || self.named_properties.is_empty();
         for (option, is_given) in
             [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
         {
@@ -259,28 +260,30 @@ impl CheckArguments {
             );
         }
         ensure!(
-            self.conflicts.is_none() || asks(Property::LostWrites) || asks(Property::Resurrection),
+            self.conflicts.is_none()
+                || is_requested(Property::LostWrites)
+                || is_requested(Property::Resurrection),
             "--conflicts needs -p lost-writes or -p resurrection"
         );
         ensure!(
             self.bank().is_unknown()
-                || asks(Property::Bank)
-                || asks(Property::ConstantSum)
+                || is_requested(Property::Bank)
+                || is_requested(Property::ConstantSum)
                 || self.named_properties.is_empty(),
             BANK_OPTIONS_ERROR
         );
         if self.certificate.is_some() {
-            self.certified()?;
+            self.certified_property()?;
         }
         ensure!(
-            self.quorum.is_none() || asks(Property::Staleness),
+            self.quorum.is_none() || is_requested(Property::Staleness),
             "--quorum only affects staleness: it needs -p staleness"
         );
         Ok(())
     }
 
     /// Returns the property for `--certificate`, if one was given.
-    pub(super) fn certified(&self) -> Result<Option<Property>> {
+    pub(super) fn certified_property(&self) -> Result<Option<Property>> {
         let property = match self.named_properties[..] {
             [] => return Ok(None),
             [named] => named.property,

@@ -58,10 +58,10 @@ pub(super) fn check_history<'a>(
     if !arguments.needs_history()
         && let Some(findings) = run.and_then(Reproduction::findings_without_history)
     {
-        let selected = selection::among_plan(findings, &arguments.properties());
+        let selected = selection::select_properties(findings, &arguments.properties());
         return Ok(HistoryResult::of(path, selected.map_err(Failure::usage)?, waivers));
     }
-    let mut examination = HistoryCheck {
+    let mut check = HistoryCheck {
         path,
         source: &source,
         run,
@@ -71,7 +71,7 @@ pub(super) fn check_history<'a>(
         gaps: Vec::new(),
         not_checked: Vec::new(),
     };
-    let (history, selected) = examination.read_and_check()?;
+    let (history, selected) = check.read_and_check()?;
     let plan = run.and_then(|run| run.recorded_plan().ok());
     let planned = plan.iter().flat_map(|it| &it.suite.waive);
     let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
@@ -80,7 +80,7 @@ pub(super) fn check_history<'a>(
         faults: history.faults(),
         known: plan
             .and_then(|it| KnownOutcome::of_run(&it.suite.known_failures, &result.findings, false)),
-        warnings: examination.warnings,
+        warnings: check.warnings,
         ..result
     })
 }
@@ -144,7 +144,7 @@ impl HistoryCheck<'_> {
         if reading.history.times_go_back() {
             self.check_in_time_order(reading, &mut selected, &terms)?;
         }
-        let took = start.elapsed();
+        let duration = start.elapsed();
         if self.run.is_none() && is_violated(&selected) {
             self.refuse_ambiguous_fields(&reading.history)?;
         }
@@ -156,7 +156,7 @@ impl HistoryCheck<'_> {
         self.not_checked.extend(self.unchecked_mismatches(&reading.history, &selected));
         self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;
         if self.arguments.stats {
-            print_error(&reading.stats(took));
+            print_error(&reading.stats(duration));
         }
         Ok(selected)
     }
@@ -181,7 +181,7 @@ impl HistoryCheck<'_> {
                      the logs of several clients are concatenated",
                 )));
             }
-            Err(_) if reading::can_repeat(&self.source.files) => {
+            Err(_) if reading::can_reread(&self.source.files) => {
                 self.not_checked.push(not_checked.to_owned());
                 return Ok(());
             }
@@ -191,11 +191,11 @@ impl HistoryCheck<'_> {
                 return Ok(());
             }
         };
-        let by_times = selection::check(self.run, &sorted.history, self.arguments, terms)?;
-        let anomaly = by_times.findings.iter().flat_map(|it| &it.anomalies).next();
+        let in_time_order = selection::check(self.run, &sorted.history, self.arguments, terms)?;
+        let anomaly = in_time_order.findings.iter().flat_map(|it| &it.anomalies).next();
         match (is_violated(selected), anomaly) {
             (true, None) => {
-                (*reading, *selected) = (sorted, by_times);
+                (*reading, *selected) = (sorted, in_time_order);
                 self.warn(TIMESTAMP_ORDER_WARNING.to_owned());
             }
             (false, Some(anomaly)) => self.gaps.push(Reason::AmbiguousOrder.because(format!(
@@ -210,7 +210,7 @@ impl HistoryCheck<'_> {
     /// Fails if an ignored field may explain the violation in `history`, and otherwise names the ignored ones.
     fn refuse_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
         let (input, files) = (history.input(), &self.source.files);
-        let fields = if input.has_unexamined_fields && reading::can_repeat(files) {
+        let fields = if input.has_unexamined_fields && reading::can_reread(files) {
             let reader = reading::open(files).map_err(Failure::usage)?;
             checker::format::ignored_fields(reader).map_err(Failure::usage)?
         } else {
@@ -270,7 +270,7 @@ impl HistoryCheck<'_> {
             // An export may have created the file meanwhile.
             certificate::guard_output(&self.guard, path)?;
             let property =
-                arguments.certified()?.unwrap_or_else(|| checker::usual_property(history));
+                arguments.certified_property()?.unwrap_or_else(|| checker::usual_property(history));
             let property = property.applied_to(history);
             let gap = certificate::issue(history, property, terms, &selected.findings, path)?;
             selected.findings.extend(gap);
@@ -291,9 +291,9 @@ fn is_violated(selected: &SelectedFindings) -> bool {
 fn may_join_logs(history: &History) -> bool {
     let entries = history.ledger().entries();
     let last: HashMap<_, _> = entries.iter().map(|it| (it.process, it.invoked)).collect();
-    let mut reach = 0;
+    let mut latest_invocation = 0;
     entries.iter().tuple_windows().any(|(entry, next)| {
-        reach = last[&entry.process].max(reach);
-        reach < next.invoked
+        latest_invocation = last[&entry.process].max(latest_invocation);
+        latest_invocation < next.invoked
     })
 }

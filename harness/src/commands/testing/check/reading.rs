@@ -65,10 +65,10 @@ pub(super) fn read(
         matches!(error.downcast_ref::<HistoryError>(), Some(HistoryError::Order { .. }))
     };
     read(Order::Recorded).or_else(|error| {
-        let again =
-            if is_unsorted(&error) && can_repeat(files) { read(Order::Lines).ok() } else { None };
+        let in_line_order =
+            if is_unsorted(&error) && can_reread(files) { read(Order::Lines).ok() } else { None };
         // Only times may be worse than the format allows.
-        again.filter(|reading| reading.history.times_go_back()).ok_or(error)
+        in_line_order.filter(|reading| reading.history.times_go_back()).ok_or(error)
     })
 }
 
@@ -78,12 +78,12 @@ pub(super) fn sorted(
     format: Option<Format>,
     independent: Independent,
 ) -> Result<TimedHistory> {
-    ensure!(can_repeat(files), "pass it as a file to check it in timestamp order as well");
+    ensure!(can_reread(files), "pass it as a file to check it in timestamp order as well");
     read_in(Order::Times, files, format, independent)
 }
 
 /// Whether the files can be read more than once, unlike standard input.
-pub(super) fn can_repeat(files: &[PathBuf]) -> bool {
+pub(super) fn can_reread(files: &[PathBuf]) -> bool {
     files.iter().all(|file| file.is_file())
 }
 
@@ -96,18 +96,18 @@ fn read_in(
 ) -> Result<TimedHistory> {
     let name = files.first().map_or_default(|file| file.display().to_string());
     let start = Instant::now();
-    let mut counting = ProgressReader { source: open(files)?, bytes: 0, last_report: start };
+    let mut reader = ProgressReader { source: open(files)?, bytes: 0, last_report: start };
     let options = Options { format, name: Some(&name), independent, order };
-    let history = History::read(BufReader::with_capacity(1 << 16, &mut counting), &options)
-        .map_err(|error| locate(error, files))?;
+    let history = History::read(BufReader::with_capacity(1 << 16, &mut reader), &options)
+        .map_err(|error| locate_error(error, files))?;
     if history.ledger().entries().len() > LARGE_OPERATIONS {
         profile::warn_about_large_history();
     }
-    Ok(TimedHistory { history, bytes: counting.bytes, took: start.elapsed() })
+    Ok(TimedHistory { history, bytes: reader.bytes, took: start.elapsed() })
 }
 
 /// Names the file that has `error`, and converts its line in the concatenation to one of that file.
-fn locate(mut error: HistoryError, mut files: &[PathBuf]) -> anyhow::Error {
+fn locate_error(mut error: HistoryError, mut files: &[PathBuf]) -> anyhow::Error {
     if let HistoryError::Read { line, .. }
     | HistoryError::Syntax { line, .. }
     | HistoryError::Truncated { line } = &mut error

@@ -55,7 +55,7 @@ pub(super) fn check(
             findings.push(measurement.checker(terms).check(history));
         }
     }
-    among_plan(findings, &properties).map_err(Failure::usage)
+    select_properties(findings, &properties).map_err(Failure::usage)
 }
 
 fn infer(history: &History, terms: &Terms) -> Result<Vec<Finding>> {
@@ -81,7 +81,7 @@ fn check_named(history: &History, mut properties: Vec<Property>, terms: &Terms) 
 }
 
 /// Removes from the `findings` of a run those about other `properties`, if any are named. Evidence and crashes stay.
-pub(super) fn among_plan(
+pub(super) fn select_properties(
     findings: Vec<Finding>,
     properties: &[Property],
 ) -> Result<SelectedFindings> {

@@ -40,18 +40,18 @@ impl HistorySource {
         match HistorySource::in_directory(path)? {
             Some(source) => Ok(source),
             None if latest.is_dir() => {
-                HistorySource::in_directory(&latest)?.map_or_else(|| none(path), Ok)
+                HistorySource::in_directory(&latest)?.map_or_else(|| fail_without_history(path), Ok)
             }
-            None => none(path),
+            None => fail_without_history(path),
         }
     }
 
     /// Whether `path` is a file or a run, and not a directory of histories. A history's name alone makes no run.
     pub(super) fn is_at(path: &Path) -> bool {
-        let of_jepsen = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
+        let jepsen_files = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
         !path.is_dir()
             || Reproduction::is_at(path)
-            || of_jepsen.iter().any(|it| path.join(it).exists())
+            || jepsen_files.iter().any(|it| path.join(it).exists())
             || client_files(path).iter().any(|it| is_operations(it))
             || path.join("latest").is_symlink()
     }
@@ -76,11 +76,11 @@ impl HistorySource {
         if Reproduction::is_at(path) || RunDirectory::open(path)?.history().exists() {
             let source = HistorySource::of_schism(path).map_err(|failure| failure.error)?;
             // The user may have compressed the history.
-            if source.files[0].exists() || of_jepsen(path).is_none() {
+            if source.files[0].exists() || jepsen_history(path).is_none() {
                 return Ok(Some(source));
             }
         }
-        if let Some(history) = of_jepsen(path) {
+        if let Some(history) = jepsen_history(path) {
             return Ok(Some(HistorySource::file(history)));
         }
         if let Some(binary) =
@@ -115,14 +115,14 @@ impl HistorySource {
 }
 
 /// Returns the history of a Jepsen run in `path`, compressed or not. A run that was killed has only its log.
-fn of_jepsen(path: &Path) -> Option<PathBuf> {
+fn jepsen_history(path: &Path) -> Option<PathBuf> {
     let names = ["history.edn", "history.jsonl", "history.json", "history.txt", "jepsen.log"];
-    let packed =
-        |name: &str| ["", ".gz", ".zst"].map(|packing| path.join(format!("{name}{packing}")));
-    names.into_iter().flat_map(packed).find(|file| file.exists())
+    let with_suffixes =
+        |name: &str| ["", ".gz", ".zst"].map(|suffix| path.join(format!("{name}{suffix}")));
+    names.into_iter().flat_map(with_suffixes).find(|file| file.exists())
 }
 
-fn none(path: &Path) -> Result<HistorySource> {
+fn fail_without_history(path: &Path) -> Result<HistorySource> {
     let runs = runs_inside(path);
     let name = path.display();
     match &runs[..] {
@@ -179,12 +179,12 @@ fn is_client(path: &Path) -> bool {
 /// Returns the other files of the etcd report that `path` belongs to, if it does. Fails if they have
 /// operations, whose values would seem to come from nowhere.
 fn rest_of_report(path: &Path) -> Result<Vec<PathBuf>> {
-    let whole = std::path::absolute(path)?;
-    let client = whole.parent().filter(|client| is_client(client));
+    let absolute = std::path::absolute(path)?;
+    let client = absolute.parent().filter(|client| is_client(client));
     let report = client.and_then(Path::parent).filter(|_| is_operations(path) || is_watches(path));
     let Some(report) = report else { return Ok(Vec::new()) };
     let mut rest = client_files(report);
-    rest.retain(|file| *file != whole);
+    rest.retain(|file| *file != absolute);
     ensure!(
         !rest.iter().any(|file| is_operations(file)),
         "{} has the operations of only one client: check the whole report, {}",

@@ -23,7 +23,7 @@ pub(super) fn enumerate(
     enumeration: &Enumeration,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let (begun, mut tally) = (Instant::now(), EnumerationTally::default());
+    let (start, mut tally) = (Instant::now(), EnumerationTally::default());
     let mut result = Ok(());
     for seed in arguments.execution.seeds().iter() {
         print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
@@ -58,7 +58,7 @@ pub(super) fn enumerate(
         let states: usize = tally.trials.iter().map(|it| it.states).sum();
         print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
-            begun.elapsed()
+            start.elapsed()
         ))?;
         if worst.outcome.conclusion() != Verdict::Valid {
             print_trial(worst)?;

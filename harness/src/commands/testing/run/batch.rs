@@ -52,7 +52,7 @@ pub(super) fn run(
     if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
         bail_usage!("a directory of snapshots needs --seeds or --seed");
     }
-    let suites = members(arguments)?;
+    let suites = load_suites(arguments)?;
     let selection = selection(arguments, options, &suites)?;
     let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
@@ -69,10 +69,10 @@ pub(super) fn run(
     let retries = options.retries.unwrap_or(0);
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
-    let ended = Cell::new(0);
+    let completed = Cell::new(0);
     let review = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
     let result = batch.execute(&mut reporter.recorder, &review, &|event| {
-        print_progress(&batch, &event, &ended);
+        print_progress(&batch, &event, &completed);
         output.event(&batch, &event);
     });
     result.map_err(Failure::harness)?;
@@ -101,7 +101,7 @@ fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBu
 }
 
 /// Prints what the batch will do, and then a line for each run that ends.
-fn print_progress(batch: &Batch, event: &BatchEvent<'_>, ended: &Cell<usize>) {
+fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>) {
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
         BatchEvent::Started(runs) => {
@@ -112,10 +112,10 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, ended: &Cell<usize>) {
         }
         BatchEvent::RunStarted(_) => {}
         BatchEvent::RunEnded(run) => {
-            ended.update(|count| count + 1);
+            completed.update(|count| count + 1);
             let planned = batch.selection.runs().count().to_string();
             let width = planned.len();
-            print_error(&format!("[{:>width$}/{planned}] {}", ended.get(), run.line()));
+            print_error(&format!("[{:>width$}/{planned}] {}", completed.get(), run.line()));
             if !run.status.is_success() {
                 run.account(false).lines().for_each(|line| print_error(&format!("    {line}")));
             }
@@ -149,22 +149,22 @@ fn selection(
 }
 
 /// Loads all suites. Prints every error but the last, which it returns.
-fn members(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
-    let (mut members, mut sources) = (BTreeMap::<String, BatchSuite>::new(), BTreeMap::new());
+fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
+    let (mut suites, mut sources) = (BTreeMap::<String, BatchSuite>::new(), BTreeMap::new());
     let mut failures = Vec::new();
     for source in &arguments.suites {
-        match member(source, arguments) {
+        match load_suite(source, arguments) {
             Err(failure) => failures.push(failure),
-            Ok(member) => {
-                let name = member.suite.suite.clone();
+            Ok(batch_suite) => {
+                let name = batch_suite.suite.suite.clone();
                 let first = *sources.entry(name.clone()).or_insert(source);
                 // Patterns that overlap name a suite twice, which is no error.
-                if members.get(&name).is_some_and(|known| known.suite != member.suite) {
+                if suites.get(&name).is_some_and(|known| known.suite != batch_suite.suite) {
                     failures.push(Failure::usage(anyhow!(
                         "{first} and {source} are both named `{name}`: give one another name with its key `suite`"
                     )));
                 }
-                members.entry(name).or_insert(member);
+                suites.entry(name).or_insert(batch_suite);
             }
         }
     }
@@ -173,10 +173,10 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failu
         print_error(&failure_text(failure));
         github::publish_failure(failure);
     }
-    last.map_or(Ok(members), Err)
+    last.map_or(Ok(suites), Err)
 }
 
-fn member(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
+fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
     let suite = arguments.load(source)?;
     preflight::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();
