@@ -24,7 +24,7 @@ use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::{
     Datatype, Generator, Invocation, KeyProperty, Variation, Workload, WorkloadInfo,
-    WorkloadOptions, promise,
+    WorkloadOptions, property,
 };
 
 /// The share of compare-and-sets that expect one of the last three values written, seen or not.
@@ -70,7 +70,7 @@ impl Workload for CasRegisterOptions {
             KeyProperty::Linearizability => {
                 Box::new(CasChecker { keyspace: self.keyspace.clone(), budget: budget.clone() })
             }
-            other => promise::checker(*other, &self.keyspace, replicas, &Terms::default()),
+            other => property::checker(*other, &self.keyspace, replicas, &Terms::default()),
         };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
         std::iter::once(activity).chain(self.properties().iter().map(checker)).collect()

@@ -7,7 +7,7 @@ use checker::Function;
 use settings::Level;
 
 use crate::client::Connector;
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::set::Adds;
 use crate::transactions::{Accounts, SqlIsolation};
 use crate::workload::{Workload, WorkloadInfo};

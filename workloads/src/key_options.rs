@@ -51,7 +51,7 @@ macro_rules! key_options {
             pub fn validate(&self) -> Result<(), crate::OptionsError> {
                 crate::options::keyspace(&self.keyspace)?;
                 $(crate::options::between($key, self.$field, $min, $max)?;)*
-                let known = crate::promise::of_datatype($name);
+                let known = crate::property::of_datatype($name);
                 $(let known: Vec<_> = known.into_iter().filter(|it| $accepts(self, *it)).collect();)?
                 crate::options::properties(self.properties(), &known)
             }

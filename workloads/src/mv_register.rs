@@ -20,7 +20,7 @@ use crate::generator::Generator;
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
 use crate::overwriting::{Overwriting, unchecked_deletes};
-use crate::promise::{Datatype, panel};
+use crate::property::{Datatype, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::{Workload, WorkloadInfo};

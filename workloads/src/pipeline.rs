@@ -20,7 +20,7 @@ use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::operation_kind::OperationKind;
 use crate::options::{self, OptionsError};
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::{OwnOperations, Workload, WorkloadInfo};

@@ -19,7 +19,7 @@ use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
-use crate::promise::{Datatype, panel};
+use crate::property::{Datatype, panel};
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::{Workload, WorkloadInfo, options};

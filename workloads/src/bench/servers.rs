@@ -25,7 +25,7 @@ use super::resp::RespPipeline;
 use super::{Pipeline, Response};
 use crate::etcd::{CallError, EtcdClient, Reads};
 use crate::foreign::postgres;
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::{Client, Completion, Connector, Invocation, Login, Protocol, RespStream};
 
 const CREATE: &str = "CREATE TABLE IF NOT EXISTS schism_bench (key bytea PRIMARY KEY, value bytea)";

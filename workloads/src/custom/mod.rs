@@ -24,7 +24,7 @@ use crate::options::{self, OptionsError, refuse_unless};
 use crate::with_command::{SECONDS_DEFAULT, SECONDS_MAX};
 use crate::{
     CheckerCommand, Datatype, FinalReads, Generator, Invocation, KeyProperty, OperationKind,
-    OwnOperations, Variation, Workload, WorkloadInfo, WorkloadOptions, json, promise,
+    OwnOperations, Variation, Workload, WorkloadInfo, WorkloadOptions, json, property,
 };
 
 /// Names that the client protocol or the history format uses.
@@ -170,9 +170,9 @@ impl WorkloadOptions for CustomOptions {
             );
         }
         if self.check_command.is_empty() {
-            options::properties(&self.checkers, &promise::of_datatype(Self::NAME))
+            options::properties(&self.checkers, &property::of_datatype(Self::NAME))
         } else {
-            options::known_properties(&self.checkers, &promise::of_datatype(Self::NAME))
+            options::known_properties(&self.checkers, &property::of_datatype(Self::NAME))
         }
     }
 
@@ -214,7 +214,7 @@ impl Workload for CustomOptions {
                 (KeyProperty::Linearizability, None | Some(ModelName::Register)) if has_cas => {
                     Box::new(CasChecker { keyspace, budget: budget.clone() })
                 }
-                _ => promise::checker(*it, &keyspace, replicas, &terms),
+                _ => property::checker(*it, &keyspace, replicas, &terms),
             };
             let ignores_results = it.is_deadline() || *it == KeyProperty::Service;
             if ignores_results {

@@ -23,7 +23,7 @@ use crate::elements::integer;
 use crate::etcd::{CallError, EtcdClient, Found, Reads};
 use crate::generator::Invocation;
 use crate::objects::fields;
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::request_error::unanswered;
 
 /// Opens clients of etcd.

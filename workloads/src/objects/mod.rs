@@ -18,12 +18,12 @@ pub use self::queue::QueueOptions;
 pub use self::unique_ids::UniqueIdsOptions;
 pub use self::watch::WatchOptions;
 use crate::activity::FullActivity;
-use crate::{Invocation, KeyProperty, promise};
+use crate::{Invocation, KeyProperty, property};
 
 /// Returns `activity`, and then the checker of each property.
 fn checkers(keyspace: &str, properties: &[KeyProperty], terms: &Terms) -> Vec<Box<dyn Checker>> {
     let activity: Box<dyn Checker> = Box::new(FullActivity(keyspace.to_owned()));
-    let checkers = properties.iter().map(|it| promise::checker(*it, keyspace, 0, terms));
+    let checkers = properties.iter().map(|it| property::checker(*it, keyspace, 0, terms));
     std::iter::once(activity).chain(checkers).collect()
 }
 

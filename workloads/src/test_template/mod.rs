@@ -45,7 +45,7 @@ use crate::client::Connector;
 use crate::generator::{Generator, Invocation};
 use crate::operation_kind::OperationKind;
 use crate::options::OptionsError;
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::registry::WorkloadOptions;
 use crate::variation::Variation;
 use crate::{OwnOperations, RunHooks, Workload, WorkloadInfo};

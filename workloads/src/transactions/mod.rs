@@ -19,7 +19,7 @@ mod long_fork;
 mod lost_writes;
 pub(crate) mod micro_op;
 mod options;
-mod promise;
+mod property;
 mod random;
 mod reply_parts;
 mod write_skew;
@@ -35,10 +35,10 @@ pub use self::options::{
     AppendOptions, BankOptions, LongForkOptions, PredicateOptions, RwRegisterOptions, SqlIsolation,
     WriteSkewOptions,
 };
-pub use self::promise::TransactionProperty;
+pub use self::property::TransactionProperty;
 use crate::driver::ClientOptions;
 use crate::generator::{Generator, Invocation};
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::reply_parts::SplitReply;
 use crate::{FinalReads, Workload, WorkloadInfo};
 

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::micro_op::Action;
-use super::promise::NamedProperty;
+use super::property::NamedProperty;
 use super::random::{Mix, WRITES_PER_KEY_MAX};
 use super::{Accounts, Pattern, TransactionProperty, TransactionWorkload};
 use crate::options::{self, OptionsError};

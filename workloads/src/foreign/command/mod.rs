@@ -40,7 +40,7 @@ use crate::client::{BoxFuture, Client, Completion, Connector};
 use crate::driver::ClientOptions;
 use crate::generator::Invocation;
 use crate::json::{EXACT, exact};
-use crate::promise::Datatype;
+use crate::property::Datatype;
 use crate::request_error::{is_read, unanswered};
 
 /// In reply to a read, this error is an observation: the key has no value.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::SqlIsolation;
 use super::lost_writes::LostWrites;
-use crate::promise;
+use crate::property;
 
 /// Defines [`TransactionProperty`] as the isolation levels and these rows of the table of properties.
 macro_rules! transaction_properties {
@@ -69,7 +69,7 @@ impl TransactionProperty {
             Self::Bank => Box::new(bank),
             Self::ConstantSum => Box::new(bank.where_overdrafts_are(Overdrafts::Allowed)),
             Self::LostWrites => Box::new(LostWrites { keyspace: keyspace.to_owned() }),
-            _ => promise::checker(self, keyspace, 0, &terms),
+            _ => property::checker(self, keyspace, 0, &terms),
         }
     }
 }
@@ -80,7 +80,7 @@ impl schemars::JsonSchema for TransactionProperty {
     }
 
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        promise::schema(&Self::all().collect::<Vec<_>>())
+        property::schema(&Self::all().collect::<Vec<_>>())
     }
 }
 
@@ -98,7 +98,7 @@ impl TryFrom<String> for TransactionProperty {
             return Err(nearest);
         }
         let level = name.parse().ok().map(Self::Level);
-        level.or_else(|| promise::parse(&name, &Self::all().collect::<Vec<_>>()).ok()).ok_or_else(
+        level.or_else(|| property::parse(&name, &Self::all().collect::<Vec<_>>()).ok()).ok_or_else(
             || {
                 let known: Vec<&str> = Self::all().map(Self::name).collect();
                 format!(
