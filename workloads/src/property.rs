@@ -29,8 +29,8 @@ macro_rules! key_properties {
         const ALL: &[KeyProperty] = &[$(KeyProperty::$name),*];
 
         impl From<KeyProperty> for Property {
-            fn from(promise: KeyProperty) -> Property {
-                match promise {
+            fn from(property: KeyProperty) -> Property {
+                match property {
                     $(KeyProperty::$name => Property::$name,)*
                 }
             }
@@ -94,7 +94,7 @@ pub(crate) fn checker(
     }
 }
 
-/// The kind of data that the keys of a workload hold. The checker of a promise can depend on it.
+/// The kind of data that the keys of a workload hold. The checker of a property can depend on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Datatype {
     /// One value.
@@ -154,11 +154,11 @@ impl Datatype {
     }
 }
 
-/// Returns the checkers of `promises` for `keyspace`, whose keys have `replicas` copies each.
+/// Returns the checkers of `properties` for `keyspace`, whose keys have `replicas` copies each.
 /// `budget` limits the search of each key. The first checker is `Activity`, which checks that there
-/// were operations to judge.
+/// were operations to check.
 pub(crate) fn panel(
-    promises: &[KeyProperty],
+    properties: &[KeyProperty],
     datatype: Datatype,
     keyspace: &str,
     replicas: usize,
@@ -168,12 +168,12 @@ pub(crate) fn panel(
     let activity: Box<dyn Checker> = Box::new(Activity::new(keyspace).needing_updates());
     let model = Some(if datatype == Datatype::Set { ModelName::Set } else { ModelName::Register });
     let terms = Terms { model, budget: budget.clone(), conflicts, ..Terms::default() };
-    let checkers = promises.iter().map(|&it| checker(it, keyspace, replicas, &terms));
+    let checkers = properties.iter().map(|&it| checker(it, keyspace, replicas, &terms));
     std::iter::once(activity).chain(checkers).collect()
 }
 
 impl KeyProperty {
-    /// The promises that apply to every workload. All of them are about answers within a time.
+    /// The properties that apply to every workload. All of them are about answers within a time.
     pub const OF_ANY: [KeyProperty; 4] = [
         KeyProperty::MajorityAvailability,
         KeyProperty::TotalAvailability,
@@ -181,7 +181,7 @@ impl KeyProperty {
         KeyProperty::Uninterrupted,
     ];
 
-    /// Whether it promises answers within a time. That holds only under the faults and the load of
+    /// Whether it requires answers within a time. That holds only under the faults and the load of
     /// its suite, so explorations drop it.
     pub(crate) fn is_deadline(self) -> bool {
         Property::from(self).is_deadline()

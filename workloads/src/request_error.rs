@@ -27,16 +27,16 @@ use crate::client::Completion;
 const DEFINITE: [&str; 6] =
     ["ERR", "NOTREPLICA", "OVERLOADED", "TOOBIG", "UNAVAILABLE", "WRONGTYPE"];
 
-/// Returns the outcome of an operation `f` that ended with `trouble`: never `Ok`, and `Fail` only
+/// Returns the outcome of an operation `f` that ended with `error`: never `Ok`, and `Fail` only
 /// if the operation certainly had no effect.
-pub fn classify(f: &Function, trouble: &RequestError) -> Completion {
-    unanswered(f, trouble.to_string(), is_definite(trouble))
+pub fn classify(f: &Function, error: &RequestError) -> Completion {
+    unanswered(f, error.to_string(), is_definite(error))
 }
 
-/// Returns the outcome of an operation `f` that ended with the error `said`. `is_definite`: the
+/// Returns the outcome of an operation `f` that ended with the error `message`. `is_definite`: the
 /// operation certainly had no effect.
-pub(crate) fn unanswered(f: &Function, said: String, is_definite: bool) -> Completion {
-    if is_definite || is_read(f) { Completion::Fail(said) } else { Completion::Info(said) }
+pub(crate) fn unanswered(f: &Function, message: String, is_definite: bool) -> Completion {
+    if is_definite || is_read(f) { Completion::Fail(message) } else { Completion::Info(message) }
 }
 
 /// Whether an operation never has an effect. An unknown function may have one.
@@ -44,11 +44,11 @@ pub(crate) fn is_read(f: &Function) -> bool {
     matches!(f, Function::Read | Function::ReadReplica)
 }
 
-fn is_definite(trouble: &RequestError) -> bool {
-    match trouble {
+fn is_definite(error: &RequestError) -> bool {
+    match error {
         RequestError::Unsent(_) => true,
         RequestError::Timeout | RequestError::Lost(_) | RequestError::Garbled(_) => false,
-        RequestError::Refused(_) => trouble.begins_with(&DEFINITE),
+        RequestError::Refused(_) => error.begins_with(&DEFINITE),
     }
 }
 
@@ -90,9 +90,9 @@ mod tests {
             (RequestError::Garbled("Integer(1)".into()), false),
         ];
         for f in [Function::Write, Function::Delete, Function::Add, Function::Other("cas".into())] {
-            for (trouble, definite) in &table {
-                let is_fail = matches!(classify(&f, trouble), Completion::Fail(_));
-                assert_eq!(is_fail, *definite, "{f:?} {trouble:?}");
+            for (error, definite) in &table {
+                let is_fail = matches!(classify(&f, error), Completion::Fail(_));
+                assert_eq!(is_fail, *definite, "{f:?} {error:?}");
             }
         }
     }
@@ -100,15 +100,15 @@ mod tests {
     #[test]
     fn reads_fail_whatever_happens() {
         for f in [Function::Read, Function::ReadReplica] {
-            for trouble in [
+            for error in [
                 RequestError::Unsent(ErrorKind::ConnectionRefused),
                 RequestError::Timeout,
                 RequestError::Lost(ErrorKind::ConnectionReset),
                 RequestError::Garbled("Nil".into()),
                 refused("UNCERTAIN"),
             ] {
-                let completion = classify(&f, &trouble);
-                assert_eq!(completion, Completion::Fail(trouble.to_string()), "{f:?}");
+                let completion = classify(&f, &error);
+                assert_eq!(completion, Completion::Fail(error.to_string()), "{f:?}");
             }
         }
     }

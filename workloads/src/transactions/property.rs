@@ -1,4 +1,4 @@
-//! The promises that a workload of transactions can be checked against, named like their checkers.
+//! The properties that a workload of transactions can be checked against, named like their checkers.
 
 use checker::{Bank, Budget, Checker, Isolation, Level, Overdrafts, Property, Terms};
 use serde::{Deserialize, Serialize};
@@ -35,7 +35,7 @@ macro_rules! transaction_properties {
 transaction_properties! { Bank Liveness Uninterrupted LostWrites ConstantSum Service }
 
 impl TransactionProperty {
-    /// Returns every promise.
+    /// Returns every property.
     pub(super) fn all() -> impl Iterator<Item = TransactionProperty> {
         Level::all().map(Self::Level).chain(NAMED.iter().copied())
     }
@@ -51,12 +51,12 @@ impl TransactionProperty {
         })
     }
 
-    /// Whether it promises answers within a time, and nothing about their content.
+    /// Whether it requires answers within a time, and nothing about their content.
     pub fn is_deadline(self) -> bool {
         Property::from(self).is_deadline()
     }
 
-    /// Returns the promise's name in YAML.
+    /// Returns the property's name in YAML.
     pub(super) fn name(self) -> &'static str {
         Property::from(self).name()
     }
@@ -85,8 +85,8 @@ impl schemars::JsonSchema for TransactionProperty {
 }
 
 impl From<TransactionProperty> for &'static str {
-    fn from(promise: TransactionProperty) -> &'static str {
-        promise.name()
+    fn from(property: TransactionProperty) -> &'static str {
+        property.name()
     }
 }
 
@@ -146,10 +146,10 @@ mod tests {
 
     #[test]
     fn a_promise_is_known_by_the_name_of_its_checker() {
-        for promise in TransactionProperty::all() {
-            let name = promise.judge("k", 0, &Budget::default()).name();
-            assert_eq!(serde_yaml::from_str::<TransactionProperty>(name).unwrap(), promise);
-            assert_eq!(serde_yaml::to_string(&promise).unwrap().trim(), name);
+        for property in TransactionProperty::all() {
+            let name = property.judge("k", 0, &Budget::default()).name();
+            assert_eq!(serde_yaml::from_str::<TransactionProperty>(name).unwrap(), property);
+            assert_eq!(serde_yaml::to_string(&property).unwrap().trim(), name);
         }
     }
 }
