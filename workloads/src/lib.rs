@@ -11,6 +11,22 @@
 //!                                  --checkers--------> Finding
 //! ```
 //!
+//! # Adding a built-in workload
+//!
+//! 1. Copy `objects/unique_ids.rs`, the shortest workload, to `objects/NAME.rs`. Give it its own name,
+//!    options, operations and checkers.
+//! 2. Add `pub mod NAME;` to `objects/mod.rs`.
+//! 3. Add a line such as `Name(crate::objects::NAME::NameOptions),` at the end of the registry, which is
+//!    the list `built_in!` in `spec.rs`.
+//!
+//! Suites, their schema and `schism workloads` then know it, and it runs on every target whose [`Driver`]
+//! supports its operations. Another crate adds a workload with [`registry::register`] instead.
+//!
+//! A test requires that the manual describes it: copy the marker `generated: workload unique-ids` in
+//! `docs/reference/workloads.md`, and run the system tests of the manual with `SCHISM_UPDATE_DOCS=1`.
+//!
+//! # Modules
+//!
 //! | module | content |
 //! |---|---|
 //! | [`register`] | one integer for each key, which is read, overwritten and deleted |
@@ -21,7 +37,7 @@
 //! | [`transactions`] | transactions on lists, registers and accounts, for servers that have them |
 //! | [`objects`] | counters, unique ids, queues, leased locks, logs and watches |
 //! | [`custom`] | operations that a suite declares, for a subprocess client |
-//! | [`test_template`] | programs of the user that judge the store themselves |
+//! | [`test_template`] | programs of the user that check the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`request_error`] | the table of definite errors, which decides between `fail` and `info` |
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
