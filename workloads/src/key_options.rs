@@ -3,8 +3,8 @@
 /// Defines a struct with `keyspace`, `checkers` and the listed options, with its defaults, schema and
 /// validation. Options with a range come first, and any others follow a semicolon.
 ///
-/// The table of properties decides which `checkers` are accepted, and `only_if` can narrow them. The
-/// module adds `impl Workload` and the method `vary_options`.
+/// It accepts its default `checkers` and those that the table of properties lists for its name; `only_if` can
+/// narrow them. The module adds `impl Workload` and the method `vary_options`.
 macro_rules! key_options {
     (
         $(#[$outer:meta])* $options:ident, $name:literal, $summary:literal,
@@ -51,7 +51,7 @@ macro_rules! key_options {
             pub fn validate(&self) -> Result<(), crate::OptionsError> {
                 crate::options::keyspace(&self.keyspace)?;
                 $(crate::options::between($key, self.$field, $min, $max)?;)*
-                let known = crate::property::of_datatype($name);
+                let known = crate::property::accepted_by($name, Self::DEFAULT_CHECKERS);
                 $(let known: Vec<_> = known.into_iter().filter(|it| $accepts(self, *it)).collect();)?
                 crate::options::properties(self.properties(), &known)
             }

@@ -56,9 +56,12 @@ impl JsonSchema for KeyProperty {
     }
 }
 
-/// Returns the properties that apply to `datatype`.
-pub(crate) fn of_datatype(datatype: &str) -> Vec<KeyProperty> {
-    ALL.iter().copied().filter(|&property| Property::from(property).applies_to(datatype)).collect()
+/// Returns the properties that `workload` accepts: those that the table lists for it, and its `defaults`. So a new
+/// workload needs no entry in the table.
+pub(crate) fn accepted_by(workload: &str, defaults: &[KeyProperty]) -> Vec<KeyProperty> {
+    let is_accepted =
+        |it: &KeyProperty| Property::from(*it).applies_to(workload) || defaults.contains(it);
+    ALL.iter().copied().filter(is_accepted).collect()
 }
 
 /// Returns the names and aliases of `properties`.

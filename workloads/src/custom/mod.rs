@@ -170,9 +170,9 @@ impl WorkloadOptions for CustomOptions {
             );
         }
         if self.check_command.is_empty() {
-            options::properties(&self.checkers, &property::of_datatype(Self::NAME))
+            options::properties(&self.checkers, &property::accepted_by(Self::NAME, &[]))
         } else {
-            options::known_properties(&self.checkers, &property::of_datatype(Self::NAME))
+            options::known_properties(&self.checkers, &property::accepted_by(Self::NAME, &[]))
         }
     }
 
