@@ -141,8 +141,8 @@ impl LogsArguments {
                     counterexamples.len()
                 )
             };
-            filter.counterexample =
-                Some(counterexamples.get(number.get() - 1).with_context(missing)?.clone());
+            let anomaly = *counterexamples.get(number.get() - 1).with_context(missing)?;
+            filter.counterexample = Some(anomaly.clone());
         }
         (filter.from, filter.to, filter.all_operations) =
             (self.from, self.to, self.operations || self.trace);
