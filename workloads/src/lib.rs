@@ -11,6 +11,22 @@
 //!                                  --checkers--------> Finding
 //! ```
 //!
+//! # Adding a built-in workload
+//!
+//! 1. Copy `objects/unique_ids.rs`, the shortest workload, to `objects/NAME.rs`. Give it its own name,
+//!    options, operations and checkers.
+//! 2. Add `pub mod NAME;` to `objects/mod.rs`.
+//! 3. Add a line such as `Name(crate::objects::NAME::NameOptions),` at the end of the registry, which is
+//!    the list `built_in!` in `spec.rs`.
+//!
+//! Suites, their schema and `schism workloads` then know it, and it runs on every target whose [`Driver`]
+//! supports its operations. Another crate adds a workload with [`registry::register`] instead.
+//!
+//! A test requires that the manual describes it: copy the marker `generated: workload unique-ids` in
+//! `docs/reference/workloads.md`, and run the system tests of the manual with `SCHISM_UPDATE_DOCS=1`.
+//!
+//! # Modules
+//!
 //! | module | content |
 //! |---|---|
 //! | [`register`] | one integer for each key, which is read, overwritten and deleted |
@@ -21,7 +37,7 @@
 //! | [`transactions`] | transactions on lists, registers and accounts, for servers that have them |
 //! | [`objects`] | counters, unique ids, queues, leased locks, logs and watches |
 //! | [`custom`] | operations that a suite declares, for a subprocess client |
-//! | [`test_template`] | programs of the user that judge the store themselves |
+//! | [`test_template`] | programs of the user that check the store themselves |
 //! | [`mod@bench`] | operations and pipelined connections of benchmarks, which record no history |
 //! | [`request_error`] | the table of definite errors, which decides between `fail` and `info` |
 //! | [`foreign`] | clients for other servers: Redis, etcd, and programs of the user |
@@ -33,7 +49,6 @@ pub mod bench;
 pub mod cas_register;
 mod checker_command;
 pub mod client;
-pub mod connection;
 pub mod custom;
 mod driver;
 pub mod elements;
@@ -58,12 +73,11 @@ mod overwriting;
 mod own_operations;
 pub mod pipeline;
 mod process_group;
-pub mod promise;
+pub mod property;
 pub mod register;
 pub mod registry;
 mod reply_parts;
 pub mod request_error;
-mod resp_stream;
 pub mod set;
 pub mod spec;
 pub mod test_template;
@@ -84,13 +98,13 @@ pub use mv_register::MvRegisterOptions;
 pub use operation_kind::OperationKind;
 pub use options::OptionsError;
 pub use pipeline::PipelineOptions;
-pub use promise::{Datatype, KeyProperty};
+pub use property::{Datatype, KeyProperty};
 pub use rand::rngs::ChaCha8Rng;
 pub use register::RegisterOptions;
 pub use registry::WorkloadOptions;
 pub use reply_parts::{ReplyPart, SplitReply};
 pub use request_error::{RequestError, classify};
-pub use resp_stream::RespStream;
+pub use resp::{RespStream, connection};
 pub use set::{Adds, SetOptions};
 pub use settings::Level;
 pub use spec::WorkloadSpec;

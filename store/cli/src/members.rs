@@ -5,9 +5,11 @@ use std::io::Write as _;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
-use clap::Args;
+use clap::{Args, Subcommand};
+use itertools::Itertools as _;
 use store::client::Endpoint;
 use store::client::resp::Reply;
+use store::client::resp::connection::Connection;
 use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
 
@@ -26,62 +28,53 @@ const UNREACHABLE_TIMEOUT: Duration = Duration::from_mins(1);
 /// Pause between two polls of the progress of a change.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Arguments of `schism store members`
-#[derive(Debug, Args)]
-pub(crate) struct MembersArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-}
-
-/// Arguments of `schism store leave`
-#[derive(Debug, Args)]
-pub(crate) struct LeaveArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    /// Name of the node to decommission; ADDRESS should be that of another member
-    #[arg(value_name = "NODE")]
-    node: String,
-    #[command(flatten)]
-    wait: WaitOption,
-}
-
-/// Arguments of `schism store remove`
-#[derive(Debug, Args)]
-pub(crate) struct RemoveArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    /// Name of the dead member
-    #[arg(value_name = "NODE")]
-    node: String,
-    /// Remove it even if it may hold the only copies of acknowledged writes
-    #[arg(long)]
-    accept_loss: bool,
-    #[command(flatten)]
-    wait: WaitOption,
-}
-
-/// Arguments of `schism store weight`
-#[derive(Debug, Args)]
-pub(crate) struct WeightArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    /// Name of the member
-    #[arg(value_name = "NODE")]
-    node: String,
-    /// New weight: its relative share of the keys; 0 for none
-    #[arg(value_name = "WEIGHT")]
-    weight: u32,
-    #[command(flatten)]
-    wait: WaitOption,
-}
-
-/// Arguments of `schism store cancel`
-#[derive(Debug, Args)]
-pub(crate) struct CancelArguments {
-    #[command(flatten)]
-    server: ServerArguments,
-    #[command(flatten)]
-    wait: WaitOption,
+#[derive(Debug, Subcommand)]
+pub(crate) enum MembershipCommand {
+    /// List the members with their weights, health and the peers that mark them down
+    Members(ServerArguments),
+    /// Decommission a live node: its keys move to the others, then it exits
+    Leave {
+        #[command(flatten)]
+        server: ServerArguments,
+        /// Name of the node to decommission; ADDRESS should be that of another member
+        #[arg(value_name = "NODE")]
+        node: String,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
+    /// Remove a dead node: the others re-replicate its keys
+    Remove {
+        #[command(flatten)]
+        server: ServerArguments,
+        /// Name of the dead member
+        #[arg(value_name = "NODE")]
+        node: String,
+        /// Remove it even if it may hold the only copies of acknowledged writes
+        #[arg(long)]
+        accept_loss: bool,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
+    /// Change a member's relative share of the keys
+    Weight {
+        #[command(flatten)]
+        server: ServerArguments,
+        /// Name of the member
+        #[arg(value_name = "NODE")]
+        node: String,
+        /// New weight: its relative share of the keys; 0 for none
+        #[arg(value_name = "WEIGHT")]
+        weight: u32,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
+    /// Cancel the change in progress
+    Cancel {
+        #[command(flatten)]
+        server: ServerArguments,
+        #[command(flatten)]
+        wait: WaitOption,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -91,43 +84,34 @@ pub(crate) struct WaitOption {
     pub(crate) no_wait: bool,
 }
 
-/// Prints the members of the cluster, and their health as the contacted member sees it.
-pub(crate) fn members(arguments: &MembersArguments) -> Result<u8, Failure> {
-    run(async {
-        let server = &arguments.server.endpoint()?;
-        let rows = send_request(server, &["KV.MEMBERS"]).await?;
-        let map = map(server).await?;
-        Ok(host().align_columns(&table(&rows)?) + &describe_change(&map) + &awaited_members(&rows))
-    })
+/// Runs the subcommand.
+pub(crate) fn run_command(command: &MembershipCommand) -> Result<u8, Failure> {
+    match command {
+        MembershipCommand::Members(server) => run(async { list(&server.endpoint()?).await }),
+        MembershipCommand::Leave { server, node, wait } => change(server, &["LEAVE", node], wait),
+        MembershipCommand::Remove { server, node, accept_loss, wait } => {
+            let mut request = vec!["REMOVE", node];
+            request.extend(accept_loss.then_some("ACCEPT-LOSS"));
+            change(server, &request, wait)
+        }
+        MembershipCommand::Weight { server, node, weight, wait } => {
+            change(server, &["WEIGHT", node, &weight.to_string()], wait)
+        }
+        MembershipCommand::Cancel { server, wait } => change(server, &["CANCEL"], wait),
+    }
 }
 
-/// Decommissions a live member.
-pub(crate) fn leave(arguments: &LeaveArguments) -> Result<u8, Failure> {
-    change(&arguments.server, &["LEAVE", &arguments.node], &arguments.wait)
+/// Lists the members of the cluster, and their health as the contacted member sees it.
+async fn list(server: &Endpoint) -> Result<String> {
+    let rows = send_request(server, &["KV.MEMBERS"]).await?;
+    let map = fetch_map(server).await?;
+    Ok(host().align_columns(&table(&rows)?) + &describe_change(&map) + &awaited_members(&rows))
 }
 
-/// Removes a dead member.
-pub(crate) fn remove(arguments: &RemoveArguments) -> Result<u8, Failure> {
-    let mut request = vec!["REMOVE", &arguments.node];
-    request.extend(arguments.accept_loss.then_some("ACCEPT-LOSS"));
-    change(&arguments.server, &request, &arguments.wait)
-}
-
-/// Changes the weight of a member.
-pub(crate) fn weight(arguments: &WeightArguments) -> Result<u8, Failure> {
-    let weight = arguments.weight.to_string();
-    change(&arguments.server, &["WEIGHT", &arguments.node, &weight], &arguments.wait)
-}
-
-/// Undoes the change that is under way.
-pub(crate) fn cancel(arguments: &CancelArguments) -> Result<u8, Failure> {
-    change(&arguments.server, &["CANCEL"], &arguments.wait)
-}
-
+/// Runs `work` on a new runtime, and prints the text that it returns.
 pub(crate) fn run(work: impl Future<Output = Result<String>>) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::harness(anyhow!(error)))?;
-    let text = runtime.block_on(work).map_err(Failure::harness)?;
+    let text = runtime.map_err(Failure::harness)?.block_on(work).map_err(Failure::harness)?;
     host().print(&text)?;
     Ok(0)
 }
@@ -146,28 +130,28 @@ pub(crate) async fn request_change(
     send_request(server, &["PING"]).await?;
     send_request(server, &[&["KV.CHANGE"], request].concat()).await?;
     if wait.no_wait {
-        return Ok(describe_change(&map(server).await?));
+        return Ok(describe_change(&fetch_map(server).await?));
     }
     // The removal of a joiner cancels its join.
-    until_complete(server, matches!(request[0], "CANCEL" | "REMOVE")).await
+    await_completion(server, matches!(request[0], "CANCEL" | "REMOVE")).await
 }
 
 /// Waits for the end of the change, and prints each step.
-async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<String> {
+async fn await_completion(server: &Endpoint, expects_cancel: bool) -> Result<String> {
     let start = Instant::now();
-    let (mut answered, mut reported) = (start, start);
+    let (mut last_reply, mut last_report) = (start, start);
     let (mut last_state, mut last_awaited) = (String::new(), String::new());
     loop {
         sleep(POLL_INTERVAL).await;
-        let map = match map(server).await {
+        let map = match fetch_map(server).await {
             Ok(map) => map,
-            // The asked member may be paused or restarted meanwhile.
-            Err(_) if answered.elapsed() < UNREACHABLE_TIMEOUT => continue,
+            // The contacted member may be paused or restarted meanwhile.
+            Err(_) if last_reply.elapsed() < UNREACHABLE_TIMEOUT => continue,
             Err(error) => bail!(
                 "{error:#}; the change continues: ask another member with `schism store members`"
             ),
         };
-        answered = Instant::now();
+        last_reply = Instant::now();
         if map.is_complete() && has_settled(server).await.unwrap_or(false) {
             let seconds = start.elapsed().as_secs_f64();
             return Ok(format!("complete after {seconds:.1} s, epoch {}\n", map.epoch));
@@ -176,10 +160,10 @@ async fn until_complete(server: &Endpoint, expects_cancel: bool) -> Result<Strin
             bail!("the change was cancelled");
         }
         print_if_new(describe_change(&map), &mut last_state);
-        if reported.elapsed() > REPORT_INTERVAL
+        if last_report.elapsed() > REPORT_INTERVAL
             && let Ok(rows) = send_request(server, &["KV.MEMBERS"]).await
         {
-            reported = Instant::now();
+            last_report = Instant::now();
             print_if_new(awaited_members(&rows), &mut last_awaited);
         }
     }
@@ -197,13 +181,13 @@ fn print_if_new(progress: String, last: &mut String) {
 fn awaited_members(rows: &Reply) -> String {
     let Reply::Array(rows) = rows else { return String::new() };
     let lines = rows.iter().filter_map(fields).filter_map(|member| {
-        let (node, why) = (text(member.get("node")?), text(member.get("awaited")?));
-        (!why.is_empty()).then(|| format!("waiting for {node}, which {why}\n"))
+        let (node, reason) = (text(member.get("node")?), text(member.get("awaited")?));
+        (!reason.is_empty()).then(|| format!("waiting for {node}, which {reason}\n"))
     });
     lines.collect()
 }
 
-/// Whether the asked member knows that all members have what they need for the next change.
+/// Whether the contacted member knows that all members have what they need for the next change.
 async fn has_settled(server: &Endpoint) -> Result<bool> {
     let info = info(server).await?;
     let is_zero = |name: &str| info.lines().any(|line| line == format!("{name}:0"));
@@ -214,12 +198,18 @@ pub(crate) async fn info(server: &Endpoint) -> Result<String> {
     Ok(text(&send_request(server, &["INFO"]).await?))
 }
 
+/// Sends `request` on a new connection. An error reply is an error, and every error names `server`.
 pub(crate) async fn send_request(server: &Endpoint, request: &[&str]) -> Result<Reply> {
     let timeout = if request[0] == "KV.CHANGE" { CHANGE_TIMEOUT } else { REQUEST_TIMEOUT };
-    host().request(server, request, timeout).await
+    let connection = Connection::open_to(server, timeout).await;
+    let mut connection = connection.with_context(|| format!("failed to reach {server}"))?;
+    connection.request(request).await.map_err(|error| {
+        let message = error.to_string();
+        anyhow!("{server}: {}", message.strip_prefix("ERR ").unwrap_or(&message))
+    })
 }
 
-async fn map(server: &Endpoint) -> Result<ClusterMap> {
+async fn fetch_map(server: &Endpoint) -> Result<ClusterMap> {
     let Reply::Bulk(text) = send_request(server, &["KV.MAP"]).await? else {
         bail!("KV.MAP did not return a string")
     };
@@ -229,8 +219,7 @@ async fn map(server: &Endpoint) -> Result<ClusterMap> {
 /// Describes the step of a membership change that is under way, in one line.
 fn describe_change(map: &ClusterMap) -> String {
     let Some(change) = &map.change else {
-        let dead = map.dead.iter().map(|node| format!("{node} was declared dead"));
-        let dead = dead.collect::<Vec<_>>().join(", ");
+        let dead = map.dead.iter().map(|node| format!("{node} was declared dead")).join(", ");
         return if dead.is_empty() { dead } else { format!("epoch {}: {dead}\n", map.epoch) };
     };
     let (from, to) = (&change.from, &change.to);
@@ -290,11 +279,9 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
         let fields = fields(row).context("KV.MEMBERS has an entry without names")?;
         let field = |name: &str| fields.get(name).map_or_else(String::new, |reply| text(reply));
         let share: f64 = field("share").parse().unwrap_or_default();
-        let missed = match fields.get("suspected-by") {
-            Some(Reply::Array(observers)) => {
-                observers.iter().map(describe_observer).collect::<Vec<_>>()
-            }
-            _ => Vec::new(),
+        let suspected_by = match fields.get("suspected-by") {
+            Some(Reply::Array(observers)) => observers.iter().map(describe_observer).join(", "),
+            _ => String::new(),
         };
         lines.push(vec![
             field("node"),
@@ -304,7 +291,7 @@ fn table(rows: &Reply) -> Result<Vec<Vec<String>>> {
             field("weight"),
             format!("{:.1} %", share * 100.0),
             field("health"),
-            missed.join(", "),
+            suspected_by,
         ]);
     }
     let site = names.iter().position(|name| *name == "site").expect("it is a column");
@@ -319,7 +306,7 @@ fn site(datacentre: &str, rack: &str) -> String {
     if rack.is_empty() { datacentre.to_owned() } else { format!("{datacentre}/{rack}") }
 }
 
-/// A member that misses another, and for how long.
+/// Describes a member that marks another down, and for how long it has.
 fn describe_observer(reply: &Reply) -> String {
     match reply {
         Reply::Array(pair) if pair.len() == 2 => {
@@ -336,9 +323,9 @@ mod tests {
     #[test]
     fn members_are_a_table_in_either_version_of_the_protocol() {
         let pairs = || {
-            let missed = Reply::Array(vec![Reply::bulk("n2"), Reply::bulk("3.1")]);
+            let suspected_by = Reply::Array(vec![Reply::bulk("n2"), Reply::bulk("3.1")]);
             let bulk = |name, value| (Reply::bulk(name), Reply::bulk(value));
-            let suspected = (Reply::bulk("suspected-by"), Reply::Array(vec![missed]));
+            let suspected = (Reply::bulk("suspected-by"), Reply::Array(vec![suspected_by]));
             vec![bulk("node", "n1"), bulk("share", "0.25"), bulk("health", "down"), suspected]
         };
         let flat = pairs().into_iter().flat_map(|(name, value)| [name, value]).collect();

@@ -12,14 +12,12 @@ use cluster::network_mode::NetworkMode;
 use itertools::chain;
 use results::batch::Run;
 use search::bisect::{BuildResult, first_bad};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::input::{load_suite, read_plan};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::default_runs;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::{ExecutorOptions, conclude, load_suite, read_plan};
+use crate::output::{
+    Reporter, ResultOptions, default_runs, exit_code, print_error, print_text, style,
+};
 
 const EXAMPLES: &str = "\
 A build is the `program` of the suite's target; for the bundled store it is a schism binary. It is
@@ -73,9 +71,7 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
 fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let document = match read_plan(arguments.what.as_ref()) {
         Ok(_) if arguments.execution.seeds.is_some() => {
-            return Err(Failure::usage(anyhow!(
-                "a plan has its own seed: use --times, not --seeds"
-            )));
+            bail_usage!("a plan has its own seed: use --times, not --seeds");
         }
         Ok(plan) => SubjectFile::Plan(plan),
         Err(_) => SubjectFile::Suite(load_suite(&arguments.what)?),
@@ -98,10 +94,12 @@ fn search(
     let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
     let home = reporter.home(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
-    let kept = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
-    let test = |index: usize| {
+    let kept_runs =
+        (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
+    let test_build = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
-        let home = kept.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
+        let home =
+            kept_runs.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
         let build =
             subject.with_build(builds[index], home.join("build.yaml")).map_err(Failure::usage)?;
         let result =
@@ -110,7 +108,7 @@ fn search(
         Ok(result)
     };
     for (index, expected) in [(0, Verdict::Valid), (last, Verdict::Invalid)] {
-        let (result, build) = (test(index)?, builds[index].display());
+        let (result, build) = (test_build(index)?, builds[index].display());
         return Err(match result.verdict() {
             verdict if verdict == expected => continue,
             Verdict::Invalid => {
@@ -128,7 +126,8 @@ fn search(
             }
         });
     }
-    let candidates = &builds[first_bad(last, |index| test(index).map(|result| result.verdict()))?];
+    let candidates =
+        &builds[first_bad(last, |index| test_build(index).map(|result| result.verdict()))?];
     let answer = if let [first] = candidates {
         format!("{} is the first bad build", first.display())
     } else {
@@ -141,12 +140,7 @@ fn search(
     let scope = executor.scope();
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);
-    reporter.add(Run {
-        message: answer.clone(),
-        details: answer.clone(),
-        directory: kept,
-        scope,
-        ..case
-    });
+    let (message, details) = (answer.clone(), answer.clone());
+    reporter.add(Run { message, details, directory: kept_runs, scope, ..case });
     print_text(&answer).map(|()| exit_code(verdict))
 }

@@ -13,8 +13,7 @@ use results::events::{Filter, OutputFormat, RunEvents};
 use run::judge::read_history;
 use store_cli::Failure;
 
-use crate::output::console::print_error;
-use crate::output::result::ResultFormat;
+use crate::output::{ResultFormat, print_error};
 
 const HELP: &str = "\
 Times are seconds since the history began, and negative while the cluster starts. Lines are marked:
@@ -45,10 +44,10 @@ pub(crate) struct LogsArguments {
     #[arg(long, value_delimiter = ',')]
     node: Vec<String>,
     /// Begin at this time, such as 12.5 or 12500ms
-    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     from: Option<i64>,
     /// End at this time
-    #[arg(long, value_name = "TIME", value_parser = time, allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
     to: Option<i64>,
     /// What to print; both forms of JSON have an object for each event, on a line of its own
     #[arg(long, value_enum, value_name = "FORMAT", default_value_t, conflicts_with_all = ["json", "trace"])]
@@ -62,7 +61,7 @@ pub(crate) struct LogsArguments {
 }
 
 /// Parses a time, and returns nanoseconds.
-fn time(text: &str) -> Result<i64, String> {
+fn parse_time(text: &str) -> Result<i64, String> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
     let time = seconds.map_or_else(|| plan::words::duration(text), Ok)?;
@@ -97,13 +96,10 @@ pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
             log.display()
         ));
     }
-    let format = match arguments {
-        LogsArguments { trace: true, .. } => OutputFormat::Trace,
-        LogsArguments { json: true, .. }
-        | LogsArguments { output: ResultFormat::Json | ResultFormat::Ndjson, .. } => {
-            OutputFormat::Json
-        }
-        _ => OutputFormat::Text,
+    let format = match arguments.output {
+        _ if arguments.trace => OutputFormat::Trace,
+        ResultFormat::Text if !arguments.json => OutputFormat::Text,
+        _ => OutputFormat::Json,
     };
     let mut out = BufWriter::new(io::stdout().lock());
     match events.write(&filter, format, &mut out).and_then(|()| out.flush()) {
@@ -124,19 +120,12 @@ impl LogsArguments {
     ) -> Result<Filter> {
         ensure!(self.to.is_none() || self.from <= self.to, "--from is after --to");
         let nodes = events.nodes();
-        for node in &self.node {
-            ensure!(
-                nodes.is_empty() || nodes.contains(&&**node),
-                "there is no node {node}; there are {}",
-                nodes.join(", ")
-            );
+        if let Some(node) = self.node.iter().find(|it| !nodes.contains(&it.as_str())) {
+            ensure!(nodes.is_empty(), "there is no node {node}; there are {}", nodes.join(", "));
         }
         if let Some(key) = &self.key {
-            let example = history
-                .operations()
-                .iter()
-                .find_map(|it| it.key.as_deref())
-                .unwrap_or("register:0");
+            let example = history.operations().iter().find_map(|it| it.key.as_deref());
+            let example = example.unwrap_or("register:0");
             ensure!(
                 events.has_key(key),
                 "no operation has the key {key}; keys look like {example}"
@@ -145,13 +134,15 @@ impl LogsArguments {
         let mut filter = Filter::default();
         if let Some(number) = self.counterexample {
             let findings: Vec<Finding> = batch::read(&run.findings())?;
-            let all = events.counterexamples(&findings);
-            ensure!(
-                number.get() <= all.len(),
-                "there is no counterexample {number}: the run has {}",
-                all.len()
-            );
-            filter.counterexample = Some(all[number.get() - 1].clone());
+            let counterexamples = events.counterexamples(&findings);
+            let missing = || {
+                format!(
+                    "there is no counterexample {number}: the run has {}",
+                    counterexamples.len()
+                )
+            };
+            let anomaly = *counterexamples.get(number.get() - 1).with_context(missing)?;
+            filter.counterexample = Some(anomaly.clone());
         }
         (filter.from, filter.to, filter.all_operations) =
             (self.from, self.to, self.operations || self.trace);

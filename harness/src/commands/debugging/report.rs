@@ -2,23 +2,20 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use checker::{Finding, Verdict};
 use clap::Args;
 use results::batch::Status;
 use results::printable::one_line;
 use run::judge;
 use run::pipeline::write_reports;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
-use crate::options::check::CheckerOptions;
-use crate::options::reproduction::{Reproduction, UnpackLocation};
-use crate::output::console::{hold_text, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::default_runs;
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
-use crate::output::terminal::print_verdict;
+use crate::options::{CheckerOptions, Reproduction, UnpackLocation};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, default_runs, exit_code, hold_text,
+    print_verdict, print_with_report, style,
+};
 
 /// Arguments of `schism report`
 #[derive(Debug, Args)]
@@ -38,23 +35,21 @@ pub(crate) struct ReportArguments {
 }
 
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
-    arguments.result.report(
-        "report",
-        arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
-            if arguments.snapshot.is_given() {
-                hold_text();
-            }
-            let reproduction =
-                Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
-            // The new reports must mask what the old ones did.
-            let screen = reproduction.screen()?;
-            let verdict = match reproduction.findings_without_history() {
-                Some(findings) => report_findings(&reproduction, &findings, reporter),
-                None => report_history(&reproduction, &screen, arguments, reporter),
-            };
-            verdict.map(exit_code)
-        }),
-    )
+    let work = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
+        if arguments.snapshot.is_given() {
+            hold_text();
+        }
+        let reproduction =
+            Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
+        // The new reports must mask what the old ones did.
+        let screen = reproduction.screen()?;
+        let verdict = match reproduction.findings_without_history() {
+            Some(findings) => report_findings(&reproduction, &findings, reporter),
+            None => report_history(&reproduction, &screen, arguments, reporter),
+        };
+        verdict.map(exit_code)
+    });
+    arguments.result.report("report", work)
 }
 
 fn report_history(
@@ -65,18 +60,18 @@ fn report_history(
 ) -> Result<Verdict, Failure> {
     let directory = reproduction.directory()?;
     if let Some(name) = screen.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
              which leaves the reports as they are"
-        )));
+        );
     }
     let plan = reproduction.recorded_plan()?;
     if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
     {
         let command = one_line(&command.to_string(), 2_000);
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "this run is checked by the command {command}; add --run-checkers if you trust it"
-        )));
+        );
     }
     let source = arguments.directory.to_string_lossy();
     let mut info = results::load_info(&directory)
@@ -113,10 +108,6 @@ fn report_findings(
     let path = reproduction.directory()?.junit();
     let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
     results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
-    print_text(&format!(
-        "{}\nReport  {}",
-        results::findings_text(findings, &[], style()),
-        path.display()
-    ))?;
+    print_with_report(&(results::findings_text(findings, &[], style()) + "\n"), &path)?;
     reproduction.add_case(findings, reporter)
 }

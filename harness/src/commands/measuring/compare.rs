@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use batch::executor::Cancelled;
 use batch::subject::{RunSubject, SubjectFile};
 use bench::compare::text::{comparison_text, headline};
@@ -13,15 +12,13 @@ use clap::Args;
 use cluster::network_mode::NetworkMode;
 use results::Style;
 use results::batch::{Run, Scope};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::input::{load_suite, suite_text};
-use crate::options::waive::{WaiveOption, refuse_known_gaps};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
+use crate::options::{
+    ExecutorOptions, WaiveOption, conclude, load_suite, refuse_known_gaps, suite_text,
+};
 use crate::output::profile::warn_about_measurements;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
 
 const EXAMPLES: &str = "\
 Two suites are run alternately, so that both see the machine in the same state. A difference is
@@ -77,33 +74,25 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
         let (subject, _) = load(suite)?;
         let runs = reporter.home(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
-        return run_both(
-            [with(before, "before.yaml")?, with(after, "after.yaml")?],
-            runs,
-            arguments,
-            reporter,
-        );
+        let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
+        return run_alternately(subjects, runs, arguments, reporter);
     }
     let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
     match [side(&arguments.before)?, side(&arguments.after)?] {
-        [None, None] => report(
-            [before, after],
-            (Scope::default(), None),
-            &arguments.waive.waivers,
-            arguments,
-            reporter,
-        )
-        .map(exit_code),
+        [None, None] => {
+            let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
+            report([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
+        }
         [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
             refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
-            run_both([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
+            run_alternately([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
         }
         [Some(_), Some(_)] => {
-            Err(Failure::usage(anyhow!("only one side is a benchmark, with the key `bench`")))
+            bail_usage!("only one side is a benchmark, with the key `bench`")
         }
-        _ => Err(Failure::usage(anyhow!(
+        _ => bail_usage!(
             "one side has runs already, and the other is a suite: run the suite first, or name two suites"
-        ))),
+        ),
     }
 }
 
@@ -112,22 +101,22 @@ fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
     [&after.suite().waive[..], &arguments.waive.waivers].concat()
 }
 
-/// Prints what differs between two directories. Runs that were made now have a `scope`, and `stop` says why some
-/// are missing.
+/// Prints what differs between two directories. Runs that were made now have a `scope`, and `interruption` says
+/// why some are missing.
 fn report(
     [before, after]: [&Path; 2],
-    (mut scope, stop): (Scope, Option<Undecided>),
+    (mut scope, interruption): (Scope, Option<Undecided>),
     waivers: &[Waiver],
     arguments: &CompareArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let mut comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
-    comparison.gaps.extend(stop);
+    comparison.gaps.extend(interruption);
     let mut ruling = comparison.ruling(waivers);
     ruling.not_checked.append(&mut scope.not_checked);
     // The ruling has them.
     scope.waived.clear();
-    let covered = scope.text(style());
+    let scope_text = scope.text(style());
     let case =
         reporter.case(&arguments.after, &format!("against {}", arguments.before), ruling.verdict());
     let mut case = Run { message: headline(&comparison, &ruling), ..case };
@@ -140,7 +129,7 @@ fn report(
         .checked
         .extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
     reporter.add(Run { details: comparison_text(&comparison, &ruling, Style::PLAIN), ..case });
-    print_text((comparison_text(&comparison, &ruling, style()) + &covered).trim_end())
+    print_text((comparison_text(&comparison, &ruling, style()) + &scope_text).trim_end())
         .map(|()| ruling.verdict())
 }
 
@@ -158,7 +147,7 @@ fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
 }
 
 /// Runs both sides alternately below `runs`, and compares them.
-fn run_both(
+fn run_alternately(
     [before, after]: [RunSubject; 2],
     runs: PathBuf,
     arguments: &CompareArguments,
@@ -167,44 +156,31 @@ fn run_both(
     let seeds = arguments.execution.seeds();
     let (mut completed, rounds) = (0, seeds.count());
     if !(3..=1000).contains(&rounds) {
-        return Err(Failure::usage(anyhow!("a comparison needs 3 to 1000 seeds, not {rounds}")));
+        bail_usage!("a comparison needs 3 to 1000 seeds, not {rounds}");
     }
     print_error(&format!("the runs are in {}", runs.display()));
-    let turns = AlternatingRuns {
-        before: Some(before),
-        after,
-        seeds,
-        executor: arguments.execution.executor(arguments.network_mode)?,
-        runs,
-    };
-    let result = turns.execute(|| {
+    let executor = arguments.execution.executor(arguments.network_mode)?;
+    let schedule = AlternatingRuns { before: Some(before), after, seeds, executor, runs };
+    let result = schedule.execute(|| {
         completed += 1;
         print_error(&format!("round {completed} of {rounds} done"));
     });
-    let [before, after] = turns.sides();
+    let [before, after] = schedule.sides();
     let has_failed =
         result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Cancelled::TimeLimit));
     if has_failed && completed > 0 {
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));
     }
-    let stop = result.is_err().then(|| {
+    let interruption = result.is_err().then(|| {
         Reason::Interrupted.because(format!(
             "the time limit ended the comparison after {completed} of {rounds} rounds"
         ))
     });
-    conclude(
-        if has_failed || completed == 0 {
-            Verdict::Unknown
-        } else {
-            report(
-                [&before, &after],
-                (turns.executor.scope(), stop),
-                &waivers(&turns.after, arguments),
-                arguments,
-                reporter,
-            )?
-        },
-        result,
-    )
+    if has_failed || completed == 0 {
+        return conclude(Verdict::Unknown, result);
+    }
+    let (runs, waivers) =
+        ((schedule.executor.scope(), interruption), waivers(&schedule.after, arguments));
+    conclude(report([&before, &after], runs, &waivers, arguments, reporter)?, result)
 }

@@ -5,15 +5,15 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use ::compose::survey::{Subject, neighbouring_override};
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
 use plan::registry::built_in;
 use results::shell_word;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use crate::options::compose;
-use crate::output::console::{print_error, print_text};
 use crate::output::help::manual_location;
+use crate::output::{print_error, print_text};
 
 macro_rules! template {
     ($name:literal) => {
@@ -126,7 +126,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         (&arguments.directory, arguments.client.unwrap_or_default().template());
     let is_eventual = arguments.guarantee == Some(Guarantee::Eventual);
     if arguments.conflicts.is_some() && !is_eventual {
-        return Err(Failure::usage(anyhow!("--conflicts needs --guarantee eventual")));
+        bail_usage!("--conflicts needs --guarantee eventual");
     }
     if arguments.pytest {
         write_files(directory, &[("conftest.py", template!("conftest.py"))])
@@ -134,15 +134,13 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         print_text(&format!(
             "Created {} with the fixture `cluster`.\nRun your tests: {}schism up TARGET -- pytest",
             directory.join("conftest.py").display(),
-            enter(directory)
+            cd_prefix(directory)
         ))?;
         return Ok(0);
     }
     if let Some(file) = &arguments.compose {
-        return print_text(
-            &write_compose_suite(file, directory, arguments.client).map_err(Failure::usage)?,
-        )
-        .map(|()| 0);
+        let next_steps = write_compose_suite(file, directory, arguments.client);
+        return print_text(&next_steps.map_err(Failure::usage)?).map(|()| 0);
     }
     let conflicts = arguments.conflicts.as_deref().unwrap_or("wall-clock");
     let (suite, server, advice) = if is_eventual {
@@ -169,8 +167,8 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
         files.push((".gitignore", "/results\n/runs\n__pycache__\n"));
     }
     write_files(directory, &files).map_err(Failure::usage)?;
-    let enter = enter(directory);
-    let hosting = if WORKFLOW.contains("OWNER") {
+    let cd_prefix = cd_prefix(directory);
+    let workflow_note = if WORKFLOW.contains("OWNER") {
         "The workflow cannot run yet, because schism has no public repository: push a copy of\n\
          schism to GitHub, and replace OWNER in the workflow with your account.\n\n"
     } else {
@@ -183,7 +181,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
          {:30}the protocol loop, which needs no changes\n  \
          server.py                     an example server, until you use yours\n  \
          {WORKFLOW_PATH:30}runs the suite on GitHub\n\n\
-         {hosting}{advice}Manual: {}\nRun it: {enter}schism run suite.yaml",
+         {workflow_note}{advice}Manual: {}\nRun it: {cd_prefix}schism run suite.yaml",
         directory.display(),
         client.files[0].0,
         client.files[1].0,
@@ -270,7 +268,7 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
     Ok(format!(
         "Created {}:\n\n{suite}\n{next}\nRun it: {}schism run suite.yaml",
         directory.join("suite.yaml").display(),
-        enter(directory)
+        cd_prefix(directory)
     ))
 }
 
@@ -286,7 +284,7 @@ fn relative_to(directory: &Path, file: &str) -> Result<String> {
 }
 
 /// Returns the start of a command that runs in `directory`.
-fn enter(directory: &Path) -> String {
+fn cd_prefix(directory: &Path) -> String {
     if directory == Path::new(".") {
         String::new()
     } else {

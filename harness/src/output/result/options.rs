@@ -4,12 +4,11 @@ use std::path::{Path, PathBuf};
 
 use batch::executor::is_child;
 use clap::Args;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::{Reporter, ResultFormat};
-use crate::output::github;
-use crate::output::invocation::{default_runs, register_secrets};
-use crate::output::withhold::protect_results;
+use crate::output::invocation::register_secrets;
+use crate::output::{default_runs, github, protect_results};
 
 const HEADING: &str = "Result";
 
@@ -61,14 +60,14 @@ impl ResultOptions {
             let mut reporter = Reporter::start(command, self, is_silent)?;
             // The work may change the working directory.
             let runs = std::path::absolute(runs).unwrap_or_else(|_| runs.to_owned());
-            let ended = work(&mut reporter);
+            let result = work(&mut reporter);
             if is_silent {
-                return ended;
+                return result;
             }
             let results = reporter.recorder.claimed();
             let protected =
                 results.map_or(Ok(()), |it| protect_results(it, &runs, self.include_secrets));
-            reporter.finish(ended.and_then(|code| protected.map(|()| code)))
+            reporter.finish(result.and_then(|code| protected.map(|()| code)))
         };
         report().inspect_err(github::publish_failure)
     }
@@ -86,6 +85,6 @@ pub(crate) fn record_wrong_usage(message: &str) {
         register_secrets();
         let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
         let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-        let _ = options.report("schism", |_| Err(Failure::usage(anyhow::anyhow!("{reason}"))));
+        let _ = options.report("schism", |_| bail_usage!("{reason}"));
     }
 }

@@ -32,12 +32,8 @@ impl NodeFile {
     fn new(path: PathBuf, config: Config) -> Result<NodeFile> {
         store::node::check(&config)?;
         let member = config.members.iter().find(|it| it.node == config.node);
-        Ok(NodeFile {
-            member: member.expect("the file was validated").clone(),
-            path,
-            config,
-            is_new: false,
-        })
+        let member = member.expect("the file was validated").clone();
+        Ok(NodeFile { path, config, member, is_new: false })
     }
 
     pub(super) fn log(&self) -> PathBuf {
@@ -56,13 +52,13 @@ impl NodeFile {
 
     /// Refuses a directory that was moved or copied, whose nodes would use the old place.
     fn check_data(&self) -> Result<()> {
-        let (beside, data) = (self.path.with_extension(""), &self.config.data);
+        let (default_data, data) = (self.path.with_extension(""), &self.config.data);
         ensure!(
-            !beside.is_dir() || beside.canonicalize().ok() == data.canonicalize().ok(),
+            !default_data.is_dir() || default_data.canonicalize().ok() == data.canonicalize().ok(),
             "{} has `data: {}`, but there is data in {}. If the cluster was moved, correct its files",
             self.path.display(),
             data.display(),
-            beside.display()
+            default_data.display()
         );
         Ok(())
     }
@@ -138,10 +134,8 @@ fn render(arguments: &UpArguments, number: u16) -> Result<String> {
 fn default_keyspace(files: &[NodeFile]) -> Keyspace {
     let chosen = files.iter().rev().map(|NodeFile { config, .. }| {
         // The node reports an unreadable identity itself.
-        let identity =
-            store::migration::read_identity(store::Machine::default().disk, &config.data)
-                .ok()
-                .flatten();
+        let disk = store::Machine::default().disk;
+        let identity = store::migration::read_identity(disk, &config.data).ok().flatten();
         let epoch = identity.as_ref().map(|it| it.map.as_ref().map_or(0, |map| map.epoch));
         let stored = identity.and_then(|it| it.keyspaces);
         let keyspaces = keyspaces::choose(&Keyspaces::of(config), stored.as_ref(), &[]).current;
@@ -153,14 +147,14 @@ fn default_keyspace(files: &[NodeFile]) -> Keyspace {
 fn check_existing(files: &[NodeFile], arguments: &UpArguments) -> Result<()> {
     let port = files[0].member.client.port();
     let Keyspace { policy, n, r, w, .. } = default_keyspace(files);
-    let fits = arguments.nodes.is_none_or(|it| usize::from(it) == files.len())
+    let matches_options = arguments.nodes.is_none_or(|it| usize::from(it) == files.len())
         && arguments.port.is_none_or(|it| it == port)
         && arguments.policy.as_ref().is_none_or(|it| *it == policy.to_string())
         && arguments.n.is_none_or(|it| it == n)
         && arguments.r.is_none_or(|it| it.of(n) == r.of(n))
         && arguments.w.is_none_or(|it| it.of(n) == w.of(n));
     ensure!(
-        fits,
+        matches_options,
         "{} has a cluster with other settings: --nodes {} --port {port} --policy {policy} -n {n} -r {r} -w {w}. \
          Leave the options out to start it, or choose another --dir for a new one",
         arguments.dir.display(),

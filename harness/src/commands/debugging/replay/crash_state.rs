@@ -5,9 +5,10 @@ use checker::{Finding, Reason};
 use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
 use store_cli::Failure;
 
+use crate::options::Reproduction;
 use crate::options::crash_sandbox::{enter_sandbox, failure};
-use crate::options::reproduction::{Reproduction, parse_saved};
-use crate::output::console::{print_error, print_text, style};
+use crate::options::reproduction::parse_saved;
+use crate::output::{print_error, print_text, style};
 
 /// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
 const NOT_STARTED: [&str; 6] = [
@@ -19,7 +20,7 @@ const NOT_STARTED: [&str; 6] = [
     "python3: can't open file",
 ];
 
-/// Starts the program on copies of the state, until it fails or has passed so many `times`.
+/// Starts the program on copies of the state, until it fails or has passed `times` times.
 pub(crate) fn check_state(
     reproduction: &Reproduction,
     state: &SavedState,
@@ -44,7 +45,7 @@ pub(crate) fn check_state(
             format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim(),
         )?;
         if symptom.kind != SymptomKind::Detected {
-            compare(&mut symptom, &cause)?;
+            compare_with_saved(&mut symptom, &cause)?;
             return Ok(cause.finding(&Some(symptom)));
         }
     }
@@ -52,13 +53,13 @@ pub(crate) fn check_state(
 }
 
 /// Points out a failure other than the saved one. A program that this machine lacks is no violation.
-fn compare(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
+fn compare_with_saved(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
     if cause.has_symptom(symptom) {
         return Ok(());
     }
     let saved = cause.symptom().summary;
     if NOT_STARTED.iter().any(|it| symptom.summary.contains(it) && !saved.contains(it)) {
-        symptom.kind = crash::SymptomKind::Undecided(Reason::UnreliableCheck);
+        symptom.kind = SymptomKind::Undecided(Reason::UnreliableCheck);
     }
     print_text(style().wrap("Before  ", &saved).trim_end())
 }

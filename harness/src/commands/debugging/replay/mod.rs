@@ -6,7 +6,6 @@ mod exact;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::anyhow;
 use batch::luck::{BugRate, ConsecutivePasses};
 use batch::{RunOutcome, Seeds};
 use checker::{Signature, Verdict};
@@ -14,20 +13,19 @@ use clap::Args;
 use cluster::network_mode::NetworkMode;
 use plan::Plan;
 use results::{RunDirectory, shell_word};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use self::crash_state::check_state;
 use self::exact::{ExactArguments, replay_exactly};
-use crate::options::check::CheckerOptions;
-use crate::options::execution::{ExecutorOptions, conclude};
-use crate::options::preflight;
-use crate::options::reproduction::{Reproduction, ReproductionKind, UnpackLocation, missing_state};
+use crate::options::reproduction::{ReproductionKind, missing_state};
 use crate::options::single_run::{create_directory, execute};
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::{command_name, runs_option};
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::options::{
+    CheckerOptions, ExecutorOptions, Reproduction, UnpackLocation, conclude, preflight,
+};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, command_name, exit_code, print_error,
+    print_text, runs_option, style,
+};
 
 /// Arguments of `schism replay`
 #[derive(Debug, Args)]
@@ -75,15 +73,12 @@ pub(crate) struct ReplayArguments {
 pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     let origin =
         if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
-    arguments.result.report_with_runs(
-        "replay",
-        &arguments.runs,
-        arguments.snapshot.with_comparison(origin, |reporter| {
-            let reproduction =
-                Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
-            replay_reproduction(&reproduction, arguments, reporter)
-        }),
-    )
+    let work = arguments.snapshot.with_comparison(origin, |reporter| {
+        let reproduction =
+            Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
+        replay_reproduction(&reproduction, arguments, reporter)
+    });
+    arguments.result.report_with_runs("replay", &arguments.runs, work)
 }
 
 /// Replays `reproduction` in the way that its kind and the options ask for.
@@ -95,7 +90,7 @@ fn replay_reproduction(
     match &reproduction.kind {
         ReproductionKind::CrashState(None) => Err(missing_state()),
         ReproductionKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
-            Err(Failure::usage(anyhow!("--record and --exact need a run, not a crash state")))
+            bail_usage!("--record and --exact need a run, not a crash state")
         }
         ReproductionKind::CrashState(Some(state)) => {
             let finding = check_state(reproduction, state, arguments.times)?;
@@ -105,13 +100,8 @@ fn replay_reproduction(
         ReproductionKind::Plan | ReproductionKind::Recording if arguments.exact.exact => {
             let runs = reproduction.resolve(&arguments.runs)?;
             let _entered = reproduction.enter()?;
-            replay_exactly(
-                &reproduction.path,
-                &runs,
-                &arguments.exact,
-                arguments.checkers,
-                reporter,
-            )
+            let ReplayArguments { exact, checkers, .. } = arguments;
+            replay_exactly(&reproduction.path, &runs, exact, *checkers, reporter)
         }
         ReproductionKind::Recording => {
             print_error("note: this runs the plan again; --exact replays the recording");
@@ -127,35 +117,25 @@ fn replay_plan(
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let ReplayArguments {
-        plan: source,
-        network_mode,
-        times,
-        execution,
-        checkers,
-        repeat,
-        pcap,
-        record,
-        ..
-    } = arguments;
+    let ReplayArguments { network_mode, execution, checkers, repeat, record, .. } = arguments;
     let runs = &reproduction.resolve(&arguments.runs)?;
     let _entered = reproduction.enter()?;
     let mut plan = reproduction.plan()?;
     if let Some(note) = plan.replay_note.take() {
         print_error(&format!("note: {note}"));
     }
-    plan.suite.pcap |= pcap;
+    plan.suite.pcap |= arguments.pcap;
     preflight::check(&plan.suite, *network_mode)?;
     if *record {
         preflight::check_recordable(&plan.suite)?;
     }
-    if *times > 1
+    if arguments.times > 1
         || arguments.rate.is_some()
         || execution.seeds.is_some()
         || execution.time_limit.is_some()
     {
-        let before = batch::kinds(&reproduction.saved_findings());
-        return replay_many(&plan, &before, runs, arguments, reporter);
+        let original_anomalies = batch::kinds(&reproduction.saved_findings());
+        return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
         Some(_) => (unused_directory(&reproduction.plan_file())?, String::new()),
@@ -167,7 +147,7 @@ fn replay_plan(
         format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.words())
     });
     let result = execute(&plan, &directory, *network_mode, *record, &repeat, *checkers);
-    reporter.add_run(directory.path(), &source.to_string_lossy());
+    reporter.add_run(directory.path(), &arguments.plan.to_string_lossy());
     result
 }
 
@@ -175,7 +155,7 @@ fn replay_plan(
 fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
     let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
     if !batch::executor::is_child() || directory.history().exists() {
-        return Err(Failure::usage(anyhow!("--repeat is internal; use --times to repeat a plan")));
+        bail_usage!("--repeat is internal; use --times to repeat a plan");
     }
     Ok(directory)
 }
@@ -183,7 +163,7 @@ fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
 /// Runs `plan` repeatedly, and prints how often each anomaly appeared, also if the runs stop early.
 fn replay_many(
     plan: &Plan,
-    before: &[Signature],
+    original_anomalies: &[Signature],
     runs: &Path,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
@@ -194,40 +174,34 @@ fn replay_many(
     let runs = reporter.home(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
-    let (mut outcomes, all) = (Vec::new(), tasks.size_hint().0);
+    let (mut outcomes, total) = (Vec::new(), tasks.size_hint().0);
     let work = |&(index, (_, seed)): &(usize, (u16, u64))| {
         executor.run_plan(&Plan { seed, ..plan.clone() }, &runs.join((index + 1).to_string()))
     };
     let result = executor.for_each(tasks, work, |_, outcome| {
         if arguments.record && outcome.verdict == Verdict::Invalid {
-            print_text(&format!(
-                "Recorded a failure: {} replay --exact {}",
-                command_name(),
-                shell_word(&outcome.directory)
-            ))
-            .map_err(|it| it.error)?;
+            let command =
+                format!("{} replay --exact {}", command_name(), shell_word(&outcome.directory));
+            print_text(&format!("Recorded a failure: {command}")).map_err(|it| it.error)?;
         }
         reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());
         outcomes.push(outcome);
-        if outcomes.len() < all {
-            print_error(&format!("{} of {all} runs done", outcomes.len()));
+        if outcomes.len() < total {
+            print_error(&format!("{} of {total} runs done", outcomes.len()));
         }
         Ok(())
     });
     reporter.collect(&[], None, result.is_err());
     if !outcomes.is_empty() {
         if result.is_err() {
-            print_text(&format!("Interrupted after {} of {all} runs.", outcomes.len()))?;
+            print_text(&format!("Interrupted after {} of {total} runs.", outcomes.len()))?;
         }
-        print_text(&format_counts(&outcomes, before))?;
+        print_text(&format_counts(&outcomes, original_anomalies))?;
         reporter.waivers_used().iter().try_for_each(|it| print_text(it))?;
         let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
         if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
-            print_text(
-                style()
-                    .wrap("", &ConsecutivePasses { count, rate: arguments.rate }.to_string())
-                    .trim_end(),
-            )?;
+            let passes = ConsecutivePasses { count, rate: arguments.rate };
+            print_text(style().wrap("", &passes.to_string()).trim_end())?;
         }
         print_text(&format!("\nThe runs are in {}", runs.display()))?;
     }
@@ -238,9 +212,9 @@ fn replay_many(
     }
 }
 
-/// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. Anomalies in `before`,
-/// which the original run found, are listed even if none of these runs shows them.
-fn format_counts(outcomes: &[RunOutcome], before: &[Signature]) -> String {
+/// Formats the number of runs by verdict, and a line for each anomaly with its number of runs. The
+/// `original_anomalies` are listed even if none of these runs shows them.
+fn format_counts(outcomes: &[RunOutcome], original_anomalies: &[Signature]) -> String {
     let times = outcomes.len();
     let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
         (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
@@ -249,18 +223,18 @@ fn format_counts(outcomes: &[RunOutcome], before: &[Signature]) -> String {
     let verdicts: Vec<String> =
         verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
     let mut counts: BTreeMap<Signature, usize> =
-        before.iter().map(|kind| (kind.clone(), 0)).collect();
+        original_anomalies.iter().map(|kind| (kind.clone(), 0)).collect();
     for kind in outcomes.iter().flat_map(|outcome| batch::kinds(&outcome.findings)) {
         *counts.entry(kind).or_default() += 1;
     }
     let mut lines = vec![format!("{times} runs: {}", verdicts.join(", "))];
     lines.extend(counts.iter().map(|(kind, count)| {
-        let known = match (before.contains(kind), count) {
+        let comparison = match (original_anomalies.contains(kind), count) {
             (false, _) => "",
             (true, 0) => ", unlike the original run",
             (true, _) => ", as in the original run",
         };
-        format!("  {count} of {times}  {kind}{known}")
+        format!("  {count} of {times}  {kind}{comparison}")
     }));
     lines.join("\n")
 }

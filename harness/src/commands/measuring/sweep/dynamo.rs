@@ -16,9 +16,8 @@ use store_cli::Failure;
 use sweep::{DynamoTable, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
-use crate::options::execution::conclude;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::conclude;
+use crate::output::{Reporter, ResultOptions, print_error, print_with_report, style};
 
 /// The name under which the cases are reported.
 const SUITE: &str = "dynamo";
@@ -70,9 +69,9 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let (setup, grid) = arguments.table.compose(&subject).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let home = &runner.home;
-    let (Measurements { sweep, samples }, ended) = runner.execute(&grid, print_error);
+    let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
     if sweep.runs == 0 {
-        return conclude(Verdict::Unknown, ended);
+        return conclude(Verdict::Unknown, result);
     }
     let verdict = add_cases(reporter, SUITE, &sweep, home);
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, home).map_err(Failure::harness)?;
@@ -86,14 +85,9 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     });
     let scope = condense(runner.executor.scope());
     reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
-    let page = home.join("report.html");
-    print_text(&format!(
-        "\n{}\n{}Report  {}",
-        tradeoffs.text(style()),
-        scope.text(style()),
-        page.display()
-    ))?;
-    conclude(verdict.max(completeness), ended)
+    let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
+    print_with_report(&text, &home.join("report.html"))?;
+    conclude(verdict.max(completeness), result)
 }
 
 fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {

@@ -4,12 +4,11 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::anyhow;
 use checker::{Finding, Format, Function, History, Property, Reason, Ruling, Terms, Undecided};
 use itertools::Itertools as _;
 use results::known::KnownOutcome;
 use results::printable::one_line;
-use store_cli::{Failure, OutputGuard};
+use store_cli::{Failure, OutputGuard, bail_usage};
 
 use super::arguments::CheckArguments;
 use super::history_result::HistoryResult;
@@ -17,8 +16,8 @@ use super::reading::{self, TimedHistory};
 use super::selection::{self, SelectedFindings};
 use super::source::HistorySource;
 use super::{MESSAGE_CHARS, certificate, exporting, pictures};
-use crate::options::reproduction::Reproduction;
-use crate::output::console::print_error;
+use crate::options::Reproduction;
+use crate::output::print_error;
 
 /// The name of the finding with the gaps of a history's files.
 const INPUT_FINDING: &str = "input";
@@ -46,25 +45,23 @@ pub(super) fn check_history<'a>(
     arguments: &CheckArguments,
 ) -> Result<HistoryResult<'a>, Failure> {
     let source = HistorySource::at(path).map_err(Failure::usage)?;
-    let run = source
-        .run
-        .as_ref()
-        .filter(|it| arguments.named_properties.is_empty() || it.plan_file().exists());
+    let names_no_property = arguments.named_properties.is_empty();
+    let run = source.run.as_ref().filter(|it| names_no_property || it.plan_file().exists());
     if let Some(option) = run.and(arguments.interpreting_option()) {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
              that without the plan",
             path.display()
-        )));
+        );
     }
     let waivers = &arguments.waive.waivers;
     if !arguments.needs_history()
         && let Some(findings) = run.and_then(Reproduction::findings_without_history)
     {
-        let selected = selection::among_plan(findings, &arguments.properties());
+        let selected = selection::select_properties(findings, &arguments.properties());
         return Ok(HistoryResult::of(path, selected.map_err(Failure::usage)?, waivers));
     }
-    let mut examination = HistoryCheck {
+    let mut check = HistoryCheck {
         path,
         source: &source,
         run,
@@ -74,7 +71,7 @@ pub(super) fn check_history<'a>(
         gaps: Vec::new(),
         not_checked: Vec::new(),
     };
-    let (history, selected) = examination.read_and_check()?;
+    let (history, selected) = check.read_and_check()?;
     let plan = run.and_then(|run| run.recorded_plan().ok());
     let planned = plan.iter().flat_map(|it| &it.suite.waive);
     let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
@@ -83,7 +80,7 @@ pub(super) fn check_history<'a>(
         faults: history.faults(),
         known: plan
             .and_then(|it| KnownOutcome::of_run(&it.suite.known_failures, &result.findings, false)),
-        warnings: examination.warnings,
+        warnings: check.warnings,
         ..result
     })
 }
@@ -113,17 +110,13 @@ impl HistoryCheck<'_> {
     fn read(&self, read: reading::Reader) -> anyhow::Result<TimedHistory> {
         let CheckArguments { format, tuples, .. } = *self.arguments;
         let reading = read(&self.source.files, format.map(Format::from), tuples.into())?;
-        Ok(TimedHistory {
-            history: self.arguments.prepare(reading.history, self.run.is_some()),
-            ..reading
-        })
+        let history = self.arguments.prepare(reading.history, self.run.is_some());
+        Ok(TimedHistory { history, ..reading })
     }
 
     fn warn(&mut self, warning: String) {
-        print_error(&one_line(
-            &format!("warning: {}: {warning}", self.path.display()),
-            MESSAGE_CHARS,
-        ));
+        let line = format!("warning: {}: {warning}", self.path.display());
+        print_error(&one_line(&line, MESSAGE_CHARS));
         self.warnings.push(warning);
     }
 
@@ -151,7 +144,7 @@ impl HistoryCheck<'_> {
         if reading.history.times_go_back() {
             self.check_in_time_order(reading, &mut selected, &terms)?;
         }
-        let took = start.elapsed();
+        let duration = start.elapsed();
         if self.run.is_none() && is_violated(&selected) {
             self.refuse_ambiguous_fields(&reading.history)?;
         }
@@ -163,7 +156,7 @@ impl HistoryCheck<'_> {
         self.not_checked.extend(self.unchecked_mismatches(&reading.history, &selected));
         self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;
         if self.arguments.stats {
-            print_error(&reading.stats(took));
+            print_error(&reading.stats(duration));
         }
         Ok(selected)
     }
@@ -188,7 +181,7 @@ impl HistoryCheck<'_> {
                      the logs of several clients are concatenated",
                 )));
             }
-            Err(_) if reading::can_repeat(&self.source.files) => {
+            Err(_) if reading::can_reread(&self.source.files) => {
                 self.not_checked.push(not_checked.to_owned());
                 return Ok(());
             }
@@ -198,11 +191,11 @@ impl HistoryCheck<'_> {
                 return Ok(());
             }
         };
-        let by_times = selection::check(self.run, &sorted.history, self.arguments, terms)?;
-        let anomaly = by_times.findings.iter().flat_map(|it| &it.anomalies).next();
+        let in_time_order = selection::check(self.run, &sorted.history, self.arguments, terms)?;
+        let anomaly = in_time_order.findings.iter().flat_map(|it| &it.anomalies).next();
         match (is_violated(selected), anomaly) {
             (true, None) => {
-                (*reading, *selected) = (sorted, by_times);
+                (*reading, *selected) = (sorted, in_time_order);
                 self.warn(TIMESTAMP_ORDER_WARNING.to_owned());
             }
             (false, Some(anomaly)) => self.gaps.push(Reason::AmbiguousOrder.because(format!(
@@ -217,7 +210,7 @@ impl HistoryCheck<'_> {
     /// Fails if an ignored field may explain the violation in `history`, and otherwise names the ignored ones.
     fn refuse_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
         let (input, files) = (history.input(), &self.source.files);
-        let fields = if input.has_unexamined_fields && reading::can_repeat(files) {
+        let fields = if input.has_unexamined_fields && reading::can_reread(files) {
             let reader = reading::open(files).map_err(Failure::usage)?;
             checker::format::ignored_fields(reader).map_err(Failure::usage)?
         } else {
@@ -225,13 +218,13 @@ impl HistoryCheck<'_> {
         };
         let quote = |name: &str| format!("`{}`", one_line(name, 100));
         if let Some(field) = fields.iter().filter(|it| it.is_ambiguous).min_by_key(|it| it.line) {
-            return Err(Failure::usage(anyhow!(
+            bail_usage!(
                 "{} would be invalid, but its field {} (first on line {}) is ignored, and may hold the outcome, result \
                  or key of an operation. Record that as docs/reference/histories.md says, or remove the field",
                 self.path.display(),
                 quote(&field.name),
                 field.line
-            )));
+            );
         }
         let names =
             fields.iter().filter(|it| it.name != "index").map(|it| quote(&it.name)).join(", ");
@@ -277,14 +270,9 @@ impl HistoryCheck<'_> {
             // An export may have created the file meanwhile.
             certificate::guard_output(&self.guard, path)?;
             let property =
-                arguments.certified()?.unwrap_or_else(|| checker::usual_property(history));
-            let gap = certificate::issue(
-                history,
-                property.applied_to(history),
-                terms,
-                &selected.findings,
-                path,
-            )?;
+                arguments.certified_property()?.unwrap_or_else(|| checker::usual_property(history));
+            let property = property.applied_to(history);
+            let gap = certificate::issue(history, property, terms, &selected.findings, path)?;
             selected.findings.extend(gap);
         }
         if let Some(directory) = &arguments.pictures {
@@ -303,9 +291,9 @@ fn is_violated(selected: &SelectedFindings) -> bool {
 fn may_join_logs(history: &History) -> bool {
     let entries = history.ledger().entries();
     let last: HashMap<_, _> = entries.iter().map(|it| (it.process, it.invoked)).collect();
-    let mut reach = 0;
+    let mut latest_invocation = 0;
     entries.iter().tuple_windows().any(|(entry, next)| {
-        reach = last[&entry.process].max(reach);
-        reach < next.invoked
+        latest_invocation = last[&entry.process].max(latest_invocation);
+        latest_invocation < next.invoked
     })
 }

@@ -4,14 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use checker::{Finding, History, Level, Property, Terms, Verdict};
 use itertools::Itertools as _;
 use results::printable::one_line;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
-use crate::options::reproduction::Reproduction;
+use crate::options::Reproduction;
 
 /// The checks of a keyspace on which the verdicts of all its properties depend.
 const EVIDENCE_CHECKERS: [&str; 2] = ["activity", "evidence"];
@@ -33,9 +33,9 @@ pub(super) fn check(
     if arguments.named_properties.iter().any(|it| it.is_item_only)
         && checker::Transactions::has_predicate_reads(history)
     {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "repeatable-read is not checked for predicate reads; use read-committed, snapshot-isolation or serializable"
-        )));
+        );
     }
     let mut properties = arguments.properties();
     let Some(run) = run else {
@@ -55,7 +55,7 @@ pub(super) fn check(
             findings.push(measurement.checker(terms).check(history));
         }
     }
-    among_plan(findings, &properties).map_err(Failure::usage)
+    select_properties(findings, &properties).map_err(Failure::usage)
 }
 
 fn infer(history: &History, terms: &Terms) -> Result<Vec<Finding>> {
@@ -81,7 +81,7 @@ fn check_named(history: &History, mut properties: Vec<Property>, terms: &Terms) 
 }
 
 /// Removes from the `findings` of a run those about other `properties`, if any are named. Evidence and crashes stay.
-pub(super) fn among_plan(
+pub(super) fn select_properties(
     findings: Vec<Finding>,
     properties: &[Property],
 ) -> Result<SelectedFindings> {

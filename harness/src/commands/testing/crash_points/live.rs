@@ -3,20 +3,18 @@
 use std::time::Instant;
 
 use batch::{RunOutcome, kinds};
-use checker::Verdict;
+use checker::{Verdict, WaiverSyntax};
 use faults::crash_point::{CrashKind, CrashPoint};
 use plan::Plan;
 use plan::suite::Suite;
 use results::batch::{Run, Scope};
+use results::gaps::remedies_text;
 use search::crash_points::live::{CrashTrial, Enumeration, EnumerationTally, NoOperations};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::options::execution::conclude;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::command_name;
-use crate::output::result::Reporter;
+use crate::options::conclude;
+use crate::output::{Reporter, command_name, exit_code, print_error, print_text, style};
 
 /// Enumerates the crash points for each seed, and prints the results.
 pub(super) fn enumerate(
@@ -25,7 +23,7 @@ pub(super) fn enumerate(
     enumeration: &Enumeration,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let (begun, mut tally) = (Instant::now(), EnumerationTally::default());
+    let (start, mut tally) = (Instant::now(), EnumerationTally::default());
     let mut result = Ok(());
     for seed in arguments.execution.seeds().iter() {
         print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
@@ -60,7 +58,7 @@ pub(super) fn enumerate(
         let states: usize = tally.trials.iter().map(|it| it.states).sum();
         print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
-            begun.elapsed()
+            start.elapsed()
         ))?;
         if worst.outcome.conclusion() != Verdict::Valid {
             print_trial(worst)?;
@@ -88,11 +86,8 @@ fn add_cases(tally: &EnumerationTally, suite: &str, mut scope: Scope, reporter: 
             });
         }
     }
-    scope.checked.push(format!(
-        "{} of {} crash points",
-        tally.trials.len(),
-        tally.seen.values().sum::<u64>()
-    ));
+    let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
+    scope.checked.push(format!("{tried} of {seen} crash points"));
     let mut case = reporter.table(suite, &tally.table(), scope);
     case.set_known(tally.known().as_ref());
     reporter.add(case);
@@ -117,10 +112,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
     }
     for finding in outcome.findings.iter().filter(|it| it.verdict() == Verdict::Unknown) {
         print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
-        print_text(
-            results::gaps::remedies_text(&finding.undecided, checker::WaiverSyntax::Key, style())
-                .trim(),
-        )?;
+        print_text(remedies_text(&finding.undecided, WaiverSyntax::Key, style()).trim())?;
     }
     if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
         print_text(entries.trim_end())?;

@@ -6,7 +6,6 @@ mod recorded;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::anyhow;
 use clap::{Args, ValueEnum};
 use cluster::network_mode::NetworkMode;
 use crash::{Commands, Fault, Options, SubjectSpec};
@@ -18,17 +17,15 @@ use plan::words::duration_or_seconds;
 use sandbox::disk::recording::Model;
 use search::crash_points::live::Enumeration;
 use search::crash_points::server::needs_live_runs;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 pub(crate) use self::recorded::worker;
 use crate::options::crash_sandbox::enter_sandbox;
-use crate::options::execution::ExecutorOptions;
-use crate::options::input::{load_suite, suite_text};
-use crate::options::waive::WaiveOption;
-use crate::output::console::print_error;
-use crate::output::invocation::command_name;
-use crate::output::result::{Reporter, ResultOptions, SnapshotForm};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
+use crate::options::{ExecutorOptions, WaiveOption, load_suite, suite_text};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotForm, SnapshotOptions, command_name,
+    print_error,
+};
 
 const AFTER_HELP: &str = "\
 Commands and single servers are recorded once, and checked on the states that a crash can leave.
@@ -193,25 +190,17 @@ impl CrashPointsArguments {
 
 /// Runs the subcommand.
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
-    arguments.result.report(
-        "crash-points",
-        arguments
-            .snapshot
-            .with_comparison(FindingsOrigin::Live, |reporter| test(arguments, reporter)),
-    )
+    let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, |it| test(arguments, it));
+    arguments.result.report("crash-points", work)
 }
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     if arguments.snapshot.snapshot_form == Some(SnapshotForm::Full) {
-        return Err(Failure::usage(anyhow!("the snapshot of a search is always an outline")));
+        bail_usage!("the snapshot of a search is always an outline");
     }
     if let (Some(workload), Some(check)) = (&arguments.workload, &arguments.check) {
-        return test_commands(
-            arguments,
-            Commands::new(workload.clone(), check.clone()),
-            "the commands",
-            reporter,
-        );
+        let commands = Commands::new(workload.clone(), check.clone());
+        return test_commands(arguments, commands, "the commands", reporter);
     }
     let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
     match suite_text(name) {
@@ -234,21 +223,17 @@ fn test_commands(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.live || arguments.window.is_some() || !arguments.command.is_empty() {
-        return Err(Failure::usage(anyhow!(
-            "--live, --window and a command after `--` need a suite with a server"
-        )));
+        bail_usage!("--live, --window and a command after `--` need a suite with a server");
     }
     if arguments.by == Some(CrashMethod::Corruption) && commands.corruption_exit_code.is_none() {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "--by corruption must tell a clear error from wrong data. Let the check exit with a code of its own when the \
              program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
-        )));
+        );
     }
-    let mut options = arguments.options(
-        commands.suite.as_deref().unwrap_or(name),
-        &CrashPointSpec::default(),
-        reporter.home(&arguments.runs)?,
-    );
+    let (suite, home) =
+        (commands.suite.as_deref().unwrap_or(name), reporter.home(&arguments.runs)?);
+    let mut options = arguments.options(suite, &CrashPointSpec::default(), home);
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);
@@ -268,9 +253,9 @@ fn test_server(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.consistency_only {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "--consistency-only is for commands; a server is checked by the workloads of its suite"
-        )));
+        );
     }
     let (suite, spec) = arguments.load_suite(name)?;
     let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
@@ -297,9 +282,9 @@ fn test_server(
     }
     let reason = live_reason.unwrap_or("its server does not work on a copy of its data");
     if matches!(arguments.by, Some(CrashMethod::FsyncError | CrashMethod::Corruption)) {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "this kind of --by needs a recording, which {name} cannot have because {reason}; use the fault `disk` or `file-corruption`"
-        )));
+        );
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });

@@ -12,19 +12,14 @@ use batch::{Seeds, home};
 use clap::Args;
 use results::batch::Run;
 use run::pipeline::setup;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use super::options::RunOptions;
-use crate::options::execution::ExecutorOptions;
-use crate::options::input::seed;
-use crate::options::preflight;
-use crate::output::console::print_error;
-use crate::output::failure::failure_text;
-use crate::output::github;
-use crate::output::invocation::command_name;
-use crate::output::result::{Reporter, ResultFormat};
-use crate::output::snapshot::SnapshotDirectory;
-use crate::output::terminal::Terminal;
+use crate::options::{ExecutorOptions, preflight, seed};
+use crate::output::{
+    Reporter, ResultFormat, SnapshotDirectory, Terminal, command_name, failure_text, github,
+    print_error,
+};
 
 /// The options of `schism run` that make a batch.
 #[derive(Debug, Default, PartialEq, Args)]
@@ -55,9 +50,9 @@ pub(super) fn run(
     reporter: &mut Reporter,
 ) -> Result<(), Failure> {
     if snapshots.is_some() && options.execution.seeds.is_none() && arguments.seed.is_none() {
-        return Err(Failure::usage(anyhow!("a directory of snapshots needs --seeds or --seed")));
+        bail_usage!("a directory of snapshots needs --seeds or --seed");
     }
-    let suites = members(arguments)?;
+    let suites = load_suites(arguments)?;
     let selection = selection(arguments, options, &suites)?;
     let directory = directory(&mut reporter.recorder, &arguments.runs).map_err(Failure::usage)?;
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
@@ -74,10 +69,10 @@ pub(super) fn run(
     let retries = options.retries.unwrap_or(0);
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
-    let ended = Cell::new(0);
+    let completed = Cell::new(0);
     let review = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
     let result = batch.execute(&mut reporter.recorder, &review, &|event| {
-        print_progress(&batch, &event, &ended);
+        print_progress(&batch, &event, &completed);
         output.event(&batch, &event);
     });
     result.map_err(Failure::harness)?;
@@ -86,10 +81,9 @@ pub(super) fn run(
         snapshots.filter(|_| options.execution.seeds.is_some() && shard.has_run(0))
     {
         for suite in suites {
-            snapshots
-                .leftover_runs(suite, seeds.iter())?
-                .into_iter()
-                .for_each(|run| reporter.add(run));
+            for run in snapshots.leftover_runs(suite, seeds.iter())? {
+                reporter.add(run);
+            }
         }
     }
     Ok(())
@@ -107,7 +101,7 @@ fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBu
 }
 
 /// Prints what the batch will do, and then a line for each run that ends.
-fn print_progress(batch: &Batch, event: &BatchEvent<'_>, ended: &Cell<usize>) {
+fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>) {
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
         BatchEvent::Started(runs) => {
@@ -118,10 +112,10 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, ended: &Cell<usize>) {
         }
         BatchEvent::RunStarted(_) => {}
         BatchEvent::RunEnded(run) => {
-            ended.update(|count| count + 1);
+            completed.update(|count| count + 1);
             let planned = batch.selection.runs().count().to_string();
             let width = planned.len();
-            print_error(&format!("[{:>width$}/{planned}] {}", ended.get(), run.line()));
+            print_error(&format!("[{:>width$}/{planned}] {}", completed.get(), run.line()));
             if !run.status.is_success() {
                 run.account(false).lines().for_each(|line| print_error(&format!("    {line}")));
             }
@@ -136,14 +130,12 @@ fn selection(
 ) -> Result<Selection, Failure> {
     let (seeds, shard) = (options.execution.seeds, options.shard);
     if arguments.plan_only {
-        return Err(Failure::usage(anyhow!(
-            "--plan-only takes one suite, and no option of a batch"
-        )));
+        bail_usage!("--plan-only takes one suite, and no option of a batch");
     }
     if shard.is_some() && seeds.is_none() && arguments.seed.is_none() {
-        let why =
-            "--shard needs --seeds or --seed, because each shard would generate a different seed";
-        return Err(Failure::usage(anyhow!(why)));
+        bail_usage!(
+            "--shard needs --seeds or --seed, because each shard would generate a different seed"
+        );
     }
     let seeds = seeds.map_or_else(|| seed(arguments.seed).map(Seeds::only), Ok)?;
     let selection = Selection {
@@ -157,22 +149,22 @@ fn selection(
 }
 
 /// Loads all suites. Prints every error but the last, which it returns.
-fn members(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
-    let (mut members, mut sources) = (BTreeMap::<String, BatchSuite>::new(), BTreeMap::new());
+fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failure> {
+    let (mut suites, mut sources) = (BTreeMap::<String, BatchSuite>::new(), BTreeMap::new());
     let mut failures = Vec::new();
     for source in &arguments.suites {
-        match member(source, arguments) {
+        match load_suite(source, arguments) {
             Err(failure) => failures.push(failure),
-            Ok(member) => {
-                let name = member.suite.suite.clone();
+            Ok(batch_suite) => {
+                let name = batch_suite.suite.suite.clone();
                 let first = *sources.entry(name.clone()).or_insert(source);
                 // Patterns that overlap name a suite twice, which is no error.
-                if members.get(&name).is_some_and(|known| known.suite != member.suite) {
+                if suites.get(&name).is_some_and(|known| known.suite != batch_suite.suite) {
                     failures.push(Failure::usage(anyhow!(
                         "{first} and {source} are both named `{name}`: give one another name with its key `suite`"
                     )));
                 }
-                members.entry(name).or_insert(member);
+                suites.entry(name).or_insert(batch_suite);
             }
         }
     }
@@ -181,10 +173,10 @@ fn members(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, Failu
         print_error(&failure_text(failure));
         github::publish_failure(failure);
     }
-    last.map_or(Ok(members), Err)
+    last.map_or(Ok(suites), Err)
 }
 
-fn member(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
+fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
     let suite = arguments.load(source)?;
     preflight::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.words();

@@ -12,19 +12,16 @@ use cluster::network_mode::NetworkMode;
 use plan::Plan;
 use results::shell_word;
 use run::pipeline::setup;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
-use crate::options::input::seed;
-use crate::options::preflight;
 use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
-use crate::output::console::{hold_text, print_text, print_verbatim};
-use crate::output::invocation::{command_name, runs_option};
-use crate::output::result::{Reporter, ResultOptions};
-use crate::output::snapshot::{FindingsOrigin, SnapshotOptions};
-use crate::output::terminal::Terminal;
-use crate::output::{github, help};
+use crate::options::{preflight, seed};
+use crate::output::{
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, Terminal, command_name, github, help,
+    hold_text, print_text, print_verbatim, runs_option,
+};
 
 /// Arguments of `schism run`
 #[derive(Debug, Default, Args)]
@@ -72,9 +69,7 @@ pub(crate) fn run(
                     hold_text();
                     run_one(source, options, reporter)
                 }
-                _ => Err(Failure::usage(anyhow::anyhow!(
-                    "for a batch, give --snapshot a directory, such as snapshots/"
-                ))),
+                _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
             }),
         ),
         [source] if is_single && options.plan_only => {
@@ -115,14 +110,8 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
         "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
     );
     let directory = create_directory(&plan, &arguments.runs, reporter)?;
-    let result = execute(
-        &plan,
-        &directory,
-        arguments.network_mode,
-        arguments.record,
-        &repeat,
-        arguments.checkers,
-    );
+    let RunOptions { network_mode, record, checkers, .. } = *arguments;
+    let result = execute(&plan, &directory, network_mode, record, &repeat, checkers);
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| with_known_failures(code, status))
 }
