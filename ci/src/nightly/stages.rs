@@ -91,8 +91,8 @@ pub(super) const STAGES: &[Stage] = &[
     },
 ];
 
-const SOAK_TESTS: &str =
-    "--profile soak --package store --package schism-engine --package schism-vfs --package checker";
+const SOAK_TESTS: &str = "--profile soak --package store --package schism-engine \
+    --package schism-resp --package schism-settings --package schism-vfs --package checker";
 
 /// Directories whose files are the first inputs of a fuzzer.
 const FUZZ_SEEDS: &[(&str, &str)] = &[
@@ -158,8 +158,11 @@ fn simulate(job: &Job<'_>) -> Result<()> {
             .env(SEEDS.variable, SEEDS.choose(job)))?;
     }
     if job.filters.is_empty() || !of_final_reads.is_empty() {
-        let mut tests =
-            test_command(job, &format!("{SOAK_TESTS} --lib"), "final_reads::simulation")?;
+        let mut tests = test_command(
+            job,
+            "--profile soak --package schism-run --lib",
+            "final_reads::simulation",
+        )?;
         run(tests.env(SEEDS.variable, FINAL_READ_SEEDS.choose(job)))?;
     }
     Ok(())
