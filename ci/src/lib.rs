@@ -6,6 +6,7 @@
 //! `cargo test` leaves out.
 
 mod command;
+mod edges;
 pub mod gate;
 mod layers;
 pub mod manifest;

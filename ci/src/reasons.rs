@@ -21,9 +21,9 @@ const EXEMPT: &[(&str, &str)] = &[
     // The verdict on one isolation level, which is no result.
     ("checker/src/algorithms/isolation/mod.rs", ""),
     // These combine, accept or read back the verdicts of the rule.
-    ("harness/src/trials/batch/standing.rs", "Conclusion::"),
+    ("harness/batch/src/runs/standing.rs", "Conclusion::"),
     ("results/src/snapshot/normalized.rs", ".or_insert("),
-    ("harness/src/cli/snapshot/mod.rs", "== Status::Unknown"),
+    ("harness/src/output/snapshot/mod.rs", "== Status::Unknown"),
     ("harness/test/src/report.rs", "\"valid\""),
     // These list, count, match or colour them.
     ("checker/src/selection/survey.rs", "\"satisfied\""),
@@ -31,11 +31,11 @@ const EXEMPT: &[(&str, &str)] = &[
     ("results/src/counterexample/explanation.rs", ", _)"),
     ("results/src/report/", "[Verdict::"),
     ("results/src/report/", "style.verdict("),
-    ("harness/src/cli/", "[Verdict::"),
-    ("harness/src/cli/bisect.rs", "expected"),
-    ("harness/src/cli/serve/", "!= State::"),
-    ("harness/src/trials/crash_points/live.rs", "    Verdict::Valid"),
-    ("harness/src/trials/selftest/", "count"),
+    ("harness/src/", "[Verdict::"),
+    ("harness/src/commands/debugging/bisect.rs", "expected"),
+    ("harness/src/commands/debugging/site/", "!= State::"),
+    ("harness/search/src/crash_points/live.rs", "    Verdict::Valid"),
+    ("harness/bundled/src/selftest/", "count"),
 ];
 
 fn is_production(name: &str) -> bool {
@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn only_the_rule_produces_a_success() {
         let is_refused =
-            |line| !successes_outside_the_rule("harness/src/cli/a.rs", line).is_empty();
+            |line| !successes_outside_the_rule("harness/run/src/a.rs", line).is_empty();
         assert!(is_refused("None => (Verdict::Valid, why),"));
         assert!(is_refused("verdicts.max().unwrap_or(checker::Verdict::Valid)"));
         assert!(is_refused("if code == 0 { Status::Passed } else { Status::Invalid }"));

@@ -29,22 +29,20 @@ const EXEMPT: &[(&str, &str)] = &[
     ("checker/src/migration.rs", "TAG_START"),
     ("harness/crash/src/", "Symptom::SEPARATOR"),
     // A shell writes these words.
-    ("harness/src/cli/reproduction/replay.rs", "NOT_STARTED"),
+    ("harness/src/commands/debugging/replay/crash_state.rs", "NOT_STARTED"),
     // These only lay out an explanation, and show it whole if they find nothing.
     ("results/src/counterexample/cycle.rs", "END_OF_ARGUMENT"),
     ("results/src/counterexample/witness.rs", "split_ascii_whitespace"),
 ];
 
 fn applies(name: &str) -> bool {
-    let folders =
-        ["checker/src/", "results/src/", "workloads/src/", "harness/src/", "harness/crash/src/"];
-    // The errors of parsers are no findings.
-    let is_parser =
-        name.starts_with("checker/src/format/") || name.starts_with("harness/src/plan/");
-    folders.iter().any(|it| name.starts_with(it))
-        && !is_parser
+    let is_in = |folders: &str| folders.split(' ').any(|it| name.starts_with(it));
+    is_in("checker/src/ results/src/ workloads/src/ store/cli/ harness/")
+        && !is_in("harness/benches/ harness/templates/")
+        && !is_in("harness/compose/ harness/sandbox/ harness/test/ harness/vm/")
+        // The errors of parsers are no findings.
+        && !is_in("checker/src/format/ harness/plan/ harness/bench/src/definition/")
         && !is_test(name)
-        && !name.ends_with("_tests.rs")
 }
 
 /// Returns a violation if code searches the sentence of a finding.

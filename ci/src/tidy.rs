@@ -1,9 +1,7 @@
 //! Checks the rules of this project that no other tool checks.
 //!
-//! - Crates import only the crates that the diagram in ARCHITECTURE.md allows, according to their
-//!   manifests.
-//! - In crates with layers, modules import only earlier layers.
-//! - Below the commands, only the bundled target knows the store, and only the YAML target its definitions.
+//! - Crates import only the crates that the diagram in ARCHITECTURE.md allows.
+//! - In crates with layers, modules import only earlier layers. No command imports another.
 //! - Code that runs clusters knows nothing of Compose.
 //! - Each file begins with a `//!` comment, has at most 400 lines without tests, and a name that
 //!   says what it holds.
@@ -19,54 +17,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use crate::layers::{code_lines, is_test, layer_complaint, lines_under_rules};
+use crate::edges::{EDGES, edge_complaints, unlisted_members};
+use crate::layers::{code_lines, command_complaint, layer_complaint};
 use crate::manifest::names;
 use crate::reasons::{TABLE, successes_outside_the_rule, unused_reasons, used_reasons};
 use crate::sentences::{KINDS, search_in_sentence, spelled_anomaly};
-
-/// The folder of each crate, and the crates that it may import.
-const EDGES: &[(&str, &[&str])] = &[
-    ("store/decoding", &[]),
-    ("store/instrumentation", &[]),
-    ("store/vfs", &[]),
-    ("store/yaml", &[]),
-    ("store/engine", &["instrumentation", "vfs"]),
-    ("store", &["decoding", "engine", "instrumentation", "vfs", "yaml"]),
-    ("checker", &["decoding"]),
-    ("results/secrets", &["decoding"]),
-    ("results/logs", &["secrets"]),
-    ("workloads", &["checker", "logs", "secrets", "store"]),
-    ("results", &["checker", "decoding", "logs", "secrets", "yaml"]),
-    ("harness/sandbox", &["decoding", "vfs"]),
-    ("harness/test", &[]),
-    ("harness/compose", &["decoding", "sandbox", "secrets"]),
-    ("harness/crash", &["checker", "decoding", "logs", "results", "sandbox", "secrets", "yaml"]),
-    ("harness/vm", &["checker", "decoding", "logs", "results", "sandbox", "secrets"]),
-    (
-        "harness",
-        &[
-            "checker",
-            "compose",
-            "crash",
-            "decoding",
-            "logs",
-            "results",
-            "sandbox",
-            "schism-test",
-            "secrets",
-            "store",
-            "vm",
-            "workloads",
-            "yaml",
-        ],
-    ),
-    ("ci", &[]),
-];
-
-/// Further imports that are allowed in tests: the checker judges the store's simulation, as it
-/// judges real runs, and the tests of pipelines install a package that `ci` has packed. Outside of
-/// tests these crates do not depend on each other.
-const TEST_EDGES: &[(&str, &str)] = &[("store", "checker"), ("harness", "ci")];
 
 const DEPENDENCY_SECTIONS: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 
@@ -102,7 +57,7 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
             let name = path.strip_prefix(root).unwrap_or(path).display().to_string();
             complaints.extend(file_complaints(&name, &source));
             complaints.extend(layer_complaint(&name, &source, &library));
-            complaints.extend(special_case(&name, &source));
+            complaints.extend(command_complaint(&name, &source));
             complaints.extend(compose_knowledge(&name, &source));
             complaints.extend(untyped_note(&name, &source));
             complaints.extend(successes_outside_the_rule(&name, &source));
@@ -122,60 +77,22 @@ pub fn tidy(root: &Path) -> Result<Vec<String>> {
     }
     complaints.extend(unused_reasons(&table, &reasons));
     let workspace = read(&root.join("Cargo.toml"))?;
+    complaints.extend(unlisted_members(&workspace));
     for name in names(&workspace, "workspace.dependencies") {
-        if !used.contains(&name) && EDGES.iter().all(|(krate, _)| *krate != name) {
+        if !used.contains(&name) {
             complaints.push(format!("Cargo.toml: no crate uses `{name}`"));
         }
     }
     Ok(complaints)
 }
 
-/// Returns imports of workspace crates that [`EDGES`] does not allow.
-fn edge_complaints(krate: &str, manifest: &str) -> Vec<String> {
-    let allowed = EDGES.iter().find(|(name, _)| *name == krate).map_or(&[][..], |(_, to)| to);
-    let forbidden = |name: &String| {
-        EDGES
-            .iter()
-            .any(|(folder, _)| Path::new(folder).ends_with(name.trim_start_matches("schism-")))
-            && !allowed.contains(&name.as_str())
-    };
-    let in_tests = names(manifest, "dev-dependencies").into_iter();
-    let in_tests = in_tests.filter(|name| !TEST_EDGES.contains(&(krate, name.as_str())));
-    names(manifest, "dependencies")
-        .into_iter()
-        .chain(in_tests)
-        .filter(forbidden)
-        .map(|name| format!("{krate}/Cargo.toml: {krate} must not import {name}"))
-        .collect()
-}
-
-/// Returns a violation if generic code of the harness names one target or one fault.
-fn special_case(name: &str, source: &str) -> Option<String> {
-    let path = name.strip_prefix("harness/src/").filter(|_| !is_test(name))?;
-    let is_in = |folders: &[&str]| folders.iter().any(|it| path.starts_with(it));
-    let is_below_faults = is_in(&["plan/", "cluster/", "run/"]);
-    if !is_below_faults && !is_in(&["faults/", "targets/yaml/", "targets/templates.rs"]) {
-        return None;
-    }
-    let names_target = |line: &str| {
-        names_crate(line, "store")
-            || ["targets::bundled", "targets::yaml", "(Capability::Instrumented"]
-                .iter()
-                .any(|it| line.contains(it))
-    };
-    let names_fault = |line: &str| {
-        ["Act::", "FaultSpec::"]
-            .iter()
-            .any(|it| line.split(it).skip(1).any(|rest| rest.starts_with(char::is_uppercase)))
-    };
-    let line = lines_under_rules(name, source)
-        .find(|line| names_target(line) || is_below_faults && names_fault(line))?;
-    Some(format!("{name}: must use the traits of targets and faults, not `{}`", line.trim()))
-}
-
 /// Returns a violation if code that runs clusters uses the Compose importer or its output.
 fn compose_knowledge(name: &str, source: &str) -> Option<String> {
-    let folder = name.strip_prefix("harness/src/")?.split('/').next()?;
+    let path = name.strip_prefix("harness/")?;
+    let folders = "cluster/ run/ batch/ sweep/ bench/ search/ bundled/src/selftest/ src/runner.rs";
+    // This file announces the services of a Compose file before the run starts.
+    let applies =
+        folders.split(' ').any(|it| path.starts_with(it)) && path != "run/src/pipeline/setup.rs";
     let knows_compose = |line: &&str| {
         // Sweeps have methods of these names.
         let line = line.replace("compose(", "").replace("compose_predicted(", "");
@@ -183,7 +100,6 @@ fn compose_knowledge(name: &str, source: &str) -> Option<String> {
         words.any(|it| it == "compose" || it.starts_with("Compose"))
             || [".project()", "::project"].iter().any(|it| line.contains(it))
     };
-    let applies = ["cluster", "run", "trials"].contains(&folder);
     let line = code_lines(source).take_while(|_| applies).find(knows_compose)?;
     Some(format!("{name}: must use node groups and launches, not Compose: `{}`", line.trim()))
 }
@@ -191,8 +107,8 @@ fn compose_knowledge(name: &str, source: &str) -> Option<String> {
 /// Returns a violation if code builds a note or looks one up by strings.
 fn untyped_note(name: &str, source: &str) -> Option<String> {
     let folders =
-        ["harness/", "results/", "workloads/", "checker/src/checkers/", "checker/src/selection/"];
-    let applies = folders.iter().any(|it| name.starts_with(it)) && !name.contains("/tests");
+        "harness/ results/ workloads/ store/cli/ checker/src/checkers/ checker/src/selection/";
+    let applies = folders.split(' ').any(|it| name.starts_with(it)) && !name.contains("/tests");
     let is_untyped = |line: &&str| {
         let line = line.replace("Value::Note(_)", "");
         [".notes(\"", "Value::Note(", "Note::from(", "evidence.get(\"", "evidence.contains_key(\""]
@@ -208,18 +124,20 @@ fn untyped_note(name: &str, source: &str) -> Option<String> {
 
 /// Returns dependencies that a crate declares but never uses.
 fn unused(krate: &str, manifest: &str, text: &str) -> Vec<String> {
+    let library =
+        |name: &str| if name == "schism" { "harness".into() } else { name.replace('-', "_") };
     let declared = DEPENDENCY_SECTIONS.map(|section| names(manifest, section));
     declared
         .into_iter()
         .flatten()
-        .filter(|name| !names_crate(text, &name.replace('-', "_")))
+        .filter(|name| !names_crate(text, &library(name)))
         .map(|name| format!("{krate}/Cargo.toml: `{name}` is declared and never used"))
         .collect()
 }
 
 /// Returns whether `text` uses the crate `name`, as opposed to one whose name only ends with it.
 fn names_crate(text: &str, name: &str) -> bool {
-    if [format!("extern crate {name};"), format!("use {name} as _;")]
+    if [format!("extern crate {name};"), format!("use {name} as _;"), format!("#[{name}(")]
         .iter()
         .any(|it| text.contains(it))
     {
@@ -305,12 +223,12 @@ mod tests {
     #[test]
     fn code_that_runs_clusters_must_not_know_compose() {
         for line in ["use compose::Kind;", "suite.cluster.project()", "own.compose.is_some()"] {
-            for folder in ["cluster", "run", "trials"] {
-                assert!(compose_knowledge(&format!("harness/src/{folder}/a.rs"), line).is_some());
+            for folder in ["cluster", "run", "batch", "sweep", "bench", "search"] {
+                assert!(compose_knowledge(&format!("harness/{folder}/src/a.rs"), line).is_some());
             }
-            assert_eq!(compose_knowledge("harness/src/targets/a.rs", line), None);
+            assert_eq!(compose_knowledge("harness/targets/src/a.rs", line), None);
         }
-        assert_eq!(compose_knowledge("harness/src/trials/a.rs", "table.compose(faults)"), None);
+        assert_eq!(compose_knowledge("harness/sweep/src/a.rs", "table.compose(faults)"), None);
     }
 
     #[test]
@@ -323,43 +241,11 @@ mod tests {
     }
 
     #[test]
-    fn the_runner_knows_targets_and_faults_only_through_traits() {
-        let runner = "harness/src/run/worker.rs";
-        assert!(special_case(runner, "use store::Config;").is_some());
-        assert!(special_case("harness/src/targets/bundled/mod.rs", "use store::Config;").is_none());
-        assert!(special_case(runner, "if let Act::Kill(nodes) = act {").is_some());
-        assert!(
-            special_case("harness/src/faults/kill.rs", "use crate::targets::yaml::Definition;")
-                .is_some()
-        );
-    }
-
-    #[test]
     fn a_lookup_of_a_note_by_its_name_is_reported() {
         let reader = "results/src/marks.rs";
         assert!(untyped_note(reader, r#"history.notes("marks")"#).is_some());
         assert!(untyped_note(reader, "let Value::Note(note) = value").is_some());
         assert!(untyped_note(reader, "history.notes_of::<Marks>()").is_none());
-    }
-
-    #[test]
-    fn a_leaf_must_not_import_another() {
-        let manifest = "[dependencies]\nstore.workspace = true\n";
-        assert_eq!(
-            edge_complaints("checker", manifest),
-            ["checker/Cargo.toml: checker must not import store"]
-        );
-        assert!(edge_complaints("workloads", manifest).is_empty());
-    }
-
-    #[test]
-    fn only_the_tests_of_the_store_may_import_the_checker() {
-        let tests = "[dev-dependencies]\nchecker.workspace = true\n";
-        assert!(edge_complaints("store", tests).is_empty());
-        let ships = "[dependencies]\nchecker.workspace = true\n";
-        assert_eq!(edge_complaints("store", ships).len(), 1);
-        let other = "[dev-dependencies]\nstore.workspace = true\n";
-        assert_eq!(edge_complaints("checker", other).len(), 1);
     }
 
     #[test]
@@ -385,7 +271,7 @@ mod tests {
     fn a_checker_with_a_clock_is_named() {
         let source = "//! A file.\nuse std::time::Instant;\n";
         assert_eq!(file_complaints("checker/src/history.rs", source).len(), 1);
-        assert!(file_complaints("harness/src/run.rs", source).is_empty());
+        assert!(file_complaints("harness/run/src/lib.rs", source).is_empty());
     }
 
     #[test]
