@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = "schism_harness"
 REPOSITORY = "https://github.com/OWNER/schism"
 MODULES = {
-    "adapter.py": "harness/src/targets/yaml/built-in/clients/adapter.py",
+    "adapter.py": "harness/targets/src/yaml/built-in/clients/adapter.py",
     "pytest_plugin.py": "harness/templates/init/conftest.py",
 }
 LICENSES = ["LICENSE-APACHE", "LICENSE-MIT"]

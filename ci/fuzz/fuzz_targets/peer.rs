@@ -20,7 +20,7 @@ fn decode_each_kind(frame: &[u8]) {
     decode::<Response>(frame);
     if let Some(hello) = decode::<Hello>(frame) {
         let _ = hello.refusal("c", "a", &["a", "b"]);
-        let _ = hello.named_address.parse::<store::net::Address>();
+        let _ = hello.named_address.parse::<resp::Address>();
         let _ = hello.joins.map(store::yaml::parse::<store::Member>);
     }
 }

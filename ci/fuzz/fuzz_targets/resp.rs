@@ -4,8 +4,8 @@
 
 use bytes::BytesMut;
 use libfuzzer_sys::fuzz_target;
+use resp::{ReplyDecoder, RequestDecoder};
 use store::client::command::parse;
-use store::client::resp::{ReplyDecoder, RequestDecoder};
 use tokio_util::codec::Decoder;
 
 /// Returns the messages before the first error.

@@ -1,9 +1,11 @@
 //! A suite or a plan of any text is accepted, or refused with an error that can be printed.
 #![no_main]
 
-use harness::plan::Plan;
-use harness::plan::suite::Suite;
+// Linking this crate fills the registry of targets and faults, which the parser needs.
+use harness as _;
 use libfuzzer_sys::fuzz_target;
+use plan::Plan;
+use plan::suite::Suite;
 
 fuzz_target!(|input: &[u8]| {
     let text = String::from_utf8_lossy(input);

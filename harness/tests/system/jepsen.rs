@@ -18,7 +18,7 @@ fn suites() -> Vec<PathBuf> {
 #[test]
 fn every_file_that_a_translated_suite_names_exists() {
     let file_name = Regex::new(r"[\w-]+\.(py|sh|sql|cnf|conf|json|toml|yaml)\b").unwrap();
-    let built_in = project("harness/src/targets/yaml/built-in");
+    let built_in = project("harness/targets/src/yaml/built-in");
     for suite in suites() {
         let text = fs::read_to_string(&suite).unwrap();
         let parsed: serde_yaml::Value = serde_yaml::from_str(&text).unwrap();

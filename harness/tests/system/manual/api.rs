@@ -35,7 +35,7 @@ fn type_names(code: &str) -> impl Iterator<Item = &str> {
 fn the_api_exports_every_type_that_its_traits_mention() {
     let api = sources(&project("harness/src/api.rs"));
     // The API exports this module as a whole.
-    let membership = sources(&project("harness/src/plan/targets/membership.rs"));
+    let membership = sources(&project("harness/plan/src/targets/membership.rs"));
     let exports = api.lines().filter(|line| !line.starts_with("//"));
     let exports = exports.chain(membership.lines().filter(|line| line.starts_with("pub ")));
     let exported: BTreeSet<_> = exports.flat_map(type_names).collect();
@@ -44,8 +44,9 @@ fn the_api_exports_every_type_that_its_traits_mention() {
     let ignored =
         r"(?s)//[^\n]*|#\[doc\(hidden\)\].*?(?:\n    \}|\{\}\n)|#\[.*?\]\n| \{\n {8}.*?\n    \}";
     let ignored = Regex::new(ignored).unwrap();
-    let code =
-        ["checker/src", "workloads/src", "harness/src"].map(|it| sources(&project(it))).concat();
+    let crates = "checker workloads harness harness/plan harness/cluster harness/targets harness/run \
+        harness/faults harness/batch harness/sweep harness/bench harness/search harness/bundled";
+    let code: String = crates.split(' ').map(|it| sources(&project(it).join("src"))).collect();
     let mut mentioned = BTreeSet::new();
     for rest in code.split("\npub trait ").skip(1) {
         if type_names(rest).next().is_some_and(|name| exported.contains(name)) {
@@ -53,7 +54,7 @@ fn the_api_exports_every_type_that_its_traits_mention() {
             mentioned.extend(type_names(&signatures).map(str::to_owned));
         }
     }
-    for name in ["Finding", "OperationKind", "Launch", "ChangeError"] {
+    for name in ["Finding", "OperationKind", "Launch", "ChangeError", "Injection"] {
         assert!(mentioned.contains(name), "the search has missed `{name}`");
     }
     mentioned.retain(|name| {

@@ -28,7 +28,7 @@ fn prepare(suite: &Value) -> Workspace {
     for (folder, file) in [
         ("harness/tests/system/faults/yaml_targets", "uploads.py"),
         ("harness/templates/init", "client.py"),
-        ("harness/src/targets/yaml/built-in/clients", "adapter.py"),
+        ("harness/targets/src/yaml/built-in/clients", "adapter.py"),
     ] {
         fs::copy(project(folder).join(file), workspace.path(file)).unwrap();
     }
