@@ -19,13 +19,13 @@ const LAYERS: &[(&str, &str)] = &[
     (
         "harness/run/src",
         "history progress clients evidence nemesis supervisor timeline quiesce final_reads probes \
-         full_disk judge lost_host conductor pipeline",
+         full_disk checking lost_host conductor pipeline",
     ),
     ("harness/src", "output options commands"),
 ];
 
 /// The modules beside the commands that are not commands themselves.
-const NOT_COMMANDS: &[&str] = &["attach", "client", "site", "sockets", "source", "steps"];
+const NOT_COMMANDS: &[&str] = &["attach", "client", "sockets", "source", "steps"];
 
 /// Returns the first import of a later layer, be it direct or through a re-export in `library`, the
 /// text of the crate's `lib.rs`.
@@ -104,7 +104,8 @@ mod tests {
 
     #[test]
     fn a_layer_that_imports_a_later_one_is_named() {
-        let source = "//! See crate::judge.\n#[cfg(test)]\nmod fakes;\nuse crate::probes::Probe;";
+        let source =
+            "//! See crate::checking.\n#[cfg(test)]\nmod fakes;\nuse crate::probes::Probe;";
         let complaint = |name| layer_complaint(name, source, "");
         let message = complaint("harness/run/src/quiesce/mod.rs").unwrap_or_default();
         assert!(message.contains("`quiesce` must not import `probes`"), "{message}");

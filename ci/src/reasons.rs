@@ -21,7 +21,7 @@ const EXEMPT: &[(&str, &str)] = &[
     // The verdict on one isolation level, which is no result.
     ("checker/src/algorithms/isolation/mod.rs", ""),
     // These combine, accept or read back the verdicts of the rule.
-    ("harness/batch/src/runs/standing.rs", "Conclusion::"),
+    ("harness/batch/src/runs/report.rs", "Conclusion::"),
     ("results/src/snapshot/normalized.rs", ".or_insert("),
     ("harness/src/output/snapshot/mod.rs", "== Status::Unknown"),
     ("harness/test/src/report.rs", "\"valid\""),

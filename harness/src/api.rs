@@ -13,6 +13,7 @@
 //! [The guide]: https://github.com/OWNER/schism/blob/main/docs/guides/library.md
 
 pub use async_trait::async_trait;
+#[doc(inline)]
 pub use bundled::clients::StoreDriver;
 #[doc(inline)]
 pub use checker::{
@@ -22,11 +23,25 @@ pub use checker::{
 };
 #[doc(inline)]
 pub use cluster::Cluster;
+#[doc(inline)]
 pub use cluster::{Disk, Links};
+#[doc(inline)]
 pub use faults::{CustomFault, Evidence, Injection, register as register_fault};
+#[doc(inline)]
 pub use plan::Plan;
+#[doc(inline)]
+pub use plan::configuration::Configuration;
+#[doc(inline)]
 pub use plan::fault::Impaired;
+#[doc(inline)]
+pub use plan::scale::LoadSurvey;
+#[doc(inline)]
 pub use plan::suite::{Suite, ValidationError};
+#[doc(inline)]
+pub use plan::targets::inspection::{Inspector, KeyReport, PeerView};
+#[doc(inline)]
+pub use plan::targets::keyspaces::{ConfigEdit, Keyspaces};
+#[doc(inline)]
 pub use plan::targets::{
     Capability, ClientEnvironment, Launch, Leader, MarkSource, MayExit, NodeContext, NodeGroup,
     NodeKind, Peer, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope, StartCondition,
@@ -34,6 +49,8 @@ pub use plan::targets::{
 };
 #[doc(inline)]
 pub use results::Snapshot;
+#[doc(inline)]
+pub use results::marks::Marks;
 #[doc(inline)]
 pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
 #[doc(inline)]
@@ -45,6 +62,9 @@ pub use workloads::{
     test_template::QuietRequests,
 };
 
+#[doc(inline)]
 pub use crate::command_line::run_cli;
+#[doc(inline)]
 pub use crate::registry::register_target;
+#[doc(inline)]
 pub use crate::runner::{RunResult, Runner};

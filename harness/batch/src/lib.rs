@@ -2,8 +2,8 @@
 //!
 //! [`executor`] serves every command that makes several runs. [`runs`] has batches, shards and their merged reports.
 
+pub mod confidence;
 pub mod executor;
-pub mod luck;
 mod outcome;
 pub mod recording;
 pub mod runs;

@@ -8,7 +8,7 @@ use anyhow::Result;
 use cluster::network_mode::NetworkMode;
 use plan::{Plan, references};
 use results::{RunDirectory, printable};
-use run::judge;
+use run::checking;
 use run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
 use run::progress::{ProgressDisplay, status_line};
 use vm::{Ending, Recording, StopPoint, Tools};
@@ -91,9 +91,9 @@ pub fn run_in_guest(
     let mut ending =
         run_cluster(plan, directory, network_mode, &ProgressDisplay::new(plan.faults.len()), None);
     // They may read files that the run has written, which exist only here.
-    if ending.origin.is_some() && !judge::commands(plan).is_empty() {
-        let history = judge::read_history(&directory.history())?;
-        ending.command_findings = Some(judge::run_commands(plan, &history, &directory.history()));
+    if ending.origin.is_some() && !checking::commands(plan).is_empty() {
+        let history = checking::read_history(&directory.history())?;
+        ending.command_findings = Some(checking::run_commands(plan, &history, &directory.history()));
     }
     vm::guest::finish(&ending)
 }

@@ -98,7 +98,7 @@ fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
         };
         if let Some(member) = view.members.get_mut(field("node")?) {
             member.share = Some(field("share")?.parse().ok()?);
-            member.is_believed_up = matches!(field("health")?, "up" | "suspected");
+            member.is_marked_up = matches!(field("health")?, "up" | "suspected");
         }
     }
     Some(())

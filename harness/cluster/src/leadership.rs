@@ -150,7 +150,7 @@ impl Cluster {
     }
 
     /// Writes into the directory of each node of its target that `name` is the primary, for their next start.
-    pub fn appoint(&mut self, name: &str) -> Result<()> {
+    pub fn appoint_primary(&mut self, name: &str) -> Result<()> {
         let address = self.links.network.ip(name).to_string();
         let primary = self.node(name)?.probe.node.clone();
         self.nodes

@@ -32,7 +32,7 @@ pub enum StartOutcome {
 impl Cluster {
     /// Stops nodes with their stop signal, all at the same time. Returns how each ended, and `None` for nodes
     /// that were not running.
-    pub async fn stop_in_order(&mut self, names: &[String]) -> Result<Exits> {
+    pub async fn stop_gracefully(&mut self, names: &[String]) -> Result<Exits> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let stops =

@@ -268,7 +268,7 @@ impl MembershipSurvey {
         let others = self.views.iter().filter(|(name, _)| *name != member);
         let mut entries =
             others.filter_map(|(_, view)| view.as_ref().ok()?.members.get(member)).peekable();
-        entries.peek().is_some() && entries.all(|it| !it.is_believed_up)
+        entries.peek().is_some() && entries.all(|it| !it.is_marked_up)
     }
 
     /// Returns why the last change is not complete on all members, if so.

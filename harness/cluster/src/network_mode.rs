@@ -33,7 +33,7 @@ pub struct EnteredNetwork {
     /// Name of the network mode in reports.
     pub network_mode: String,
     /// Why relays are used instead of namespaces, unless the user asked for relays.
-    pub wanting: Option<String>,
+    pub fallback_reason: Option<String>,
 }
 
 impl EnteredNetwork {
@@ -47,7 +47,7 @@ impl EnteredNetwork {
     ) -> Result<EnteredNetwork> {
         hosts::turn::take(hosts, on_wait)?;
         isolation::stay_outside()?;
-        Ok(EnteredNetwork { network_mode: "hosts".to_owned(), wanting: None })
+        Ok(EnteredNetwork { network_mode: "hosts".to_owned(), fallback_reason: None })
     }
 }
 
@@ -57,17 +57,17 @@ impl NetworkMode {
     /// *Requires*: a single-threaded process. After an error the process must exit, see
     /// [`isolation::enter`].
     pub fn enter(self) -> Result<EnteredNetwork> {
-        let wanting = match self {
+        let fallback_reason = match self {
             NetworkMode::Auto => doctor::obstacle()?,
             NetworkMode::Namespaces => None,
             NetworkMode::Relays => return on_relays(None),
         };
-        if wanting.is_some() {
-            return on_relays(wanting);
+        if fallback_reason.is_some() {
+            return on_relays(fallback_reason);
         }
         let inside = isolation::enter()
             .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
-        Ok(EnteredNetwork { network_mode: inside.network_mode, wanting })
+        Ok(EnteredNetwork { network_mode: inside.network_mode, fallback_reason })
     }
 
     /// Returns the option for the command line that repeats a run, or an empty string if none is
@@ -81,7 +81,7 @@ impl NetworkMode {
     }
 }
 
-fn on_relays(wanting: Option<String>) -> Result<EnteredNetwork> {
+fn on_relays(fallback_reason: Option<String>) -> Result<EnteredNetwork> {
     isolation::stay_outside()?;
-    Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), wanting })
+    Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), fallback_reason })
 }

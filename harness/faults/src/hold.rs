@@ -2,7 +2,7 @@
 
 use cluster::HeldPackets;
 use plan::fault::direction::Direction;
-use plan::suite::different_nodes;
+use plan::suite::require_distinct_nodes;
 
 use super::prelude::*;
 
@@ -78,7 +78,8 @@ impl Fault for Hold {
     }
 
     fn validate_act(act: &HoldAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        different_nodes(suite, &[&act.peers, act.named()].concat(), at).map_err(|it| it.up_to(at))
+        require_distinct_nodes(suite, &[&act.peers, act.named()].concat(), at)
+            .map_err(|it| it.up_to(at))
     }
 
     fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

@@ -34,7 +34,7 @@ impl Fault for Leave {
     }
 
     fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![members.dispensable(act).ok_or("no member can leave now")?.clone()])
+        Ok(vec![members.first_removable(act).ok_or("no member can leave now")?.clone()])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

@@ -22,7 +22,8 @@ use cluster::members::{self, MembershipSurvey, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 use plan::configuration::Configuration;
 use plan::fault::members::keeps_majority;
-use plan::suite::{Load, known_datacentre, spread_replicas};
+use plan::suite::{Load, require_datacentre};
+use plan::targets::NodeGroup;
 use plan::targets::membership::View;
 use settings::Level;
 use tokio::sync::watch;
@@ -70,6 +71,11 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     if let Err(why) = keeps_majority(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
     }
+    let has_all =
+        |group: &NodeGroup| group.changes_members && nodes.iter().all(|it| group.contains(it));
+    if !suite.groups().iter().any(has_all) {
+        return Some(format!("the nodes of `{datacentre}` must have one role, with `membership`"));
+    }
     let loses = |load: &&Load| may_hold_all_copies(suite, load, datacentre);
     let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
     Some(format!(
@@ -87,12 +93,11 @@ fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
         (it.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
     } else {
         let w = load.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
-        let replicas =
-            spread_replicas(centres, target.info.declared_replicas.unwrap_or(suite.cluster.nodes));
-        let copies = replicas
-            .into_iter()
-            .map(|(name, count)| (if name == datacentre { count } else { 0 }, count));
-        (w, settings::may_hold_all_copies(w, &copies.collect::<Vec<_>>()))
+        // Nothing says where the replicas are, so as many as possible are taken to be here.
+        let replicas = target.info.declared_replicas.unwrap_or(usize::MAX).min(suite.cluster.nodes);
+        let here = replicas.min(nodes.len());
+        let copies = [(here, here), (0, replicas - here)];
+        (w, settings::may_hold_all_copies(w, &copies))
     };
     let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
     may_hold && (!w.is_local() || is_written_there)
@@ -136,7 +141,7 @@ impl Fault for LoseDatacentre {
     fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
         for (index, name) in spec.datacentres.iter().enumerate() {
             let at = [at, &["datacentres".into(), index.into()]].concat();
-            known_datacentre(suite, name, &at)?;
+            require_datacentre(suite, name, &at)?;
             if let Some(why) = why_not_losable(suite, name) {
                 return Err(ValidationError::at(&at, why));
             }
@@ -415,6 +420,28 @@ mod tests {
         assert!(refusal("LOCAL_QUORUM", "any", "").contains("may be in `east`"));
         let refused = refusal("QUORUM", "any", "datacentres: [south],");
         assert!(refused.contains("there is no data centre `south`"), "{refused}");
+    }
+
+    #[test]
+    fn another_target_loses_only_a_data_centre_that_cannot_hold_a_write_quorum() {
+        let suite = |keys: &str| {
+            let text = format!(
+                "suite: lost
+cluster:
+  nodes: 5
+  datacentres: {{ east: [n1, n2], west: [n3, n4], north: [n5] }}
+  target: {{ start: [x], client: redis, membership: {{ list: [ls], remove: [rm] }}, {keys} }}
+workloads: [{{ workload: {{ register: {{}} }}, clients: 1 }}]
+phases: {{ warm-up: 0s, faults: 20s, recovery: 0s, quiesce: 1s }}
+faults: [{{ lose-datacentre: {{ at: 1s, lasting: 10s }} }}]"
+            );
+            let suite = Suite::parse("lost.yaml", &text).unwrap_or_else(|error| panic!("{error}"));
+            Vec::from_iter(lost(&suite))
+        };
+        assert_eq!(suite(""), ["east: n1 n2", "north: n5", "west: n3 n4"]);
+        assert_eq!(suite("replicas: 3"), ["north: n5"]);
+        let roles = "roles: [{ name: a, nodes: [n1, n2, n3] }, { name: b, nodes: [n4, n5] }]";
+        assert_eq!(suite(roles), ["east: n1 n2", "north: n5"]);
     }
 
     #[test]

@@ -12,7 +12,7 @@ use cluster::DroppedPackets;
 use plan::configuration;
 use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
-use plan::suite::known_keyspace;
+use plan::suite::require_keyspace;
 
 use super::prelude::*;
 
@@ -114,14 +114,17 @@ impl Fault for Partition {
             }
             let at = [at, &["primaries-of".into()]].concat();
             if !suite.cluster.supports(Capability::Placement) {
-                return Err(ValidationError::at(&at, lacks(suite, Capability::Placement)));
+                return Err(ValidationError::at(
+                    &at,
+                    missing_capability_message(suite, Capability::Placement),
+                ));
             }
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
                 return Err(ValidationError::at(&at, message)
                     .help("a key begins with its keyspace: register:1"));
             };
-            known_keyspace(suite, keyspace, &at)?;
+            require_keyspace(suite, keyspace, &at)?;
         }
         Ok(())
     }

@@ -13,7 +13,7 @@ pub use plan::fault::{
 pub use plan::grudge::Grudge;
 pub use plan::schema::values::{DurationText, Selectors};
 pub use plan::shuffled;
-pub use plan::suite::{PathSegment, Suite, ValidationError, lacks};
+pub use plan::suite::{PathSegment, Suite, ValidationError, missing_capability_message};
 pub use plan::targets::Capability;
 pub use rand::RngExt;
 pub use rand::rngs::ChaCha8Rng;

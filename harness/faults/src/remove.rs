@@ -37,7 +37,7 @@ impl Fault for Remove {
     }
 
     fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![members.dispensable(act).ok_or("no member can be removed now")?.clone()])
+        Ok(vec![members.first_removable(act).ok_or("no member can be removed now")?.clone()])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

@@ -90,7 +90,7 @@ impl Fault for RollingRestart {
         if suite.cluster.supports(Capability::Upgrade) {
             return Ok(());
         }
-        Err(ValidationError::at(at, lacks(suite, Capability::Upgrade)))
+        Err(ValidationError::at(at, missing_capability_message(suite, Capability::Upgrade)))
     }
 
     fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

@@ -69,7 +69,7 @@ impl Fault for Reweigh {
     fn choose(act: &Reweighing, members: &MembershipSnapshot) -> Result<Reweighing, String> {
         let weight = act.weight;
         let is_possible = |node: &&String| {
-            members.weights[*node] != weight && members.suffices_with(node, weight)
+            members.weights[*node] != weight && members.has_enough_replicas_with(node, weight)
         };
         let node = members.free_members(&act.nodes).find(is_possible);
         let node = node.ok_or_else(|| format!("no member can get the weight {weight} now"))?;

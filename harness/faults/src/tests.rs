@@ -146,7 +146,7 @@ fn every_fault_hits_what_a_selector_means_or_refuses_it_for_a_reason_of_its_own(
 /// Checks the affected nodes for each possible leader.
 fn check_nodes(plan: &Plan, selector: &str, at_once: &str) {
     for leader in SHARD {
-        let acts = plan.faults.iter().map(|it| it.aimed_at(leader).act).collect_vec();
+        let acts = plan.faults.iter().map(|it| it.with_leader(leader).act).collect_vec();
         let hit = acts.iter().flat_map(|act| affected(act, &plan.suite)).collect_vec();
         let context = format!("{selector}, led by {leader}: {acts:?}");
         let is_selected = |node: &String| {

@@ -5,13 +5,13 @@ use checker::{Budget, Checker, ReplicaReads};
 use super::suite::Suite;
 
 /// Returns the checkers of the properties that `suite` claims. Only these may report a violation.
-pub fn promises(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
-    checkable_promises(suite, budget, &[])
+pub fn suite_checkers(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
+    applicable_checkers(suite, budget, &[])
 }
 
-/// Returns those of [`promises()`] that can be checked if some keyspaces have no local reads. There an
+/// Returns those of [`suite_checkers`] that can be checked if some keyspaces have no local reads. There an
 /// ordinary read through any node shows the final state, and says nothing about convergence.
-pub fn checkable_promises(
+pub fn applicable_checkers(
     suite: &Suite,
     budget: &Budget,
     without_local_reads: &[String],

@@ -37,7 +37,7 @@ pub use sandbox::network::{grudge, impairment};
 pub use sandbox::seed;
 use serde::{Deserialize, Serialize};
 
-pub use self::checkers::{checkable_promises, promises};
+pub use self::checkers::{applicable_checkers, suite_checkers};
 use crate::fault::FaultTag;
 use crate::schedule::PlannedFault;
 use crate::script::ScriptLine;

@@ -113,7 +113,7 @@ fn draw_entry(
 ) -> Vec<PlannedFault> {
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
-    for window in fault.pace().hastened(speedup).windows(&suite.phases, rng) {
+    for window in fault.pace().sped_up(speedup).windows(&suite.phases, rng) {
         let mut exclusive =
             planned.iter().filter(|it| suite.faults[it.spec].describe().is_exclusive);
         if exclusive.any(|it| {

@@ -23,13 +23,13 @@
 //! probes              whether the cluster serves at the end
 //! ```
 
+pub mod checking;
 pub mod clients;
 pub mod conductor;
 pub mod evidence;
 pub mod final_reads;
 mod full_disk;
 pub mod history;
-pub mod judge;
 mod lost_host;
 pub mod nemesis;
 pub mod pipeline;

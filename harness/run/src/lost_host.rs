@@ -88,8 +88,8 @@ mod tests {
     use plan::suite::{EmbeddedSuite, Suite};
 
     use super::*;
+    use crate::checking::derive_findings;
     use crate::history::notes::read_history;
-    use crate::judge::judge_run;
 
     const HISTORY: &str = r#"{"time":1,"process":"nemesis","type":"info","f":"phase","value":{"phase":"faults"}}
 {"time":1000000000,"process":0,"type":"invoke","f":"write","key":"register:0","value":1,"node":"n1"}
@@ -120,7 +120,7 @@ mod tests {
             HostFailure { worked_until, longest_delay }.truncate(&file).unwrap();
             assert_eq!(std::fs::read_to_string(file.with_file_name(UNTRUNCATED)).unwrap(), HISTORY);
             let history = read_history(&file).unwrap();
-            let findings = judge_run(&plan, &history, &Budget::default());
+            let findings = derive_findings(&plan, &history, &Budget::default());
             let violated = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
             let checkers: Vec<_> = violated.map(|it| &it.checker).collect();
             assert_eq!(checkers, expected, "{until_ms} ms");

@@ -33,7 +33,7 @@ use itertools::{Itertools as _, iproduct};
 use plan::Plan;
 use results::RunDirectory;
 use results::sweep::{Samples, Sweep};
-use run::judge::read_history;
+use run::checking::read_history;
 
 pub use self::axes::Axes;
 pub use self::dynamo::{DynamoTable, SweepSubject};

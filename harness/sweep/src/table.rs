@@ -119,7 +119,7 @@ impl Table {
     }
 
     fn parse_cell(&self, text: Option<&str>, suite: &Suite) -> Result<Vec<Prediction>, String> {
-        let checkers = plan::promises(suite, &Budget::default());
+        let checkers = plan::suite_checkers(suite, &Budget::default());
         let names = checkers.iter().map(|it| it.name().to_owned()).sorted().dedup().collect_vec();
         prediction::parse(text.unwrap_or_default(), &self.properties, &names)
     }

@@ -19,7 +19,7 @@ use sandbox::image::{Content, HealthCheck};
 use sandbox::isolation::exec::is_listening;
 use workloads::Driver;
 
-use super::yaml::Definition;
+use super::yaml::YamlTarget;
 
 /// Many services exit until their peers are up, and count on their restart policy. Without a health check, they must
 /// stay up for this long.
@@ -30,7 +30,7 @@ pub(super) struct ComposeTarget {
     /// The other keys of the suite's `target`.
     own: Description,
     /// Those keys, with a role for each group of services.
-    definition: Definition,
+    definition: YamlTarget,
     /// The nodes that were seen listening. Without a health check, they are ready when they listen again.
     listeners: Mutex<Vec<String>>,
 }
@@ -63,7 +63,7 @@ impl ComposeTarget {
             project,
             own: own.clone(),
             listeners: Mutex::default(),
-            definition: Definition::new(&description, None)?,
+            definition: YamlTarget::new(&description, None)?,
         })
     }
 
@@ -267,7 +267,7 @@ impl Replicas for ComposeTarget {
 /// Adds the images of a project to what its clients need.
 struct ComposeEnvironment {
     project: Arc<Project>,
-    definition: Definition,
+    definition: YamlTarget,
 }
 
 impl ClientEnvironment for ComposeEnvironment {

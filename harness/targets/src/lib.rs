@@ -18,7 +18,7 @@ use plan::suite::ValidationError;
 use plan::targets::{Description, ReadyMadeTarget, Target};
 
 use self::compose::ComposeTarget;
-use self::yaml::Definition;
+use self::yaml::YamlTarget;
 
 macro_rules! yaml {
     ($name:literal, $install:literal) => {
@@ -62,7 +62,7 @@ pub fn build(
 ) -> Result<Arc<dyn Target>, ValidationError> {
     Ok(match &own.compose {
         Some(compose) => Arc::new(ComposeTarget::new(compose, own)?),
-        None => Arc::new(Definition::new(own, base)?),
+        None => Arc::new(YamlTarget::new(own, base)?),
     })
 }
 

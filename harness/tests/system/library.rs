@@ -85,7 +85,7 @@ impl MembershipApi for Standalone {
                 view.members.insert(node.clone(), Member::default())
             }
             Change::Leave { node } | Change::Remove { node, .. } => view.members.remove(node),
-            other => unreachable!("{other:?}"),
+            Change::Reweigh { .. } => unreachable!("{change:?}"),
         };
         Box::pin(async { Ok(()) })
     }
@@ -184,7 +184,8 @@ fn a_key_outside_all_keyspaces_makes_the_run_unknown() {
     workloads::registry::register::<OwnRegisters>();
     let suite = plan::suite::Suite::parse("s.yaml", &suite("etcd", "own")).unwrap();
     let history = checker::History::parse(FALSE_MISMATCH.as_bytes()).unwrap();
-    let findings = run::judge::judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
+    let findings =
+        run::checking::derive_findings(&Plan::resolve(suite, 1), &history, &Budget::default());
     let stray = findings.iter().find(|it| it.summary.contains("`cas-register:0` was not checked"));
     assert_eq!(stray.unwrap().verdict(), Verdict::Unknown);
 }

@@ -80,7 +80,7 @@ impl BenchRound {
     }
 
     /// Returns the conditions of the `rounds` of a gate.
-    pub fn gated(rounds: &[BenchRound]) -> Vec<Conditions> {
+    pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<Conditions> {
         let conditions =
             |it: &BenchRound| it.conditions().with_rates(it.bench.steps.iter().map(Step::name));
         rounds.iter().map(conditions).collect()

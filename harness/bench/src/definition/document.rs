@@ -89,14 +89,14 @@ impl Document {
             return Err(ValidationError::at(path, "is not supported in a benchmark"));
         }
         let unsupported = |why: &str| ValidationError::at(steps!["cluster", "target"], why);
-        let speaks = suite.cluster.target().info.protocol.clone();
-        let speaks = speaks
+        let client_protocol = suite.cluster.target().info.protocol.clone();
+        let client_protocol = client_protocol
             .ok_or_else(|| unsupported("a benchmark needs a built-in or subprocess client"))?;
         let default_keyspace = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
         let file = self.bench.clone();
         let mix = options.mix.or(file.mix).unwrap_or_default();
         let spike = options.spike.or(file.spike);
-        let protocol = BenchProtocol::of(&speaks)
+        let protocol = BenchProtocol::of(&client_protocol)
             .ok_or_else(|| unsupported("has no keys with values to measure"))?;
         let allows_many =
             !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
@@ -122,7 +122,7 @@ impl Document {
             omits_faults: self.omits_faults,
             unused: self.unused_keys.clone(),
             suite,
-            speaks,
+            client_protocol,
             protocol,
             mix,
             spike,

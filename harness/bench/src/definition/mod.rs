@@ -24,7 +24,7 @@ use anyhow::{Result, anyhow};
 use checker::{Reason, Undecided};
 use plan::references;
 use plan::suite::{
-    DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, known_keyspace, steps,
+    DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, require_keyspace, steps,
 };
 use plan::targets::Capability;
 use results::Percentile;
@@ -51,7 +51,7 @@ pub struct Benchmark {
     /// The cluster and the faults, without workloads.
     pub suite: Suite,
     /// The protocol of the target's clients.
-    pub speaks: Protocol,
+    pub client_protocol: Protocol,
     /// How the load generator speaks that protocol.
     pub protocol: BenchProtocol,
     /// The prefix of the keys.
@@ -189,7 +189,7 @@ impl Benchmark {
         require_within("duration", self.duration, DURATION_MIN, DURATION_MAX)?;
         require_within("timeout", self.timeout, DURATION_MIN, DURATION_MAX)?;
         if !is_external && self.suite.cluster.supports(Capability::Placement) {
-            known_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
+            require_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
         }
         let uses_registers = matches!(self.protocol, BenchProtocol::Registers(_));
         let lacks_cas = uses_registers || matches!(self.protocol, BenchProtocol::Postgres);

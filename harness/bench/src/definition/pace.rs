@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use plan::suite::HIGHEST_OPEN;
+use plan::suite::OPEN_LOOP_RATE_MAX;
 use plan::words::parsed;
 use serde::{Deserialize, Deserializer};
 
-const RATE_MAX: u32 = HIGHEST_OPEN as u32;
+const RATE_MAX: u32 = OPEN_LOOP_RATE_MAX as u32;
 /// The first rate of a ramp, and the lowest to which it falls if that is too high.
 const FIRST_RATE: u32 = 1000;
 const RAMP_RATE_MIN: u32 = 30;

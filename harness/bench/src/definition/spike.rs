@@ -8,7 +8,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
-use plan::suite::{DURATION_MAX, HIGHEST_OPEN, Moment, Rate};
+use plan::suite::{DURATION_MAX, Moment, OPEN_LOOP_RATE_MAX, Rate};
 use plan::words::duration_or_seconds;
 use serde::Deserialize;
 
@@ -63,9 +63,9 @@ impl Spike {
 
     /// Returns why it does not fit a step with this rate and duration.
     pub(super) fn validation_error(&self, base: u32, duration: Duration) -> Option<String> {
-        if self.rate <= base || f64::from(self.rate) > HIGHEST_OPEN {
+        if self.rate <= base || f64::from(self.rate) > OPEN_LOOP_RATE_MAX {
             return Some(format!(
-                "its `rate` must be above the step's {base}/s, and at most {HIGHEST_OPEN}/s"
+                "its `rate` must be above the step's {base}/s, and at most {OPEN_LOOP_RATE_MAX}/s"
             ));
         }
         if self.at < PART_MIN || self.lasting < PART_MIN || self.span().end > DURATION_MAX {

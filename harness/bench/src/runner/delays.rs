@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
-use run::clients::arrivals::LATE;
+use run::clients::arrivals::LATENESS_MAX;
 use tokio::time::Instant;
 
 use super::generator::TICK;
@@ -40,7 +40,7 @@ impl GeneratorDelays {
     /// Notes that the generator does `now` what was `expected` earlier. Returns whether that is late.
     #[inline]
     pub(super) fn note_action(&mut self, expected: Instant, now: Instant) -> bool {
-        let is_late = now > expected + LATE;
+        let is_late = now > expected + LATENESS_MAX;
         if is_late {
             self.add(expected..now);
         }

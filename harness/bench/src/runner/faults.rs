@@ -24,7 +24,7 @@ use run::evidence::fault_checker;
 use run::evidence::service_log::ServiceLog;
 use run::history::clock::RunClock;
 use run::history::recorder::{Observer, Recorder};
-use run::judge::{judge_run, read_history};
+use run::checking::{derive_findings, read_history};
 use run::progress::ProgressDisplay;
 use run::supervisor::context::RunContext;
 use run::timeline::container_workloads::ContainerWorkloads;
@@ -135,7 +135,7 @@ impl FaultRun<'_> {
 
 /// Returns the crashes and other violations in the history of the faults, and its gaps, also the waived ones.
 fn problems(plan: &Plan, history: &History) -> Vec<Result<Check, Undecided>> {
-    let mut findings = judge_run(plan, history, &Budget::default());
+    let mut findings = derive_findings(plan, history, &Budget::default());
     findings.push(fault_checker(plan).check(history));
     let mut problems = Vec::new();
     for finding in findings {

@@ -93,7 +93,7 @@ impl BenchSession {
         let clients = run::await_service(plan, &mut cluster).await?;
         let members = plan.suite.member_names().into_iter();
         let nodes = members.filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)));
-        let avoids_replicas = self.benchmark.speaks.needs_primary();
+        let avoids_replicas = self.benchmark.client_protocol.needs_primary();
         let servers = Servers { nodes: nodes.collect(), avoids_replicas };
         if let Some(journal) = &journal {
             let run = FaultRun { plan, directory, journal, clients: &clients };

@@ -371,3 +371,6 @@ async fn an_operation_of_another_workload_is_refused_and_not_sent() {
     assert!(is_fail(&client.invoke(&add(1)).await));
     assert_eq!(fake.requests(), Vec::<Vec<String>>::new());
 }
+
+// For `fake`.
+use tokio_util as _;

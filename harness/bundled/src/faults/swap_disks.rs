@@ -93,7 +93,7 @@ impl Nemesis for SwapDisks {
             cx.evidence.note("not swapped", format!("{node} did not answer"));
             return Ok(());
         }
-        let exits = cx.cluster.stop_in_order(&self.nodes).await?;
+        let exits = cx.cluster.stop_gracefully(&self.nodes).await?;
         if exits.values().any(Option::is_none) {
             // Another fault holds one of the nodes, so the other one continues with its own
             // disk.
@@ -118,7 +118,7 @@ impl Nemesis for SwapDisks {
         if !self.has_refused {
             return Ok(Healed::Over);
         }
-        cx.cluster.stop_in_order(&self.nodes).await?;
+        cx.cluster.stop_gracefully(&self.nodes).await?;
         self.swap(&mut cx)?;
         cx.evidence.note("at the end", "each was started on its own disk");
         Healed::restart(&self.nodes, cx.cluster).await
@@ -161,7 +161,7 @@ mod tests {
         let suite = read("every: 1s,").unwrap_or_else(|error| panic!("{error}"));
         let faults = (0..20).flat_map(|seed| Plan::resolve(suite.clone(), seed).faults);
         let pairs: std::collections::BTreeSet<Vec<String>> =
-            faults.map(|fault| fault.act.data::<SwapDisks>().unwrap().clone()).collect();
+            faults.map(|fault| fault.act.subjects.clone()).collect();
         assert!(pairs.iter().all(|pair| pair.len() == 2 && pair[0] < pair[1]), "{pairs:?}");
         assert_eq!(pairs.len(), 10, "all pairs of five nodes: {pairs:?}");
     }

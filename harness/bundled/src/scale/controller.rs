@@ -12,7 +12,7 @@ use plan::targets::membership::{Change, ChangeError};
 use store::client::ConnectOptions;
 use store::cluster::map::ClusterMap;
 use store::net::Address;
-use targets::yaml::Definition;
+use targets::yaml::YamlTarget;
 use tokio::time::{Instant, sleep_until};
 
 use super::decision_log::DecisionLog;
@@ -32,7 +32,7 @@ pub struct ScaleController {
     member_addresses: BTreeSet<Address>,
     nodes: BTreeMap<String, SocketAddr>,
     options: ConnectOptions,
-    definition: Definition,
+    definition: YamlTarget,
     directory: PathBuf,
     interval: Duration,
     meter: Meter,

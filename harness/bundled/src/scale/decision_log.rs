@@ -25,7 +25,7 @@ pub(super) struct DecisionLog {
 }
 
 /// Whether the file at `path` begins like a log of decisions.
-pub fn is_log(path: &Path) -> bool {
+pub fn is_decision_log(path: &Path) -> bool {
     let mut first = [0];
     File::open(path).and_then(|mut file| file.read_exact(&mut first)).is_ok() && first == *b"{"
 }

@@ -10,5 +10,5 @@ mod starter;
 pub(crate) mod survey;
 
 pub use self::controller::ScaleController;
-pub use self::decision_log::is_log;
+pub use self::decision_log::is_decision_log;
 pub use self::policy_file::PolicyFile;

@@ -10,7 +10,7 @@ use plan::scale::Policy;
 use plan::suite::{Places, SuiteError, ValidationError, steps};
 use plan::targets::Description;
 use serde::Deserialize;
-use targets::yaml::{Addresses, Definition, TemplateNode, TemplateVariables};
+use targets::yaml::{Addresses, TemplateNode, TemplateVariables, YamlTarget};
 
 /// The name of the file with the configuration of a node.
 const CONFIG_FILE: &str = "node.yaml";
@@ -64,16 +64,16 @@ impl PolicyFile {
     }
 
     /// Returns how nodes are started.
-    pub(super) fn definition(&self) -> Result<Definition, ValidationError> {
+    pub(super) fn definition(&self) -> Result<YamlTarget, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
-        Definition::joining(&self.target, &program.display().to_string())
+        YamlTarget::joining(&self.target, &program.display().to_string())
     }
 }
 
 /// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
 /// its own, and serve clients without their data.
 fn validate_node(
-    definition: &Definition,
+    definition: &YamlTarget,
     node: &str,
     client: SocketAddr,
 ) -> Result<(), ValidationError> {

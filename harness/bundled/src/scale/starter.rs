@@ -16,7 +16,7 @@ use anyhow::{Context, Result, bail};
 use plan::targets::Launch;
 use store::cluster::map::ClusterMap;
 use store_cli::PASSWORD_VARIABLE;
-use targets::yaml::{Addresses, Definition, TemplateNode};
+use targets::yaml::{Addresses, TemplateNode, YamlTarget};
 use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
@@ -38,7 +38,7 @@ pub(super) struct JoiningNode {
 
 /// Starts `node` with a new directory, so that it joins the cluster with this map.
 pub(super) fn start(
-    definition: &Definition,
+    definition: &YamlTarget,
     directory: &Path,
     (node, number, client): (&str, usize, SocketAddr),
     map: &ClusterMap,

@@ -12,7 +12,7 @@ use std::os::fd::BorrowedFd;
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
 use plan::Plan;
-use plan::fault::links::reach_clients;
+use plan::fault::links::includes_clients;
 use plan::fault::{Act, FaultTag};
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
@@ -48,7 +48,7 @@ pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
         !act.has(FaultTag::NeedsNamespaces),
         "`{}`{} needs network namespaces, not relays; see `schism doctor`",
         act.kind(),
-        if act.links.as_ref().is_some_and(reach_clients) { " with `clients`" } else { "" }
+        if act.links.as_ref().is_some_and(includes_clients) { " with `clients`" } else { "" }
     );
     let visible = act.impairment.as_ref().map(relays::require_visible).transpose();
     visible.map(drop).with_context(|| format!("{name} would have no effect"))

@@ -44,6 +44,6 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
         controls,
         has_clock_faults: acts().any(|act| act.has(FaultTag::SkewsClock)),
         records_disk: acts().any(|act| act.records_disk),
-        has_disk_faults: acts().any(Act::orders_disk),
+        has_disk_faults: acts().any(Act::intercepts_disk),
     })
 }

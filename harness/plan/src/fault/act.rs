@@ -24,7 +24,7 @@ impl Act {
     pub fn new<F: Fault>(data: F::Act) -> Act {
         let mut info = F::describe_act(&data);
         info.tags.extend(F::INFO.tags);
-        if info.links.as_ref().is_some_and(links::reach_clients) {
+        if info.links.as_ref().is_some_and(links::includes_clients) {
             info.tags.extend(FaultTag::OF_CLIENT_LINKS);
         }
         if info.tags.contains(&FaultTag::ChangesMembers)
@@ -90,6 +90,7 @@ impl Act {
     }
 
     /// Returns this act with two nodes in each other's place.
+    #[must_use]
     pub fn swapped(&self, one: &str, other: &str) -> Act {
         self.data.rename(&links::swap(one, other))
     }
@@ -100,7 +101,7 @@ impl Act {
     }
 
     /// Returns the node that has lost its disk when this fault is over, and must catch up.
-    pub fn costs_disk(&self) -> Option<&str> {
+    pub fn wiped_node(&self) -> Option<&str> {
         self.holds().first().filter(|_| self.has(FaultTag::LosesDisk)).map(String::as_str)
     }
 
@@ -113,7 +114,7 @@ impl Act {
     }
 
     /// Whether it has [`FaultTag::InterceptsDisk`].
-    pub fn orders_disk(&self) -> bool {
+    pub fn intercepts_disk(&self) -> bool {
         self.has(FaultTag::InterceptsDisk)
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserializer, Serializer};
 
 use super::{Act, Fault, FaultInfo, FaultSpec, FaultTag, NodeSelection};
 use crate::registry;
-use crate::suite::{PathSegment, Suite, ValidationError, lacks};
+use crate::suite::{PathSegment, Suite, ValidationError, missing_capability_message};
 
 /// Parses the keys of a fault.
 type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_serde::Error>;
@@ -74,8 +74,11 @@ impl FaultInfo {
             .filter(|it| missing(&it.info).is_none())
             .map(|it| it.info.name)
             .join(", ");
-        Err(ValidationError::at(at, format!("`{name}` {}", lacks(suite, capability)))
-            .help(format!("this target supports: {supported}")))
+        Err(ValidationError::at(
+            at,
+            format!("`{name}` {}", missing_capability_message(suite, capability)),
+        )
+        .help(format!("this target supports: {supported}")))
     }
 }
 

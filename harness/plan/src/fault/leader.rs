@@ -112,7 +112,7 @@ impl Act {
 
 impl PlannedFault {
     /// Returns the nodes among which its leader is looked for.
-    pub fn electorate(
+    pub fn leader_candidates(
         &self,
         suite: &Suite,
         at: &[PathSegment],
@@ -128,7 +128,7 @@ impl PlannedFault {
         at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let Some(placeholder) = &self.leader else { return Ok(()) };
-        if !self.electorate(suite, at)?.contains(placeholder) {
+        if !self.leader_candidates(suite, at)?.contains(placeholder) {
             bail_at!(at, "its `leader` {placeholder} is not in the cluster, or not in its `role`");
         }
         require_leader(suite, at)
@@ -136,7 +136,7 @@ impl PlannedFault {
 
     /// Returns this fault with the current `leader` in place of its placeholder.
     #[must_use]
-    pub fn aimed_at(&self, leader: &str) -> PlannedFault {
+    pub fn with_leader(&self, leader: &str) -> PlannedFault {
         let act = match &self.leader {
             Some(placeholder) => self.act.swapped(placeholder, leader),
             None => self.act.clone(),

@@ -285,7 +285,7 @@ pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
 }
 
 /// Returns whether these are links between clients and nodes.
-pub fn reach_clients(links: &Grudge) -> bool {
+pub fn includes_clients(links: &Grudge) -> bool {
     links.nodes().contains(CLIENTS)
 }
 

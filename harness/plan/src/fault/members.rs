@@ -36,11 +36,11 @@ impl MembershipSnapshot {
     /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
     pub fn can_replace(&self, lost: &str, spare: &str) -> bool {
         self.centre(lost) == self.centre(spare) && self.spares[spare] > 0
-            || self.suffices_with(lost, 0) && self.suffices_with(spare, 0)
+            || self.has_enough_replicas_with(lost, 0) && self.has_enough_replicas_with(spare, 0)
     }
 
     /// Whether enough members in the data centre of `node` hold keys if it has this weight.
-    pub fn suffices_with(&self, node: &str, weight: u32) -> bool {
+    pub fn has_enough_replicas_with(&self, node: &str, weight: u32) -> bool {
         let weights =
             self.weights.iter().filter(|(other, _)| self.centre(other) == self.centre(node));
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
@@ -53,8 +53,8 @@ impl MembershipSnapshot {
     }
 
     /// Returns the first of `nodes` without which enough members hold keys.
-    pub fn dispensable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
-        self.free_members(nodes).find(|node| self.suffices_with(node, 0))
+    pub fn first_removable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
+        self.free_members(nodes).find(|node| self.has_enough_replicas_with(node, 0))
     }
 
     /// Returns the first spare node among `nodes`.
@@ -71,7 +71,7 @@ impl PlannedFault {
     /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
     /// restart it before this one has ended.
     #[must_use]
-    pub fn among_members(
+    pub fn with_spares_replaced(
         &self,
         now: &MembershipSnapshot,
         planned: &[PlannedFault],

@@ -160,7 +160,7 @@ impl Pace {
 
     /// Returns this pace `times` as fast, if the fault comes repeatedly.
     #[must_use]
-    pub fn hastened(self, times: f64) -> Pace {
+    pub fn sped_up(self, times: f64) -> Pace {
         let Some(every) = self.every else { return self };
         let lasting = self.lasting.div_f64(times).max(FAULT_MIN);
         Pace { every: Some(every.div_f64(times)), lasting, ..self }

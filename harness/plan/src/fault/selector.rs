@@ -6,7 +6,7 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::FaultSpec;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, lacks};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, missing_capability_message};
 use crate::targets::Capability;
 
 /// One word in a list of nodes.
@@ -87,7 +87,7 @@ pub fn require_leader(suite: &Suite, at: &[PathSegment]) -> Result<(), Validatio
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
     }
-    Err(ValidationError::at(at, lacks(suite, Capability::Leader))
+    Err(ValidationError::at(at, missing_capability_message(suite, Capability::Leader))
         .help("a target of your own needs `leader: { command: [PROGRAM, …] }`, or http, or tcp"))
 }
 

@@ -112,12 +112,13 @@ impl FaultSpec {
     }
 
     /// Returns this fault for the first of `nodes`. Faults of all nodes or of random links stay as they are.
+    #[must_use]
     pub fn aimed(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);
         let keys = &mut entry[self.kind()];
         match self.describe().aim {
             Targeting::Node if self.common().at_once.is_one() => {
-                keys["nodes"] = json!(nodes()[..1])
+                keys["nodes"] = json!(nodes()[..1]);
             }
             Targeting::Majority => {
                 let nodes = nodes();

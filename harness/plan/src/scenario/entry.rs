@@ -13,7 +13,7 @@ use crate::fault::{
     OptionsInfo, ProcessSpec, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, different_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_distinct_nodes};
 use crate::targets::Capability;
 
 fault_options! {
@@ -110,7 +110,7 @@ impl Fault for Scenario {
         suite: &Suite,
         at: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        different_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
+        require_distinct_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
             bail_at!(at, "cannot be combined with `cluster.scale`");
         }

@@ -146,7 +146,7 @@ fn validate_places(
 }
 
 /// Requires that the cluster has this data centre.
-pub fn known_datacentre(
+pub fn require_datacentre(
     suite: &Suite,
     name: &str,
     at: &[PathSegment],

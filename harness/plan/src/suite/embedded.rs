@@ -49,7 +49,7 @@ pub const EMBEDDED: &[EmbeddedSuite] = embedded!("":
 );
 
 /// Suites for servers other than the bundled store.
-pub const OF_TARGETS: &[EmbeddedSuite] = embedded!("targets/":
+pub const TARGET_SUITES: &[EmbeddedSuite] = embedded!("targets/":
     "etcd"
     "etcd-serializable"
     "etcd-crashes"
@@ -124,7 +124,7 @@ pub const OF_TARGETS: &[EmbeddedSuite] = embedded!("targets/":
 const BENCHMARKS: &[EmbeddedSuite] = embedded!("": "bench");
 
 /// For each planted bug, the suite of the same name that finds it.
-pub const OF_BUGS: &[EmbeddedSuite] = embedded!("bugs/":
+pub const BUG_SUITES: &[EmbeddedSuite] = embedded!("bugs/":
     "read-before-write-back"
     "timeout-is-definite"
     "ack-one-short"
@@ -214,9 +214,9 @@ impl EmbeddedSuite {
     pub fn named(name: &str) -> Option<&'static EmbeddedSuite> {
         EMBEDDED
             .iter()
-            .chain(OF_TARGETS)
+            .chain(TARGET_SUITES)
             .chain(BENCHMARKS)
-            .chain(OF_BUGS)
+            .chain(BUG_SUITES)
             .find(|embedded| embedded.name == name)
     }
 }

@@ -47,16 +47,16 @@ pub mod variables;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub use datacentres::{Places, known_datacentre, spread_replicas};
+pub use datacentres::{Places, require_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
-pub use embedded::{EMBEDDED, EmbeddedSuite, OF_BUGS, OF_TARGETS, smoke_with};
+pub use embedded::{BUG_SUITES, EMBEDDED, EmbeddedSuite, TARGET_SUITES, smoke_with};
 pub use hosts::{Host, Via};
 pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
 pub use locate::PathSegment;
 pub use placement::Placement;
 pub use planted_bug::PlantedBug;
-pub use rate::{ArrivalProcess, HIGHEST_OPEN, Moment, Rate};
+pub use rate::{ArrivalProcess, Moment, OPEN_LOOP_RATE_MAX, Rate};
 use results::known::KnownFailure;
 pub use sandbox::network::NODES_MAX;
 use schemars::JsonSchema;
@@ -65,11 +65,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_yaml::with::{singleton_map, singleton_map_recursive};
 use settings::{Keyspace, Sync};
 pub use store_options::StoreOptions;
-pub use target::lacks;
+pub use target::missing_capability_message;
 pub use timeouts::Timeouts;
 pub use validate::{
-    DURATION_MAX, different_nodes, known_keyspace, known_nodes, validate, validate_cluster,
-    validate_faults, validate_with_optional_workloads,
+    DURATION_MAX, known_nodes, require_distinct_nodes, require_keyspace, validate,
+    validate_cluster, validate_faults, validate_with_optional_workloads,
 };
 pub use validation_error::ValidationError;
 pub(crate) use validation_error::bail_at;

@@ -6,23 +6,15 @@
 /// Returns the message with its path but without a position, and the line and column if it has them.
 pub(crate) fn split(error: &serde_yaml::Error) -> (String, Option<(usize, usize)>) {
     let text = error.to_string();
-    let (mut message, mut position) = (text.as_str(), None);
+    let Some((mut message, mut position)) = split_position(&text) else {
+        return (text.clone(), error.location().map(|at| (at.line(), at.column())));
+    };
+    // The path of every inner value begins with that of the outermost one.
+    let separator = format!(": {}", message.split(": ").next().unwrap_or_default());
     while let Some((head, inner)) = split_position(message) {
-        (message, position) = (head, Some(inner));
+        (message, position) = (head.find(&separator).map_or(head, |at| &head[at + 2..]), inner);
     }
-    while let Some((path, rest)) = message.split_once(": ")
-        && rest.strip_prefix(path).is_some_and(|it| it.starts_with([':', '.', '[']))
-    {
-        message = rest;
-    }
-    let is_nested =
-        text.len() > message.len() && split_position(&text).is_some_and(|it| it.0 != message);
-    let outermost = error.location().map(|at| (at.line(), at.column()));
-    if is_nested {
-        return (message.to_owned(), position);
-    }
-    let message = text.rsplit_once(" at line ").map_or(text.as_str(), |(head, _)| head);
-    (message.to_owned(), outermost.or(position))
+    (message.to_owned(), Some(position))
 }
 
 /// Splits off the line and the column with which `message` ends.

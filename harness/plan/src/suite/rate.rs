@@ -24,7 +24,7 @@ use crate::schema::values::RateRamp;
 const RATE_MIN: f64 = 0.001;
 
 /// The highest rate of an open loop. No machine can send more, and above it intervals become too short to count.
-pub const HIGHEST_OPEN: f64 = 1e6;
+pub const OPEN_LOOP_RATE_MAX: f64 = 1e6;
 
 /// Operations per second, by the time since clients began to work.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
@@ -56,7 +56,7 @@ impl Load {
     /// Returns when the next operation of these clients begins.
     pub fn arrival_process(&self) -> ArrivalProcess {
         self.arrivals.unwrap_or(match &self.rate {
-            Some(rate) if rate.highest() <= HIGHEST_OPEN => ArrivalProcess::Constant,
+            Some(rate) if rate.highest() <= OPEN_LOOP_RATE_MAX => ArrivalProcess::Constant,
             // A higher rate is another way to say "as fast as possible".
             _ => ArrivalProcess::ClosedLoop,
         })

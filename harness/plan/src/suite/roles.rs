@@ -3,7 +3,8 @@
 use itertools::Itertools as _;
 
 use super::{
-    NODES_MAX, PathSegment, Placement, Suite, ValidationError, bail_at, different_nodes, steps,
+    NODES_MAX, PathSegment, Placement, Suite, ValidationError, bail_at, require_distinct_nodes,
+    steps,
 };
 use crate::targets::NodeGroup;
 
@@ -75,7 +76,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
             validate_support_nodes(suite, nodes, &below("nodes"))?;
             continue;
         }
-        different_nodes(suite, nodes, &below("nodes"))?;
+        require_distinct_nodes(suite, nodes, &below("nodes"))?;
         if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
             bail_at!(&below("nodes"), "{node} already has a role");
         }

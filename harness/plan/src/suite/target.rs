@@ -115,7 +115,7 @@ impl Plan {
 }
 
 /// Returns the error message for a fault or key that needs a capability which the target lacks.
-pub fn lacks(suite: &Suite, capability: Capability) -> String {
+pub fn missing_capability_message(suite: &Suite, capability: Capability) -> String {
     let (needed, target) = (capability.description(), suite.cluster.target_name());
     format!("needs a target with {needed}, which {target} does not have")
 }

@@ -8,10 +8,10 @@ use itertools::Itertools as _;
 use workloads::WorkloadSpec;
 
 use super::{
-    ArrivalProcess, HIGHEST_OPEN, NODES_MAX, PathSegment, Placement, Rate, Suite, ValidationError,
-    bail_at, datacentres, hosts, known_datacentre, quorums, roles, steps,
+    ArrivalProcess, NODES_MAX, OPEN_LOOP_RATE_MAX, PathSegment, Placement, Rate, Suite,
+    ValidationError, bail_at, datacentres, hosts, quorums, require_datacentre, roles, steps,
 };
-use crate::promises;
+use crate::suite_checkers;
 use crate::targets::{Capability, fatal_patterns};
 
 /// The largest number of clients. Each has a connection, and a machine limits the open files of a
@@ -176,7 +176,7 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
         let at = steps!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.supports(Capability::Placement) {
-            known_keyspace(suite, keyspace, at)?;
+            require_keyspace(suite, keyspace, at)?;
         }
         if !used_keyspaces.insert(keyspace) {
             let message = format!("keyspace `{keyspace}` already has a workload");
@@ -209,8 +209,11 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
             let Some(rate) = &load.rate else {
                 bail_at!(at, "needs a `rate` to schedule operations");
             };
-            if rate.highest() > HIGHEST_OPEN {
-                bail_at!(at, "needs a `rate` of at most {HIGHEST_OPEN} operations per second");
+            if rate.highest() > OPEN_LOOP_RATE_MAX {
+                bail_at!(
+                    at,
+                    "needs a `rate` of at most {OPEN_LOOP_RATE_MAX} operations per second"
+                );
             }
         }
         if let Placement::Nodes(nodes) = &load.placement {
@@ -221,7 +224,7 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
             known_nodes(suite, nodes, at)?;
         }
         if let Placement::Datacentre(name) = &load.placement {
-            known_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
+            require_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
         }
         roles::validate_placement(suite, &load.placement, steps!["workloads", index, "placement"])?;
     }
@@ -284,7 +287,7 @@ fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
 
 /// Checks that the expected checker applies to this suite.
 fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
-    let checkers = promises(suite, &Budget::default());
+    let checkers = suite_checkers(suite, &Budget::default());
     let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
     match &suite.found_by {
         Some(name) if !checkers.contains(name.as_str()) => {
@@ -311,7 +314,7 @@ pub fn known_nodes(
 
 /// Refuses the first of `nodes` that the cluster does not have, or that is named twice, which a
 /// fault would count as two nodes.
-pub fn different_nodes(
+pub fn require_distinct_nodes(
     suite: &Suite,
     nodes: &[String],
     at: &[PathSegment],
@@ -326,7 +329,7 @@ pub fn different_nodes(
 }
 
 /// Refuses a keyspace that the cluster does not have.
-pub fn known_keyspace(
+pub fn require_keyspace(
     suite: &Suite,
     name: &str,
     at: &[PathSegment],

@@ -73,7 +73,7 @@ pub struct Member {
     /// Whether its removal was accepted, although that may wait for another change.
     pub is_dead: bool,
     /// Whether the failure detector has yet to mark it down. Its removal waits until then.
-    pub is_believed_up: bool,
+    pub is_marked_up: bool,
     /// Its weight after the change in progress, if members have weights.
     pub weight: Option<u32>,
     /// The fraction of all keys of which it is the first replica, if that is known.

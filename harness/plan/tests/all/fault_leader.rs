@@ -25,7 +25,7 @@ fn whoever_leads_takes_the_place_of_the_node_that_stands_for_it() {
     for fault in &plan.faults {
         let placeholder = fault.leader.as_ref().expect("each is one of the leader");
         for leader in plan.suite.node_names() {
-            let aimed = fault.aimed_at(&leader);
+            let aimed = fault.with_leader(&leader);
             match &aimed.act {
                 act if matches!(act.kind(), "wipe" | "corruption") => {
                     assert_eq!(act.nodes, [leader.as_str()]);

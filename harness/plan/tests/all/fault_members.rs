@@ -159,7 +159,7 @@ fn a_member_that_a_later_fault_will_hold_is_not_hit_in_place_of_a_spare_node() {
     let hit = |kill_at_ms| {
         let kill = planned(Act::new::<faults::kill::Kill>(names(&["n2"])), kill_at_ms);
         planned(Act::new::<faults::pause::Pause>(names(&["n5"])), 0)
-            .among_members(&now(), &[kill])
+            .with_spares_replaced(&now(), &[kill])
             .act
     };
     assert_eq!(hit(999), Act::new::<faults::pause::Pause>(names(&["n3"])));
@@ -168,7 +168,7 @@ fn a_member_that_a_later_fault_will_hold_is_not_hit_in_place_of_a_spare_node() {
 
 #[test]
 fn a_fault_of_a_spare_node_hits_a_member_in_its_place() {
-    let hit = |act| planned(act, 0).among_members(&now(), &[]).act.to_string();
+    let hit = |act| planned(act, 0).with_spares_replaced(&now(), &[]).act.to_string();
     assert_eq!(
         hit(Act::new::<faults::kill::Kill>(names(&["n1", "n5"]))),
         "n1 n3",

@@ -17,7 +17,7 @@ fn complaint(from: &str, to: &str) -> String {
 
 #[test]
 fn every_embedded_suite_is_valid() {
-    for embedded in EMBEDDED.iter().chain(OF_BUGS) {
+    for embedded in EMBEDDED.iter().chain(BUG_SUITES) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let suite = suite.unwrap_or_else(|error| panic!("{}:\n{error}", embedded.name));
         assert_eq!(suite.suite, embedded.name);
@@ -32,7 +32,7 @@ fn every_bug_has_a_suite_that_plants_it() {
         assert_eq!(suite.bug, Some(bug));
         assert_eq!(suite.clone().healthy().bug, None);
     }
-    assert_eq!(OF_BUGS.len(), plan::registry::bugs().len());
+    assert_eq!(BUG_SUITES.len(), plan::registry::bugs().len());
 }
 
 #[test]

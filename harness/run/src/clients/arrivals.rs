@@ -27,7 +27,7 @@ use crate::clients::precise_timer::PreciseTimer;
 use crate::history::clock::RunClock;
 
 /// By how much the harness may be late with an operation for which a client is free.
-pub const LATE: Duration = Duration::from_millis(5);
+pub const LATENESS_MAX: Duration = Duration::from_millis(5);
 /// Operations that were never sent are counted for each of these intervals, to tell which fault was active.
 const SHED_INTERVAL_MS: u128 = 100;
 
@@ -103,7 +103,7 @@ impl Arrivals {
         let due = schedule.due();
         schedule.timer.wait_until(due).await?;
         schedule.advance();
-        schedule.tally.late += u64::from(free_since.max(due).elapsed() > LATE);
+        schedule.tally.late += u64::from(free_since.max(due).elapsed() > LATENESS_MAX);
         Ok(due)
     }
 

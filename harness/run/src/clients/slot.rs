@@ -227,11 +227,11 @@ mod tests {
             (Fake::new(|_, _| (Completion::Fail(String::new()), true)), AWAY_MIN * 2);
         fake.set_dead(&[1]);
         fake.connect_time.set(connect_time).unwrap();
-        let mut seat =
+        let mut slot =
             ClientSlot::new(vec![node(1), node(2)], 0, Arc::new(ToFake(fake.clone())), AWAY_MIN);
         let (_running, mut stop) = watch::channel(false);
         for connects in [2, 2, 2, 2, 4] {
-            seat.client(&mut stop).await.unwrap();
+            slot.client(&mut stop).await.unwrap();
             assert_eq!(fake.connects.load(Ordering::Relaxed), connects);
             tokio::time::sleep(connect_time).await;
         }

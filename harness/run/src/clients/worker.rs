@@ -36,7 +36,7 @@ pub struct Worker {
     /// Number of workers of the run, including those of other workloads.
     pub workers: u32,
     /// The connection, which is opened when it is needed.
-    pub seat: ClientSlot,
+    pub slot: ClientSlot,
     /// Source of the operations.
     pub generator: SharedGenerator,
     /// Records the operations.
@@ -51,8 +51,7 @@ impl Worker {
     /// Works until `stop` becomes true or the generator is exhausted. Then every operation that was
     /// begun has a completion in the history. An error means that the run cannot continue.
     pub async fn run(self) -> Result<()> {
-        let Worker { number, workers, seat: mut slot, generator, recorder, mut pacing, mut stop } =
-            self;
+        let Worker { number, workers, mut slot, generator, recorder, mut pacing, mut stop } = self;
         let mut process = number;
         while !is_stopped(&stop) {
             // Guarantees of a session do not carry over to another client process.
@@ -166,7 +165,7 @@ mod tests {
             Worker {
                 number,
                 workers: 3,
-                seat: ClientSlot::new(nodes, number as usize, connector, PATIENCE),
+                slot: ClientSlot::new(nodes, number as usize, connector, PATIENCE),
                 generator: self.generator.clone(),
                 recorder: self.tape.recorder.clone(),
                 pacing: Pacing::AtOnce,

@@ -71,7 +71,7 @@ impl Workers {
             let worker = Worker {
                 number,
                 workers,
-                seat: slot,
+                slot,
                 generator: Arc::clone(&generators[client.workload]),
                 recorder: recorder.clone(),
                 pacing,

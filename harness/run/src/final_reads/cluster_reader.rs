@@ -91,7 +91,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
             nodes: request.nodes.iter().map(|it| (it.clone(), run.clients.nodes[it])).collect(),
             invocations: request.invocations.clone(),
             timeout: suite.timeouts.connect.unwrap_or(timeout).max(slow_timeout),
-            patience: suite.timeouts.final_reads.unwrap_or(default.max(slow_timeout * 2)),
+            silence_max: suite.timeouts.final_reads.unwrap_or(default.max(slow_timeout * 2)),
         }
     }
 
@@ -225,7 +225,7 @@ impl FinalReader for ClusterReader<'_, '_> {
     }
 
     /// Many client processes that start at once would take the CPUs from the nodes.
-    fn reads_side_by_side(&self) -> bool {
+    fn reads_concurrently(&self) -> bool {
         self.supervisor.run.clients.driver.is_direct()
     }
 

@@ -41,10 +41,10 @@ pub struct FinalReads {
     pub connector: Arc<dyn Connector>,
     /// Records the operations.
     pub recorder: Recorder,
-    /// Timeout of the first attempt. It doubles after each that times out, up to half of `patience`.
+    /// Timeout of the first attempt. It doubles after each that times out, up to half of `silence_max`.
     pub timeout: Duration,
     /// How long a node may go without a successful read.
-    pub patience: Duration,
+    pub silence_max: Duration,
 }
 
 /// A read that was never answered.
@@ -84,7 +84,7 @@ type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Syn
 
 impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
-    /// that were not answered within `patience`, in ascending order.
+    /// that were not answered within `silence_max`, in ascending order.
     pub async fn run(self) -> Result<Vec<UnansweredRead>> {
         let unanswered = self.run_with(&|_, _| None, &BTreeMap::new()).await?;
         Ok(unanswered.into_iter().map(|it| it.read).collect())
@@ -123,7 +123,7 @@ impl FinalReads {
         let slot_with_timeout =
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
         let (mut slot, mut timeout) = (slot_with_timeout(self.timeout), self.timeout);
-        let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.patience };
+        let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.silence_max };
         let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
         let mut process = None;
         let next_read = || lock(&queue).pop_front();
@@ -171,12 +171,12 @@ impl FinalReads {
                     deadline = deadline.min(Instant::now() + FOLLOWER_TIMEOUT);
                 }
                 // Retries with the same timeout would keep a slow node overloaded, and never succeed.
-                if start.elapsed() >= timeout && timeout < self.patience / 2 {
-                    timeout = (timeout * 2).min(self.patience / 2);
+                if start.elapsed() >= timeout && timeout < self.silence_max / 2 {
+                    timeout = (timeout * 2).min(self.silence_max / 2);
                     slot = slot_with_timeout(timeout);
                 }
             } else if event.kind == Kind::Ok {
-                deadline = Instant::now() + self.patience;
+                deadline = Instant::now() + self.silence_max;
                 if let Some(next) = follow_up(&invocation, &event.value) {
                     lock(&queue).push_back(next);
                 }
@@ -191,7 +191,7 @@ impl FinalReads {
             Some(error) => format!("the node kept failing (`timeouts.final-reads`): {error}"),
             None => format!(
                 "there was no connection within {:.1?} (`timeouts.final-reads`)",
-                self.patience
+                self.silence_max
             ),
         }
     }
@@ -218,7 +218,7 @@ mod tests {
             connector: Arc::new(ToFake(fake)),
             recorder: tape.recorder.clone(),
             timeout: PATIENCE,
-            patience: PATIENCE,
+            silence_max: PATIENCE,
         }
     }
 
@@ -280,7 +280,7 @@ mod tests {
         let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
         fake.set_dead(&[2]);
         let mut reads = reads(fake, &tape, 2, &[1, 2]);
-        reads.patience = Duration::from_millis(300);
+        reads.silence_max = Duration::from_millis(300);
         let unanswered = reads.run().await.unwrap();
         let expected = ["register:0", "register:1"]
             .map(|key| UnansweredRead { node: "n2".into(), key: key.into() });
@@ -337,7 +337,7 @@ mod tests {
         let lost = |_: u16, _: &Invocation| (Completion::Fail("no reply in time".into()), false);
         let tape = Tape::new();
         let mut reads = reads(Fake::new(lost), &tape, 1, &[1]);
-        reads.patience = Duration::from_millis(300);
+        reads.silence_max = Duration::from_millis(300);
         let unanswered = reads.run().await.unwrap();
         assert_eq!(unanswered, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
         let attempts = tape.events().len() / 2;

@@ -20,7 +20,7 @@ pub trait FinalReader {
     /// Waits until the time that `wait` names.
     async fn wait(&mut self, wait: WaitReason) -> Result<()>;
     /// Whether the rounds of several workloads may be sent at once.
-    fn reads_side_by_side(&self) -> bool {
+    fn reads_concurrently(&self) -> bool {
         false
     }
     /// Partitions every node from all others, or heals that.
@@ -51,7 +51,7 @@ pub async fn execute(
                 continue;
             }
             FinalReadAction::Read(requests) => {
-                let at_once = if reader.reads_side_by_side() { requests.len() } else { 1 };
+                let at_once = if reader.reads_concurrently() { requests.len() } else { 1 };
                 for rounds in requests.chunks(at_once) {
                     for request in rounds {
                         let note = request.note(decided, reader.now());

@@ -41,7 +41,7 @@ impl FaultScheduler {
             let leader = self.find_leader(cluster, fault).await?;
             acts = match self.redraw(cluster, fault, &leader)? {
                 Some(acts) => acts,
-                None => vec![self.among_members(cluster, fault.aimed_at(&leader))?.act],
+                None => vec![self.with_spares_replaced(cluster, fault.with_leader(&leader))?.act],
             };
         }
         let bound = acts.first().context("the cluster has fewer members than planned")?;
@@ -130,7 +130,7 @@ impl FaultScheduler {
 
     async fn find_leader(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Result<String> {
         let (key, mut nodes) =
-            ((fault.spec, fault.at), fault.electorate(&cluster.plan.suite, &[])?);
+            ((fault.spec, fault.at), fault.leader_candidates(&cluster.plan.suite, &[])?);
         // Of several roles, that of the placeholder comes first.
         nodes.sort_by_key(|it| fault.leader.as_ref() != Some(it));
         let is_first_attempt = !self.leaders.contains_key(&key);
@@ -144,7 +144,7 @@ impl FaultScheduler {
     }
 
     /// Returns `fault` with members of the same group in the place of spare nodes. The leader is never added.
-    pub(crate) fn among_members(
+    pub(crate) fn with_spares_replaced(
         &self,
         cluster: &mut Cluster,
         mut fault: PlannedFault,
@@ -158,7 +158,7 @@ impl FaultScheduler {
             it.spec == fault.spec && Some(it.at) == planned_at && it.fault > fault.fault
         });
         let pending = siblings.map(|it| {
-            fault.leader.as_ref().map_or_else(|| it.clone(), |leader| it.aimed_at(leader))
+            fault.leader.as_ref().map_or_else(|| it.clone(), |leader| it.with_leader(leader))
         });
         let begun =
             self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
@@ -166,8 +166,10 @@ impl FaultScheduler {
         busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.clone()));
         for group in cluster.groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {
-                fault =
-                    fault.among_members(&cluster.members().snapshot(group, busy.clone())?, others);
+                fault = fault.with_spares_replaced(
+                    &cluster.members().snapshot(group, busy.clone())?,
+                    others,
+                );
             }
         }
         Ok(fault)

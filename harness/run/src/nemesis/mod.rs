@@ -86,7 +86,7 @@ struct ActiveFault {
 impl ActiveFault {
     /// Returns the node whose disk was lost by this fault, if any.
     fn wiped_node(&self) -> Option<&str> {
-        self.fault.act.costs_disk()
+        self.fault.act.wiped_node()
     }
 
     /// Returns whether this fault changes the members.

@@ -11,7 +11,7 @@ use results::{RunDirectory, RunInfo, Summary};
 use vm::Ending;
 
 use super::{Pipeline, SealOnDrop, TimeBudget, until_signal};
-use crate::judge;
+use crate::checking;
 use crate::progress::signals::Interrupted;
 use crate::progress::{ProgressDisplay, status_line};
 
@@ -116,10 +116,10 @@ fn check_history(
     time_budget: Duration,
 ) -> Result<(History, Vec<Finding>)> {
     let file = directory.history();
-    let history = judge::read_history(&file)?;
+    let history = checking::read_history(&file)?;
     let timer = TimeBudget::start(time_budget);
     let findings =
-        judge::check_with_commands(plan, command_findings, &history, &file, timer.budget());
+        checking::check_with_commands(plan, command_findings, &history, &file, timer.budget());
     Ok((history, findings))
 }
 

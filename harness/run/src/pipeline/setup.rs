@@ -45,8 +45,8 @@ pub fn enter_prepared(
             observer.message(&format!("waiting for another run on {}", host.via));
         })
     };
-    let EnteredNetwork { network_mode, wanting } = entered?;
-    if let Some(why) = wanting {
+    let EnteredNetwork { network_mode, fallback_reason } = entered?;
+    if let Some(why) = fallback_reason {
         observer.message(&format!(
             "network {network_mode}, not namespaces: {why}; see `schism doctor`"
         ));

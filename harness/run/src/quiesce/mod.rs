@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use crate::supervisor::{CpuCredit, RecoveryTimer, Supervisor};
 
 /// How long the replicas must be quiescent before the final reads.
-pub const SETTLE: Duration = Duration::from_millis(500);
+pub const SETTLE_TIME: Duration = Duration::from_millis(500);
 
 /// Waits for the target's report, and returns it. Without digests, the final reads record whether the
 /// replicas have converged. `None`: the repair has failed.
@@ -106,7 +106,7 @@ async fn await_convergence(
         return Ok(Some(reason));
     }
     let probes = supervisor.cluster.probes();
-    Ok(supervisor.cluster.supervising(quiesce(&probes, timeout, SETTLE)).await?.err())
+    Ok(supervisor.cluster.supervising(quiesce(&probes, timeout, SETTLE_TIME)).await?.err())
 }
 
 /// Whether the target compares replicas. A target of another crate must show a digest for that.

@@ -135,7 +135,7 @@ impl Failover {
                 // The others are asked again, because they may have received more until now.
                 return cluster.links().fence(&self.fenced, &nodes);
             }
-            cluster.appoint(&next)?;
+            cluster.appoint_primary(&next)?;
             let (probe, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
             self.promotion = Some((next, spawn(async move { probe.promote(timeout).await })));
         }

@@ -191,7 +191,7 @@ impl<'r> Supervisor<'r> {
     }
 
     /// Returns `fault` with members in the place of spare nodes, unless the suite names its nodes.
-    pub(crate) fn among_members(
+    pub(crate) fn with_spares_replaced(
         &mut self,
         fault: &PlannedFault,
         now: Duration,
@@ -202,6 +202,9 @@ impl<'r> Supervisor<'r> {
         }
         // With `after_operations`, a fault begins before its `at`.
         let timed = PlannedFault { at: fault.at.min(now), ..fault.clone() };
-        Ok(PlannedFault { at: fault.at, ..self.scheduler.among_members(&mut self.cluster, timed)? })
+        Ok(PlannedFault {
+            at: fault.at,
+            ..self.scheduler.with_spares_replaced(&mut self.cluster, timed)?
+        })
     }
 }

@@ -159,7 +159,7 @@ impl<'r> TimelineRunner<'_, 'r> {
     fn may_extend(&self) -> bool {
         let suite = &self.run.plan.suite;
         // `liveness` has a deadline of its own, and any later success would satisfy it.
-        let checkers = plan::promises(suite, &Budget::default());
+        let checkers = plan::suite_checkers(suite, &Budget::default());
         !suite.phases.recovery.is_zero() && checkers.iter().all(|it| it.name() != "liveness")
     }
 
@@ -217,7 +217,7 @@ impl<'r> TimelineRunner<'_, 'r> {
             TimelineStep::Begin(number) => {
                 let fault = self.planned_fault(number)?;
                 if self.quiet.admit(fault)? {
-                    let fault = self.supervisor.among_members(fault, self.position())?;
+                    let fault = self.supervisor.with_spares_replaced(fault, self.position())?;
                     self.supervisor.scheduler.begin(&mut self.supervisor.cluster, &fault).await?;
                 } else {
                     let reason = "a test command ran ANTITHESIS_STOP_FAULTS";

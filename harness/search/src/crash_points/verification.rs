@@ -13,7 +13,7 @@ use itertools::Itertools as _;
 use results::printable::one_line;
 use run::clients::workers::setup_operations;
 use run::history::log_patterns::search_logs;
-use run::judge;
+use run::checking;
 use run::supervisor::assertions;
 use workloads::{Completion, Invocation, OperationKind};
 
@@ -108,11 +108,11 @@ impl Server {
     fn update_findings(&mut self) -> Result<History> {
         let history = self.session.history()?;
         let file = self.directory.path().join("checked.jsonl");
-        if !judge::commands(&self.plan).is_empty() {
+        if !checking::commands(&self.plan).is_empty() {
             write_events(&file, history.events())?;
         }
         self.findings =
-            judge::check_with_commands(&self.plan, None, &history, &file, &Budget::default());
+            checking::check_with_commands(&self.plan, None, &history, &file, &Budget::default());
         Ok(history)
     }
 

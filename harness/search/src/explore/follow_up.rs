@@ -9,7 +9,7 @@ use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::shrink::{Shrink, TargetAnomaly, faults_of, told};
+use crate::shrink::{Shrink, TargetAnomaly, describe_faults, told};
 
 /// How often a plan is run to see whether it shows the bug.
 const TRIES: usize = 3;
@@ -98,6 +98,6 @@ fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
         executor: explorer.executor.clone(),
     };
     let wanted = TargetAnomaly { checker: None, signature: Some(signature(bug)) };
-    let plan = shrink.carry_out(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
-    Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), faults_of(&plan))))
+    let plan = shrink.run(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
+    Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), describe_faults(&plan))))
 }

@@ -135,7 +135,7 @@ struct Shrinker<'s> {
 
 impl Shrink {
     /// Shrinks the first `wanted` anomaly that the run of `plan` in `directory` has found.
-    pub fn carry_out(
+    pub fn run(
         &self,
         mut plan: Plan,
         directory: &RunDirectory,
@@ -144,7 +144,7 @@ impl Shrink {
     ) -> Result<SmallestPlan> {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = batch::read(&directory.findings())?;
-        let history = run::judge::read_history(&directory.history())?;
+        let history = run::checking::read_history(&directory.history())?;
         // A new bug comes before the known ones.
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
@@ -156,7 +156,11 @@ impl Shrink {
         };
         let unlisted = known.map_or_default(|it| it.unlisted(&findings));
         let anomalies = matching_anomalies(&findings, &unlisted, &kind);
-        report(&format!("{kind}: {} operations, {}", history.operations().len(), faults_of(&plan)));
+        report(&format!(
+            "{kind}: {} operations, {}",
+            history.operations().len(),
+            describe_faults(&plan)
+        ));
         let has_scenario =
             plan.script.is_empty() && plan.faults.iter().any(|it| it.act.scenario().is_some());
         let earlier_result = self.out.is_file().then(|| fs::read(&self.out).ok()).flatten();
@@ -331,7 +335,7 @@ pub fn told(plan: &Plan) -> String {
 }
 
 /// Returns the number of faults of `plan`, in words.
-pub fn faults_of(plan: &Plan) -> String {
+pub fn describe_faults(plan: &Plan) -> String {
     match plan.faults.len() {
         1 if let Some(act) = plan.faults[0].act.scenario() => {
             format!("{}-step scenario within {:?}", act.steps.len(), plan.working_time())

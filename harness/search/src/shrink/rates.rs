@@ -9,7 +9,7 @@ use plan::{Plan, configuration, references};
 use results::printable::one_line;
 
 use super::run_script::with_faults;
-use super::{Shrinker, faults_of, told};
+use super::{Shrinker, describe_faults, told};
 
 /// How many runs of a plan have shown the anomaly.
 #[derive(Clone, Copy, Debug, Default)]
@@ -55,7 +55,7 @@ impl Shrinker<'_> {
         let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
-        let (operations, faults) = (told(plan), faults_of(plan));
+        let (operations, faults) = (told(plan), describe_faults(plan));
         (self.report)(&format!(
             "{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})"
         ));

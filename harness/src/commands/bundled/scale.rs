@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bundled::scale::{PolicyFile, ScaleController, is_log};
+use bundled::scale::{PolicyFile, ScaleController, is_decision_log};
 use clap::Args;
 use run::pipeline::until_signal;
 use run::progress::signals::Interrupted;
@@ -61,7 +61,7 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
     let guard = OutputGuard::new(arguments.access.files().chain([&arguments.policy]));
     guard
-        .allow_only("--log", &log, "a log of decisions", || is_log(&log))
+        .allow_only("--log", &log, "a log of decisions", || is_decision_log(&log))
         .map_err(Failure::usage)?;
     let options = arguments.access.options().map_err(Failure::usage)?;
     let print = |text: &str| print_text(text).map_err(|failure| failure.error);

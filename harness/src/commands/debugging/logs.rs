@@ -10,7 +10,7 @@ use checker::{Finding, History};
 use clap::Args;
 use results::RunDirectory;
 use results::events::{Filter, OutputFormat, RunEvents};
-use run::judge::read_history;
+use run::checking::read_history;
 use store_cli::Failure;
 
 use crate::output::{ResultFormat, print_error};

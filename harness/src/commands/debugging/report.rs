@@ -7,7 +7,7 @@ use checker::{Finding, Verdict};
 use clap::Args;
 use results::batch::Status;
 use results::printable::one_line;
-use run::judge;
+use run::checking;
 use run::pipeline::write_reports;
 use store_cli::{Failure, bail_usage};
 
@@ -82,7 +82,7 @@ fn report_history(
     if reproduction.is_from_bundle() {
         info.repeat = reproduction.replay_command();
     }
-    let history = judge::read_history(&directory.history()).map_err(Failure::harness)?;
+    let history = checking::read_history(&directory.history()).map_err(Failure::harness)?;
     let budget = arguments.checkers.start();
     let mut findings =
         reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;

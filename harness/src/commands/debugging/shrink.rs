@@ -9,7 +9,7 @@ use cluster::network_mode::NetworkMode;
 use plan::words::duration_or_seconds;
 use results::batch::Run;
 use results::{Bundle, shell_word};
-use search::shrink::{NoViolation, Shrink, SmallestPlan, TargetAnomaly, faults_of, told};
+use search::shrink::{NoViolation, Shrink, SmallestPlan, TargetAnomaly, describe_faults, told};
 use store_cli::{Failure, OutputGuard};
 
 use crate::options::{ExecutorOptions, Reproduction, UnpackLocation};
@@ -86,12 +86,12 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
     let anomaly = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
-    let smallest = shrinker.carry_out(plan, &directory, anomaly, &print_error);
+    let smallest = shrinker.run(plan, &directory, anomaly, &print_error);
     let SmallestPlan { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
     let size = told(&plan);
-    let faults = faults_of(&plan);
+    let faults = describe_faults(&plan);
     print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
     print_text(&format!("Fails   in {rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use plan::registry;
 use plan::suite::known_failures::KEYSPACE_PREFIX;
 use plan::suite::variables::VariableValues;
-use plan::suite::{NODES_MAX, OF_TARGETS, Suite};
+use plan::suite::{NODES_MAX, Suite, TARGET_SUITES};
 use plan::targets::TargetSpec;
 use plan::through_yaml::parse_entry;
 use serde_json::{Value, json};
@@ -66,7 +66,7 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
 
 /// Takes the size, timeouts and workloads from the target's first embedded suite.
 fn target_suite(name: &str) -> Result<Suite> {
-    let embedded = OF_TARGETS.iter().find(|it| it.name.starts_with(name));
+    let embedded = TARGET_SUITES.iter().find(|it| it.name.starts_with(name));
     let Some(embedded) = embedded.filter(|_| registry::built_in(name).is_some()) else {
         return parse(name, &format!("suite: {name}\ncluster: {{ nodes: 3, target: {name} }}"));
     };
@@ -174,7 +174,7 @@ mod tests {
 
     #[test]
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
-        let suites = EMBEDDED.iter().chain(OF_TARGETS).map(|it| it.name);
+        let suites = EMBEDDED.iter().chain(TARGET_SUITES).map(|it| it.name);
         for source in suites.chain(registry::ready_made().iter().map(|it| it.name)).chain([BUNDLED])
         {
             let mut suite = load(&[source.to_owned()], &VariableValues::new()).unwrap();

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use itertools::Itertools as _;
-use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS, Suite};
+use plan::suite::{EMBEDDED, EmbeddedSuite, Suite, TARGET_SUITES};
 use store_cli::{Failure, bail_usage};
 
 use crate::output::{print_text, style};
@@ -24,7 +24,7 @@ pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
         print_text(embedded.text.trim_end())?;
         return Ok(0);
     }
-    for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
+    for embedded in EMBEDDED.iter().chain(TARGET_SUITES) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map_or_default(|suite| suite.about);
         let name = embedded.name;

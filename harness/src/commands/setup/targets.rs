@@ -2,7 +2,7 @@
 
 use itertools::Itertools as _;
 use plan::registry;
-use plan::suite::{EmbeddedSuite, OF_TARGETS, Suite};
+use plan::suite::{EmbeddedSuite, Suite, TARGET_SUITES};
 use plan::targets::{ResolvedTarget, TargetSpec};
 use sandbox::clock::find_program;
 use store_cli::{Failure, bail_usage};
@@ -55,7 +55,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     for name in in_rust {
         print_text(&format!("{name:<14} defined in this program"))?;
     }
-    let suites = OF_TARGETS.iter().map(|suite| (suite, target_of(suite))).collect_vec();
+    let suites = TARGET_SUITES.iter().map(|suite| (suite, target_of(suite))).collect_vec();
     for target in ready_made {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {

@@ -3,7 +3,7 @@
 use checker::{Budget, Checker, Finding, History, Verdict};
 use plan::Plan;
 use results::{Bundle, RunDirectory};
-use run::judge;
+use run::checking;
 use search::migration::crash_state;
 use store_cli::Failure;
 use workloads::CheckerCommand;
@@ -38,7 +38,7 @@ impl Reproduction {
         let saved = (!run_checkers).then(|| self.command_findings(plan, history));
         let file = self.directory()?.history();
         let mut findings =
-            judge::check_with_commands(plan, saved.as_deref(), history, &file, budget);
+            checking::check_with_commands(plan, saved.as_deref(), history, &file, budget);
         if is_crash_state {
             self.keep_violations(&mut findings);
         }
@@ -47,7 +47,7 @@ impl Reproduction {
 
     /// Returns a checker command whose result is unknown unless it is executed.
     pub(crate) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
-        judge::commands(plan)
+        checking::commands(plan)
             .into_iter()
             .next()
             .filter(|_| matches!(self.kind, ReproductionKind::Plan))
@@ -84,7 +84,7 @@ impl Reproduction {
             let index = saved.iter().position(|it| is_same_check(it, &not_run));
             index.map_or(not_run, |index| saved.remove(index))
         };
-        judge::commands(plan).iter().map(finding_of).collect()
+        checking::commands(plan).iter().map(finding_of).collect()
     }
 
     fn saved_result(&self) -> Vec<Finding> {

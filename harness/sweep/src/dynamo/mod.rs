@@ -18,7 +18,7 @@ use plan::suite::variables::VariableValues;
 use plan::targets::Quorums;
 use plan::words::{duration_or_seconds, named};
 use results::sweep::dynamo::{Experiment, Keyspace, Setup, TargetFacts};
-use run::quiesce::SETTLE;
+use run::quiesce::SETTLE_TIME;
 use settings::Quorum;
 use workloads::Level;
 
@@ -186,7 +186,7 @@ impl Experiments<'_> {
         setup.detection_ms = self.quorums.failure_detection.map(|it| it.as_millis() as u64);
         let share = if self.has_keyspaces() { HEDGE_SHARE } else { 1 };
         setup.hedge_ms = milliseconds(self.timeout(Fault::None) / share);
-        setup.settle = SETTLE;
+        setup.settle = SETTLE_TIME;
         setup.keyspaces = self.keyspaces(&setup);
         setup
     }

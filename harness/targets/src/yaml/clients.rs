@@ -15,7 +15,7 @@ use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
-use super::{Definition, ReadyMadeTarget};
+use super::{ReadyMadeTarget, YamlTarget};
 
 /// A placeholder for when users bring their own clients, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
@@ -60,7 +60,7 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
     (!is_complete).then_some(PYMYSQL_WITH_RSA)
 }
 
-impl Definition {
+impl YamlTarget {
     /// Returns an error if a workload of `suite` needs a client, and the target has none.
     pub(super) fn require_client(&self, suite: &Suite) -> Result<(), ValidationError> {
         let mut workloads = suite.workloads.iter().map(|it| it.workload.build());

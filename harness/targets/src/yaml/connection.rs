@@ -8,11 +8,11 @@ use minijinja::context;
 use minijinja::value::Serde;
 use plan::suite::{ValidationError, steps};
 
-use super::{Definition, TemplateVariables, Templates};
+use super::{TemplateVariables, Templates, YamlTarget};
 
 type Strings = BTreeMap<String, String>;
 
-impl Definition {
+impl YamlTarget {
     /// Returns the connection strings of the target and its roles, with members in the order of `variables`.
     ///
     /// Where several define a variable, the first has it, and each role also has it after its own name.

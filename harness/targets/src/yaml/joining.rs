@@ -7,14 +7,14 @@ use plan::suite::{ValidationError, steps};
 use plan::targets::{DEFAULT_PORT, Description};
 use workloads::Protocol;
 
-use super::{Addresses, Definition, TemplateVariables};
+use super::{Addresses, TemplateVariables, YamlTarget};
 
 const JOINING: &str = include_str!("built-in/schism.yaml");
 
-impl Definition {
+impl YamlTarget {
     /// Returns the definition of nodes that join a cluster of the bundled store. `program` is the one that they
     /// run if `own` names none.
-    pub fn joining(own: &Description, program: &str) -> Result<Definition, ValidationError> {
+    pub fn joining(own: &Description, program: &str) -> Result<YamlTarget, ValidationError> {
         if own.like.as_deref().is_some_and(|like| like != BUNDLED) {
             let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
             return Err(ValidationError::new("target.like", why));
@@ -50,7 +50,7 @@ impl Definition {
             serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
         let base = Description { program: Some(program.to_owned()), ..base };
         let (name, client) = (BUNDLED.to_owned(), Protocol::Resp);
-        let definition = Definition {
+        let definition = YamlTarget {
             name,
             client,
             compose: None,
@@ -79,7 +79,7 @@ mod tests {
     fn a_node_joins_by_the_bundled_program_unless_another_is_named() {
         let program = |yaml: &str| {
             let definition =
-                Definition::joining(&description(yaml), "/bin/schism").expect("no mistake");
+                YamlTarget::joining(&description(yaml), "/bin/schism").expect("no mistake");
             definition.description.program
         };
         assert_eq!(program("{ like: schism }").as_deref(), Some("/bin/schism"));
@@ -94,7 +94,7 @@ mod tests {
             ("{ port: 7000 }", "port"),
             ("{ start: ['{{ipp}}'] }", "start"),
         ] {
-            let refused = Definition::joining(&description(yaml), "schism").expect_err("a mistake");
+            let refused = YamlTarget::joining(&description(yaml), "schism").expect_err("a mistake");
             assert_eq!(refused.path, steps!["target", field], "{refused}");
         }
     }

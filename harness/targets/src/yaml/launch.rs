@@ -7,9 +7,9 @@ use plan::targets::templates::{TemplateVariables, Templates};
 use plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use sandbox::image::ENTRYPOINT;
 
-use super::Definition;
+use super::YamlTarget;
 
-impl Definition {
+impl YamlTarget {
     pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
         let members = variables.clone().within_target(&groups).members.len();

@@ -11,9 +11,9 @@ use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use plan::targets::{MembershipCommands, NodeContext};
 use workloads::BoxFuture;
 
-use super::{Definition, TemplateVariables, Templates};
+use super::{TemplateVariables, Templates, YamlTarget};
 
-impl Definition {
+impl YamlTarget {
     fn commands(&self, node: &NodeContext) -> Result<&MembershipCommands> {
         self.description_of(&node.name).membership.as_ref().context("its role has no `membership`")
     }
@@ -88,7 +88,7 @@ fn with_subject(templates: Templates, node: &str, number: usize, ip: IpAddr) -> 
     templates.with(context! { subject => context! { node, number, ip => Serde(ip) } })
 }
 
-impl MembershipApi for Definition {
+impl MembershipApi for YamlTarget {
     fn view<'a>(&'a self, node: &'a NodeContext, _: Duration) -> BoxFuture<'a, Result<View>> {
         Box::pin(self.list_members(node))
     }

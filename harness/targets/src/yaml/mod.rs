@@ -35,7 +35,7 @@ pub use self::ready_made::for_role;
 
 /// A target that YAML defines: its description, completed with what it inherits through `like`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Definition {
+pub struct YamlTarget {
     name: String,
     client: Protocol,
     /// The services to which `login` may refer.
@@ -48,12 +48,12 @@ pub struct Definition {
     role_bases: Vec<Option<ReadyMadeTarget>>,
 }
 
-impl Definition {
+impl YamlTarget {
     /// Completes `own` with the fields of `base`.
     pub(super) fn new(
         own: &Description,
         base: Option<&ReadyMadeTarget>,
-    ) -> Result<Definition, ValidationError> {
+    ) -> Result<YamlTarget, ValidationError> {
         // Each role gets a copy of the description, so this cannot wait for the validation.
         if own.roles.len() > NODES_MAX {
             let message = format!("there are more than {NODES_MAX} nodes in all");
@@ -92,7 +92,7 @@ impl Definition {
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (own.compose.clone(), base.copied());
-        Ok(Definition { name, client, compose, base, description, by_role, role_bases })
+        Ok(YamlTarget { name, client, compose, base, description, by_role, role_bases })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
@@ -165,7 +165,7 @@ fn server_name(description: &Description) -> Option<&String> {
 }
 
 #[async_trait]
-impl Target for Definition {
+impl Target for YamlTarget {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
         let own_ports = self.example_nodes().map(|node| self.port_of(node));
         let other_ports = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
@@ -253,7 +253,7 @@ impl Target for Definition {
     }
 }
 
-impl ClientEnvironment for Definition {
+impl ClientEnvironment for YamlTarget {
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
         Ok(self.render_connection(&node.into())?)
     }
@@ -272,7 +272,7 @@ impl ClientEnvironment for Definition {
 }
 
 #[async_trait]
-impl Leader for Definition {
+impl Leader for YamlTarget {
     async fn role(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
         let role = if !has_client(node) {
             None
@@ -296,7 +296,7 @@ impl Leader for Definition {
 }
 
 #[async_trait]
-impl Replicas for Definition {
+impl Replicas for YamlTarget {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
         let timeout = node.timeouts.connect.unwrap_or(timeout);
         if !has_client(node) {
@@ -327,7 +327,7 @@ impl Replicas for Definition {
 }
 
 #[async_trait]
-impl Repairer for Definition {
+impl Repairer for YamlTarget {
     async fn repair(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
         let command = self.templates(node.into()).command("repair", self.repair_command())?;
         node.run(&command, timeout).await
@@ -346,7 +346,7 @@ mod tests {
             let yaml = format!(
                 "{{ start: [x], client: redis, ready: {{ command: [sh, -c, '{script}'] }} }}"
             );
-            let target = Definition::new(&serde_yaml::from_str(&yaml).unwrap(), None).unwrap();
+            let target = YamlTarget::new(&serde_yaml::from_str(&yaml).unwrap(), None).unwrap();
             let probe = Probe::at(Arc::new(target), ([127, 0, 0, 1], 1).into());
             probe.answers(Duration::from_secs(10)).await
         };

@@ -7,7 +7,7 @@ use checker::Function;
 use plan::suite::{ValidationError, steps};
 use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
-use super::Definition;
+use super::YamlTarget;
 
 /// The keys of `operations`.
 const DATATYPES: [(&str, Datatype); 11] = [
@@ -34,7 +34,7 @@ pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(),
         .help(format!("there are: {}", known.join(", "))))
 }
 
-impl Definition {
+impl YamlTarget {
     pub(super) fn restrict(&self, client: LoginDriver) -> Arc<dyn Driver> {
         let operations = self.description.operations.clone();
         if operations.is_empty() {

@@ -10,7 +10,7 @@ use plan::suite::{ValidationError, steps};
 use plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use workloads::Protocol;
 
-use super::{Definition, ReadyMadeTarget};
+use super::{ReadyMadeTarget, YamlTarget};
 
 /// Returns the target that each role names in `like`.
 pub(super) fn find_bases(
@@ -114,7 +114,7 @@ pub(super) fn name(target: &Description) -> Option<String> {
     target.roles.iter().any(|it| it.like.is_some()).then(names)
 }
 
-impl Definition {
+impl YamlTarget {
     /// Returns the target that the role of `node` names in `like`.
     pub(super) fn role_base(&self, node: &str) -> Option<ReadyMadeTarget> {
         self.role_bases[self.role_index(node)?]
@@ -156,8 +156,8 @@ mod tests {
 
     use super::*;
 
-    fn target(yaml: &str) -> Definition {
-        Definition::new(&serde_yaml::from_str(yaml).unwrap(), None).unwrap()
+    fn target(yaml: &str) -> YamlTarget {
+        YamlTarget::new(&serde_yaml::from_str(yaml).unwrap(), None).unwrap()
     }
 
     /// Returns the variables of `node` among n1 to n5, and a node `cache` without faults.
@@ -217,7 +217,7 @@ mod tests {
     #[test]
     fn every_ready_made_target_has_a_connection_string() {
         for base in registry::ready_made() {
-            let alone = Definition::new(&Description::like(base.name), Some(base)).unwrap();
+            let alone = YamlTarget::new(&Description::like(base.name), Some(base)).unwrap();
             let strings = alone.render_connection(&alone.example_variables("n1")).unwrap();
             assert!(strings.values().any(|it| it.contains("10.0.0.1")), "{}", base.name);
         }

@@ -7,9 +7,9 @@ use plan::targets::{
 };
 use workloads::Protocol;
 
-use super::Definition;
+use super::YamlTarget;
 
-impl Definition {
+impl YamlTarget {
     /// Returns a group for each role, or else one of all `nodes`.
     pub(super) fn node_groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
         let groups = self.node_descriptions().iter().enumerate().map(|(index, description)| {

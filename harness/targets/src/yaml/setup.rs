@@ -14,7 +14,7 @@ use plan::targets::NodeContext;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use workloads::{BrokenClient, Protocol};
 
-use super::{Definition, has_client};
+use super::{YamlTarget, has_client};
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -46,7 +46,7 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
     Ok(())
 }
 
-impl Definition {
+impl YamlTarget {
     /// Sets up the role that `nodes` have, if they have one: first as its `like` does, and then by its own `setup`.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let Some(index) = nodes.first().and_then(|it| self.role_index(&it.name)) else {

@@ -117,7 +117,7 @@ fn a_loss_in_an_interrupted_drain_is_unknown_for_a_checker_that_awaits_messages(
     let verdict = |awaits, lines: &str| {
         let suite = Suite::parse("suite.yaml", &mailbox_suite(awaits).to_string()).unwrap();
         let (plan, history) = (Plan::resolve(suite, 1), History::parse(lines.as_bytes()).unwrap());
-        let findings = run::judge::judge_run(&plan, &history, &Budget::default());
+        let findings = run::checking::derive_findings(&plan, &history, &Budget::default());
         findings.iter().find(|finding| finding.checker == "assertions").unwrap().verdict()
     };
     let (interrupted, _) = DRAIN.rsplit_once('\n').unwrap();

@@ -42,7 +42,7 @@ struct Limit {
 impl GateRounds<'_> {
     /// Returns the result. Metrics are decided only if the sides are comparable, or `waivers` accept that they are not.
     pub fn judge(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
-        let [old, new] = [self.baseline, self.candidate].map(BenchRound::gated);
+        let [old, new] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
         let gaps = conditions::gaps(&old, &new, self.are_pairs).into_iter();
         let mut conclusion =
             BenchChecks { checks: self.own_checks(), gaps: gaps.map(Gap::from).collect() };

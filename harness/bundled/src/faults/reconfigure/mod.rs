@@ -21,7 +21,7 @@ use plan::configuration::{
     validate_weights,
 };
 use plan::schedule::PlannedFault;
-use plan::suite::known_keyspace;
+use plan::suite::require_keyspace;
 use plan::targets::keyspaces::ConfigEdit;
 
 use self::adoption::{Adoption, NEW_CONFIGURATION};
@@ -109,7 +109,7 @@ impl Fault for Reconfigure {
         let at_keyspaces = [at, &["keyspaces".into()]].concat();
         for (name, change) in keyspaces {
             let at = [&at_keyspaces[..], &[name.as_str().into()]].concat();
-            known_keyspace(suite, name, &at)?;
+            require_keyspace(suite, name, &at)?;
             if *change == QuorumChange::default() {
                 return Err(ValidationError::at(&at, "changes none of n, r and w"));
             }
@@ -171,7 +171,7 @@ impl Fault for Reconfigure {
             return Err(ValidationError::at(&below("nodes"), message));
         }
         for name in act.keyspaces.keys() {
-            known_keyspace(suite, name, &below("keyspaces"))?;
+            require_keyspace(suite, name, &below("keyspaces"))?;
         }
         validate_weights(suite, &act.weights, &below("weights"))
     }
@@ -201,7 +201,7 @@ impl Nemesis for Reconfigure {
         };
         let members = self.change.nodes.iter().filter(|node| !cx.cluster.is_spare(node));
         self.members = members.cloned().collect();
-        let exits = cx.cluster.stop_in_order(&self.members).await?;
+        let exits = cx.cluster.stop_gracefully(&self.members).await?;
         let stopped = exits.iter().filter(|(_, exit)| exit.is_some());
         self.stopped = stopped.map(|(node, _)| node.clone()).collect();
         let describe = |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |it| format!("{it}"));

@@ -124,7 +124,7 @@ samples:
       suite: compose-servers
       cluster:
         target:
-          compose: { file: src/plan/schema/tests/compose.json, servers: [db] }
+          compose: { file: tests/all/schema/compose.json, servers: [db] }
           client: redis
       workloads: *workloads
       phases: *phases
@@ -139,7 +139,7 @@ samples:
       suite: compose
       cluster:
         target:
-          compose: { file: src/plan/schema/tests/compose.json, no-faults: [app] }
+          compose: { file: tests/all/schema/compose.json, no-faults: [app] }
           client: redis
       workloads: *workloads
       phases: *phases

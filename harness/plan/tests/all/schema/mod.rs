@@ -36,7 +36,7 @@ struct Sample {
 
 impl Table {
     fn read() -> Table {
-        let text = std::fs::read_to_string("src/plan/schema/tests/defaults.yaml").unwrap();
+        let text = std::fs::read_to_string("tests/all/schema/defaults.yaml").unwrap();
         serde_yaml::from_str(&text).unwrap()
     }
 

@@ -20,11 +20,11 @@ use workloads::{Completion, Invocation};
 
 use super::requests::{first_read, request_of};
 use super::server::{Data, QUIESCE, Routing, Server};
+use crate::checking::derive_findings;
 use crate::clients::worker::{complete, invoked};
 use crate::final_reads::rule::{CurrentTime, FinalReadRule, RoundRequest, WaitReason};
 use crate::final_reads::shell::{FinalReader, execute};
 use crate::final_reads::{comparison, drain};
-use crate::judge::judge_run;
 
 pub(super) const MS: u64 = 1_000_000;
 /// When the final reads begin, in milliseconds.
@@ -88,7 +88,7 @@ impl Scenario {
             simulation.probe_silent_nodes();
         }
         let history = simulation.history().unwrap();
-        let findings = judge_run(&plan, &history, &Budget::default());
+        let findings = derive_findings(&plan, &history, &Budget::default());
         Outcome { findings, history, duration }
     }
 
@@ -357,7 +357,7 @@ impl FinalReader for Simulation<'_> {
         Ok(())
     }
 
-    fn reads_side_by_side(&self) -> bool {
+    fn reads_concurrently(&self) -> bool {
         self.scenario.seed.is_multiple_of(2)
     }
 

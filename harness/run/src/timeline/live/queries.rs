@@ -9,7 +9,7 @@ use cluster::Cluster;
 use cluster::probe::Probe;
 use cluster::tasks::join_all;
 use itertools::Itertools as _;
-use plan::suite::lacks;
+use plan::suite::missing_capability_message;
 use plan::targets::Capability;
 use sandbox::isolation::attach::NetworkAccess;
 use serde_json::json;
@@ -136,8 +136,10 @@ pub(super) fn show_key(
     let suite = &cluster.plan.suite;
     let target = suite.cluster.target();
     let nodes = cluster.contexts(&suite.node_names());
-    let unsupported =
-        CallError::Refused(format!("`show` {}", lacks(suite, Capability::Inspection)));
+    let unsupported = CallError::Refused(format!(
+        "`show` {}",
+        missing_capability_message(suite, Capability::Inspection)
+    ));
     async move {
         let inspector = target.inspector().ok_or(unsupported)?;
         let report = inspector.show_key(&nodes, &key, NODE_TIMEOUT).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use checker::{Budget, Function, Property};
 use plan::suite::{
-    ArrivalProcess, HIGHEST_OPEN, Load, Placement, Rate, Suite, validate as validate_suite,
+    ArrivalProcess, Load, OPEN_LOOP_RATE_MAX, Placement, Rate, Suite, validate as validate_suite,
 };
 use plan::targets::Capability;
 use serde_json::json;
@@ -105,7 +105,7 @@ fn vary_load(
     let base_rate =
         load.rate.as_ref().map_or(DEFAULT_RATE / requests, |it| it.highest_since(warm_up));
     let factor = choices.one_of(&name("factor of the rate"), [0.4, 1.0, 1.0, 4.0]);
-    load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, HIGHEST_OPEN)));
+    load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
     if has_keyspaces

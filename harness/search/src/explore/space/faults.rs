@@ -122,8 +122,8 @@ fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     let mut paces = vec![
         ("usual", default),
         ("usual", default),
-        ("twice as fast", default.hastened(2.0)),
-        ("five times as fast", default.hastened(5.0)),
+        ("twice as fast", default.sped_up(2.0)),
+        ("five times as fast", default.sped_up(5.0)),
         // Later writes would hide what the fault has done.
         ("once, at the end", once(phase.saturating_sub(default.lasting), default.lasting)),
     ];

@@ -1,6 +1,6 @@
 //! Tests that variations of a suite are valid, and have only faults that it implies.
 
-use plan::suite::{EMBEDDED, EmbeddedSuite, OF_TARGETS};
+use plan::suite::{EMBEDDED, EmbeddedSuite, TARGET_SUITES};
 use serde_json::json;
 
 use super::*;
@@ -25,7 +25,7 @@ fn of(name: &str) -> SearchSpace {
 #[test]
 #[ignore = "slow tier"]
 fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
-    for embedded in EMBEDDED.iter().chain(OF_TARGETS) {
+    for embedded in EMBEDDED.iter().chain(TARGET_SUITES) {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
         let space: SearchSpace = serde_json::from_str(&saved).unwrap();
         space.validate(no_generator).unwrap();

@@ -6,7 +6,7 @@ mod exact;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use batch::luck::{BugRate, ConsecutivePasses};
+use batch::confidence::{BugRate, ConsecutivePasses};
 use batch::{RunOutcome, Seeds};
 use checker::{Signature, Verdict};
 use clap::Args;

@@ -83,7 +83,7 @@ impl GateArguments {
         let rates = benchmark.rates.iter().map(|it| Step::name_of(it.rate()));
         let planned = Conditions::planned(&benchmark.description(), Some(describe_machine()))
             .with_rates(rates);
-        let mut gaps = conditions::gaps(&BenchRound::gated(stored), &[planned], false);
+        let mut gaps = conditions::gaps(&BenchRound::gate_conditions(stored), &[planned], false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
         gaps.extend(benchmark.lack_of_samples(percentiles).filter(|_| self.baseline.is_some()));
         gaps

@@ -134,8 +134,8 @@ fn measure(
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let _seal = SealOnDrop(directory.path(), &Terminal);
     let scope = scope(&benchmark);
-    let avoids_replicas =
-        benchmark.speaks.needs_primary() && (!arguments.skip_load || benchmark.has_writes());
+    let avoids_replicas = benchmark.client_protocol.needs_primary()
+        && (!arguments.skip_load || benchmark.has_writes());
     let (steps, received_steps) = mpsc::channel();
     let session = BenchSession {
         benchmark,

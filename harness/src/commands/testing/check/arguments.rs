@@ -29,7 +29,7 @@ pub(crate) struct CheckArguments {
     #[arg(required = true, value_name = "FILE")]
     pub(super) histories: Vec<PathBuf>,
     /// Properties to check; inferred if omitted. For a run, some of those in its plan
-    #[arg(short, long = "property", value_name = "PROPERTY", value_delimiter = ',',
+    #[arg(short = 'p', long = "property", value_name = "PROPERTY", value_delimiter = ',',
         value_parser = property_parser(), hide_possible_values = true)]
     pub(super) named_properties: Vec<NamedProperty>,
     /// Data type of the keys; inferred if omitted

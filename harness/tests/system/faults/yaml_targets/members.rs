@@ -49,6 +49,19 @@ fn etcd_is_valid_when_a_member_is_replaced_and_a_clock_is_skewed() {
 
 #[test]
 #[ignore = "slow tier"]
+fn etcd_is_valid_when_a_data_centre_is_lost_and_rebuilt() {
+    require::target(&["etcd", "curl"]);
+    let mut suite = suite(3, "", "lose-datacentre: { datacentres: [west], at: 0s, lasting: 5s }");
+    suite["cluster"] =
+        yaml("{ nodes: 3, target: etcd, datacentres: { east: [n1], west: [n2], north: [n3] } }");
+    suite["workloads"] =
+        yaml("[{ workload: { register: {} }, clients: 3, rate: 30, timeout: 5s }]");
+    suite["phases"] = yaml("{ warm-up: 1s, faults: 5s, recovery: 1s, quiesce: 60s }");
+    assert_has(&history(&run(&suite, 0)), "ms until it was rebuilt");
+}
+
+#[test]
+#[ignore = "slow tier"]
 fn a_restart_switches_to_another_program_and_back() {
     require::target(&["python3"]);
     let faults =

@@ -6,7 +6,7 @@ use checker::notes::{
     Assertions, CommandExit, CrashState, FinalReadsBegin, FinalReadsEnd, RunNote as _,
 };
 use checker::{Budget, Checker, Finding, History, Reason, Verdict};
-use plan::{Plan, checkable_promises, configuration};
+use plan::{Plan, applicable_checkers, configuration};
 use results::known::find_hidden_anomalies;
 use workloads::CheckerCommand;
 
@@ -19,7 +19,7 @@ pub use crate::history::notes::read_history;
 /// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
 ///
 /// This starts no program, because the plan may be another person's: checker commands are unknown.
-pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
+pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
     if history.has_note::<CrashState>() {
         suite.must_recover = true;
@@ -30,7 +30,7 @@ pub fn judge_run(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding
         }
     }
     let without_local_reads = local_reads::unsupported_keyspaces(history);
-    let checkers = checkable_promises(&suite, budget, &without_local_reads);
+    let checkers = applicable_checkers(&suite, budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &checkers, &mut findings);
     withdraw_failed_commands(history, &mut findings);
@@ -89,7 +89,7 @@ pub fn check_with_commands(
     file: &Path,
     budget: &Budget,
 ) -> Vec<Finding> {
-    let mut findings = judge_run(plan, history, budget);
+    let mut findings = derive_findings(plan, history, budget);
     for (index, command) in commands(plan).iter().enumerate() {
         let mut not_run = command.check(history);
         not_run.waive(&plan.suite.waive);
@@ -133,7 +133,7 @@ mod tests {
         };
         let lines: String = (1..).zip(ends).map(fault).collect();
         let history = History::parse(lines.as_bytes()).expect("a history");
-        let findings = judge_run(&plan, &history, &Budget::default());
+        let findings = derive_findings(&plan, &history, &Budget::default());
         findings
             .iter()
             .find(|finding| finding.checker == "faults")
@@ -161,8 +161,11 @@ mod tests {
             {"time":6,"process":1,"type":"ok","f":"dequeue","key":"queue:0","value":null}
             {"time":7,"process":"nemesis","type":"info","f":"limits","value":{"awaits data":null}}"#;
         let verdicts = [lines.rsplit_once('\n').unwrap().0, lines].map(|lines| {
-            let findings =
-                judge_run(&plan, &History::parse(lines.as_bytes()).unwrap(), &Budget::default());
+            let findings = derive_findings(
+                &plan,
+                &History::parse(lines.as_bytes()).unwrap(),
+                &Budget::default(),
+            );
             findings.iter().find(|it| it.checker == "at-least-once").unwrap().verdict()
         });
         assert_eq!(verdicts, [Verdict::Unknown, Verdict::Invalid]);
@@ -190,7 +193,7 @@ mod tests {
             ("not checked", "no evidence", Verdict::Unknown),
         ] {
             let history = History::parse(lines.replace(from, to).as_bytes()).unwrap();
-            let findings = judge_run(&plan, &history, &Budget::default());
+            let findings = derive_findings(&plan, &history, &Budget::default());
             assert_eq!(
                 Verdict::worst(findings.iter().map(Finding::verdict)),
                 verdict,
@@ -203,7 +206,7 @@ mod tests {
     fn a_run_that_nobody_saw_at_rest_is_unknown() {
         let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
         let history = History::parse(&b""[..]).expect("an empty history");
-        let findings = judge_run(&Plan::resolve(suite, 1), &history, &Budget::default());
+        let findings = derive_findings(&Plan::resolve(suite, 1), &history, &Budget::default());
         let of = |name| findings.iter().find(|f| f.checker == name).map(Finding::verdict);
         assert_eq!(of("quiescence"), Some(Verdict::Unknown));
         assert_eq!(of("faults"), Some(Verdict::Unknown));
@@ -217,7 +220,7 @@ mod tests {
         let plan = Plan::resolve(suite, 1);
         let reaping = |lines: &str| {
             let history = History::parse(lines.as_bytes()).expect("a history");
-            let findings = judge_run(&plan, &history, &Budget::default());
+            let findings = derive_findings(&plan, &history, &Budget::default());
             findings
                 .iter()
                 .find(|finding| finding.checker == "reaping")
