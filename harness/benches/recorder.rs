@@ -94,7 +94,7 @@ async fn recorded_round(address: SocketAddr, length: Duration) -> (f64, f64) {
         .map(|number| Worker {
             number,
             workers: WORKERS,
-            seat: ClientSlot::new(vec![("n1".into(), address)], 0, connector.clone(), TIMEOUT),
+            slot: ClientSlot::new(vec![("n1".into(), address)], 0, connector.clone(), TIMEOUT),
             generator: generator.clone(),
             recorder: recorder.clone(),
             pacing: Pacing::AtOnce,

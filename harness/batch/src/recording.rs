@@ -93,7 +93,8 @@ pub fn run_in_guest(
     // They may read files that the run has written, which exist only here.
     if ending.origin.is_some() && !checking::commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
-        ending.command_findings = Some(checking::run_commands(plan, &history, &directory.history()));
+        ending.command_findings =
+            Some(checking::run_commands(plan, &history, &directory.history()));
     }
     vm::guest::finish(&ending)
 }

@@ -68,7 +68,7 @@ impl Fault for ClientPartition {
         // Like any partition, it may affect nodes that other faults hold.
         let nodes =
             if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
-        ProcessSpec { nodes, ..spec.process() }.draw_group(&cx.unreserved(), rng, act)
+        CommonOptions { nodes, ..spec.common() }.draw_group(&cx.unreserved(), rng, act)
     }
 
     fn describe_act(act: &ClientPartitionAct) -> ActInfo {

@@ -67,7 +67,7 @@ impl Fault for Clock {
             skews of other faults; for an external target, how many times its server read this skew",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
         tags: &[FaultTag::SkewsClock],
-        offers: &[(
+        explore_presets: &[(
             "clock skew",
             4,
             "skews: [{ offset: { by: -1h } }, { offset: { by: 1h } }, { strobe: { by: 300ms, every: 20ms } }], every: 300ms, lasting: 600ms",
@@ -104,7 +104,7 @@ impl Fault for Clock {
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
         let wanted = spec.at_once.of(candidates.len());
         let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
-        let act = |node| cx.whole(ClockSkewAct { node, skew: skew.clone() });
+        let act = |node| cx.for_whole_period(ClockSkewAct { node, skew: skew.clone() });
         let acts: Vec<_> = free.take(wanted).map(act).collect();
         if acts.len() == wanted { acts } else { Vec::new() }
     }

@@ -160,7 +160,7 @@ impl Fault for Command {
         let mut commands = spec.commands(cx.suite);
         commands.shuffle(rng);
         let run = commands.pop().unwrap_or_default();
-        spec.process().draw_group(cx, rng, |nodes| spec.act(run, nodes))
+        spec.common().draw_group(cx, rng, |nodes| spec.act(run, nodes))
     }
 
     fn describe_act(act: &CommandAct) -> ActInfo {

@@ -71,20 +71,20 @@ impl Fault for Corruption {
         evidence: "changed files and offsets, and whether the node started on them",
         example: "corruption: { every: 4s, lasting: 500ms }",
         selects: NodeSelection::ONE_DISK,
-        tags: &[FaultTag::HoldsNodes, FaultTag::LosesDisk, FaultTag::CorruptsFiles],
-        offers: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],
+        tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk, FaultTag::CorruptsFiles],
+        explore_presets: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],
         ..FaultInfo::DEFAULT
     };
 
     /// Applies the rules of a wipe, because the corrupted disk is replaced at the end.
     fn validate(_: &CorruptionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        ProcessSpec::validate_disk_loss(suite, at)
+        CommonOptions::validate_disk_loss(suite, at)
     }
 
     fn draw(spec: &CorruptionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let victims = spec.process().victims(cx, rng).into_iter();
+        let victims = spec.common().choose_nodes(cx, rng).into_iter();
         let act = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        victims.map(|node| cx.whole(act(node))).collect()
+        victims.map(|node| cx.for_whole_period(act(node))).collect()
     }
 
     fn nemesis(act: CorruptionAct) -> Corruption {

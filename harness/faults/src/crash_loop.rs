@@ -19,7 +19,7 @@ pub struct CrashLoop {
 }
 
 impl Fault for CrashLoop {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = CrashLoop;
 
@@ -29,12 +29,12 @@ impl Fault for CrashLoop {
             50, 400 ms and so on, so that kills hit the recovery of quick and slow servers alike.",
         evidence: "how often it was killed",
         example: "crash-loop: { every: 4s, lasting: 500ms }",
-        tags: &[FaultTag::HoldsNodes],
-        offers: &[("kills while starting", 1, "every: 1s, lasting: 600ms")],
+        tags: &[FaultTag::ReservesNodes],
+        explore_presets: &[("kills while starting", 1, "every: 1s, lasting: 600ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ProcessSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &CommonOptions, _: &Suite, at: &[PathSegment]) -> ValidationResult {
         if spec.lasting < LASTING_MIN {
             let message = format!("is too short to kill twice: at least {LASTING_MIN:?}");
             return Err(invalid_key(at, "lasting", message));
@@ -42,7 +42,7 @@ impl Fault for CrashLoop {
         Ok(())
     }
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 

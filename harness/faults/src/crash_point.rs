@@ -157,8 +157,8 @@ impl Fault for CrashPoint {
         evidence: "the operation and its file, the wait status, and what a power loss discarded",
         example: "crash-point: { operations: [fsync], by: power-loss, every: 2s, lasting: 1s }",
         requires: &[Capability::FileOperations],
-        tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
-        offers: &[
+        tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
+        explore_presets: &[
             ("kill at a file operation", 1, "every: 1s, lasting: 700ms"),
             (
                 "kill at a held write",
@@ -201,8 +201,8 @@ impl Fault for CrashPoint {
         // Favours early operations, because later ones may never come.
         let last = 1_u64 << rng.random_range(1..=4_u32);
         let nth = rng.random_range(1..=last);
-        let nodes = spec.process().victims(cx, rng).into_iter();
-        nodes.map(|node| cx.whole(spec.act(node, nth))).collect()
+        let nodes = spec.common().choose_nodes(cx, rng).into_iter();
+        nodes.map(|node| cx.for_whole_period(spec.act(node, nth))).collect()
     }
 
     fn describe_act(act: &CrashPointAct) -> ActInfo {

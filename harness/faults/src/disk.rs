@@ -102,8 +102,8 @@ impl Fault for Disk {
             synced data.",
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
-        tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
-        offers: &[
+        tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
+        explore_presets: &[
             ("slow disk", 1, "error: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
             (
                 "slow disk and power loss",
@@ -132,8 +132,8 @@ impl Fault for Disk {
 
     fn draw(spec: &DiskSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let DiskSpec { error, power_loss, .. } = *spec;
-        let victims = spec.process().victims(cx, rng).into_iter();
-        victims.map(|node| cx.whole(DiskAct { node, error, power_loss })).collect()
+        let victims = spec.common().choose_nodes(cx, rng).into_iter();
+        victims.map(|node| cx.for_whole_period(DiskAct { node, error, power_loss })).collect()
     }
 
     fn describe_act(act: &DiskAct) -> ActInfo {

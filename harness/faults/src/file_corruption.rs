@@ -6,7 +6,7 @@
 
 use std::slice::from_ref;
 
-use plan::fault::BoundSpec;
+use plan::fault::ResolvedSpec;
 use plan::scenario::{Scenario, ScenarioStep};
 use sandbox::disk::CorruptionMode;
 
@@ -40,13 +40,13 @@ pub struct FileCorruptionAct {
 affects!(FileCorruptionAct.node);
 
 impl FileCorruptionSpec {
-    fn candidates(&self, suite: &Suite) -> ProcessSpec {
+    fn candidates(&self, suite: &Suite) -> CommonOptions {
         let nodes = if self.nodes.is_empty() {
             suite.node_names()[..1].to_vec()
         } else {
             self.nodes.clone()
         };
-        ProcessSpec::at(self.pace(), nodes, AtOnce::One)
+        CommonOptions::at(self.timing(), nodes, AtOnce::One)
     }
 }
 
@@ -75,7 +75,7 @@ impl Fault for FileCorruption {
         selects: NodeSelection::ONE_DISK,
         nodes_help: "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.",
         tags: &[
-            FaultTag::HoldsNodes,
+            FaultTag::ReservesNodes,
             FaultTag::LosesDisk,
             FaultTag::RestoresOldData,
             FaultTag::KeepsCorruption,
@@ -87,8 +87,8 @@ impl Fault for FileCorruption {
         let refuse = |message: &str| Err(ValidationError::at(at, message));
         let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, at)? {
-            if let Ok(BoundSpec { spec, follows_leader, role, .. }) =
-                BoundSpec::new(fault, suite, None, at)
+            if let Ok(ResolvedSpec { spec, follows_leader, role, .. }) =
+                ResolvedSpec::new(fault, suite, None, at)
                 && let Some(other) = spec.options::<Self>()
             {
                 if !follows_leader {
@@ -137,14 +137,14 @@ impl Fault for FileCorruption {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        let victims = spec.candidates(cx.suite).victims(cx, rng);
-        victims.into_iter().map(|node| cx.whole(act(node))).collect()
+        let victims = spec.candidates(cx.suite).choose_nodes(cx, rng);
+        victims.into_iter().map(|node| cx.for_whole_period(act(node))).collect()
     }
 
     fn describe_options(_: &FileCorruptionSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: true,
-            affects_any: Some(false),
+            leader_is_sole_target: true,
+            targets_random_nodes: Some(false),
             ..OptionsInfo::default()
         }
     }

@@ -66,7 +66,7 @@ impl Fault for Hold {
         evidence: "packets held",
         example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
         tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts, FaultTag::NeedsOneMachine],
-        offers: &[("held traffic", 1, "every: 700ms, lasting: 1400ms")],
+        explore_presets: &[("held traffic", 1, "every: 700ms, lasting: 1400ms")],
         ..FaultInfo::DEFAULT
     };
 
@@ -86,7 +86,7 @@ impl Fault for Hold {
         let nodes = shuffled(&candidates(spec, cx.suite), rng);
         let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
             let peers = peers(spec, cx.suite, node);
-            cx.whole(HoldAct { node: node.clone(), peers, direction: spec.direction })
+            cx.for_whole_period(HoldAct { node: node.clone(), peers, direction: spec.direction })
         });
         acts.collect()
     }

@@ -69,7 +69,7 @@ impl ImpairSpec {
             || !self.direction.is_both();
         let shapes =
             if selects_others && is_every_link(&self.links) { &[] } else { &self.links[..] };
-        let mut common = self.process();
+        let mut common = self.common();
         if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
             common.at_once = AtOnce::All;
         }
@@ -113,7 +113,7 @@ impl Fault for Impair {
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
         nodes_help: "Impairs the links between some of these and all other nodes. With `links`, as for `partition`.",
         tags: &[FaultTag::NeedsOneMachine],
-        offers: &[
+        explore_presets: &[
             (
                 "slow links",
                 3,
@@ -162,14 +162,14 @@ impl Fault for Impair {
         let shape = spec.links[rng.random_range(0..spec.links.len())];
         let selection = spec.selection();
         let links = selection.draw(selection.shapes.first().and(Some(shape)), cx, rng);
-        vec![cx.whole(Impaired { links, how: spec.impairment() })]
+        vec![cx.for_whole_period(Impaired { links, how: spec.impairment() })]
     }
 
     fn describe_options(spec: &ImpairSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: !spec.selection().draws_around_leader(),
-            reaches_clients: spec.clients,
-            aim: Targeting::Never,
+            leader_is_sole_target: !spec.selection().may_add_nodes_to_leader(),
+            affects_client_links: spec.clients,
+            targeting: Targeting::Never,
             ..OptionsInfo::default()
         }
     }

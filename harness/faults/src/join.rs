@@ -21,7 +21,7 @@ impl Fault for Join {
         selects: NodeSelection::Spare,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
-        offers: &[("join", 16, "at: 500ms, lasting: 6s")],
+        explore_presets: &[("join", 16, "at: 500ms, lasting: 6s")],
     };
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {

@@ -14,7 +14,7 @@ pub struct Kill {
 }
 
 impl Fault for Kill {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = Vec<String>;
     type Nemesis = Kill;
 
@@ -24,8 +24,8 @@ impl Fault for Kill {
             fsync survive, because the page cache outlives the process.",
         evidence: "the wait status of each process",
         example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
-        tags: &[FaultTag::HoldsNodes, FaultTag::SharesNodes],
-        offers: &[
+        tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes],
+        explore_presets: &[
             ("kill one", 4, "every: 800ms, lasting: 500ms"),
             ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),
             ("kill most", 1, "at-once: majority, every: 900ms, lasting: 1s"),
@@ -34,14 +34,14 @@ impl Fault for Kill {
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_group(cx, rng, |nodes| nodes)
     }
 
-    fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
+    fn describe_options(spec: &CommonOptions) -> OptionsInfo {
         OptionsInfo {
             is_outage: spec.at_once != AtOnce::All,
-            aim: if spec.at_once == AtOnce::Majority {
+            targeting: if spec.at_once == AtOnce::Majority {
                 Targeting::Majority
             } else {
                 Targeting::Node

@@ -22,7 +22,7 @@ impl Fault for Leave {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
-        offers: &[("leave", 12, "at: 500ms, lasting: 6s")],
+        explore_presets: &[("leave", 12, "at: 500ms, lasting: 6s")],
     };
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {

@@ -134,7 +134,7 @@ impl Fault for LoseDatacentre {
         selects: NodeSelection::Nothing(
             "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
         ),
-        tags: &[FaultTag::HoldsNodes, FaultTag::ChangesMembers, FaultTag::ChangesPlacement],
+        tags: &[FaultTag::ReservesNodes, FaultTag::ChangesMembers, FaultTag::ChangesPlacement],
         ..FaultInfo::DEFAULT
     };
 
@@ -160,14 +160,15 @@ impl Fault for LoseDatacentre {
         if overlaps_membership_change(cx) {
             return Vec::new();
         }
-        let is_held =
-            |node: &String| cx.planned.iter().any(|other| other.may_hold(node) && cx.meets(other));
+        let is_held = |node: &String| {
+            cx.planned.iter().any(|other| other.may_reserve(node) && cx.meets(other))
+        };
         let lost = shuffled(&spec.candidates(cx.suite), rng).into_iter().map(|datacentre| {
             let nodes = cx.suite.cluster.datacentres[&datacentre].clone();
             LostDatacentre { datacentre, nodes }
         });
         let free = lost.filter(|lost| !lost.nodes.iter().any(is_held));
-        free.take(1).map(|lost| cx.whole(lost)).collect()
+        free.take(1).map(|lost| cx.for_whole_period(lost)).collect()
     }
 
     fn choose(

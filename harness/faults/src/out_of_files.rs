@@ -23,7 +23,7 @@ pub struct OutOfFiles {
 }
 
 impl Fault for OutOfFiles {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = OutOfFiles;
 
@@ -33,12 +33,12 @@ impl Fault for OutOfFiles {
             and new clients wait.",
         evidence: "open files, their limit, and whether a new client was served",
         example: "out-of-files: { every: 4s, lasting: 1s }",
-        tags: &[FaultTag::HoldsNodes],
-        offers: &[("out of files", 1, "every: 1s, lasting: 800ms")],
+        tags: &[FaultTag::ReservesNodes],
+        explore_presets: &[("out of files", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 
@@ -50,7 +50,8 @@ impl Fault for OutOfFiles {
 impl OutOfFiles {
     /// Lowers the limit to the files in use, and checks whether a new client is served.
     async fn lower_limit(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let Some(FilesEvidence { open, limit }) = cx.cluster.node(&self.node)?.deny_files().await?
+        let Some(FilesEvidence { open, limit }) =
+            cx.cluster.node(&self.node)?.exhaust_descriptors().await?
         else {
             return Ok(());
         };
@@ -76,7 +77,7 @@ impl Nemesis for OutOfFiles {
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let is_running = cx.cluster.node(&self.node)?.allow_files()?;
+        let is_running = cx.cluster.node(&self.node)?.restore_descriptors()?;
         if self.is_limit_lowered && is_running {
             // The node was not restarted, but must serve new clients again before the fault is
             // over.

@@ -41,7 +41,7 @@ impl PartitionSpec {
     fn selection(&self) -> LinkSelection<'_> {
         LinkSelection {
             direction: self.direction,
-            ..LinkSelection::new(self.process(), &self.shapes, &self.groups)
+            ..LinkSelection::new(self.common(), &self.shapes, &self.groups)
         }
     }
 }
@@ -89,7 +89,7 @@ impl Fault for Partition {
         nodes_help: "Isolates some of these. With `shapes`, one of them is isolated or on the minority side; \
                          but in a target with roles, several named nodes or roles are split among themselves.",
         tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts],
-        offers: &[
+        explore_presets: &[
             ("two-way partition", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
             ("asymmetric partition", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
             ("bridge", 1, "shapes: [bridge, swizzle], every: 500ms, lasting: 1400ms"),
@@ -138,27 +138,27 @@ impl Fault for Partition {
             let target = cx.suite.cluster.target();
             let primaries =
                 target.keyspaces().map_or_default(|it| it.primaries(&configuration, key));
-            return vec![cx.whole(spec.direction.between(&primaries, &all))];
+            return vec![cx.for_whole_period(spec.direction.between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
                 let nodes = if spec.nodes.is_empty() { &all } else { &spec.nodes };
                 swizzle(nodes, &all, cx.window.lasting, rng)
             }
-            shape => vec![cx.whole(spec.selection().draw(shape, cx, rng))],
+            shape => vec![cx.for_whole_period(spec.selection().draw(shape, cx, rng))],
         }
     }
 
     fn describe_options(spec: &PartitionSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: spec.shapes.contains(&Shape::Swizzle)
-                || !spec.selection().draws_around_leader(),
+            leader_is_sole_target: spec.shapes.contains(&Shape::Swizzle)
+                || !spec.selection().may_add_nodes_to_leader(),
             // A data centre stays the same, also while it has no members.
-            affects_any: Some(
+            targets_random_nodes: Some(
                 spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre),
             ),
             is_outage: true,
-            aim: if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
+            targeting: if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
                 Targeting::Halves
             } else {
                 Targeting::Never

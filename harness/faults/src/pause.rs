@@ -12,7 +12,7 @@ use super::prelude::*;
 pub struct Pause(Vec<String>);
 
 impl Fault for Pause {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = Vec<String>;
     type Nemesis = Pause;
 
@@ -21,16 +21,16 @@ impl Fault for Pause {
         about: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
-        tags: &[FaultTag::HoldsNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
-        offers: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
+        tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
+        explore_presets: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_group(cx, rng, |nodes| nodes)
     }
 
-    fn describe_options(spec: &ProcessSpec) -> OptionsInfo {
+    fn describe_options(spec: &CommonOptions) -> OptionsInfo {
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, ..OptionsInfo::default() }
     }
 

@@ -36,7 +36,7 @@ impl PortPartitionSpec {
     fn selection(&self) -> LinkSelection<'_> {
         LinkSelection {
             direction: self.direction,
-            ..LinkSelection::new(self.process(), &self.shapes, &self.groups)
+            ..LinkSelection::new(self.common(), &self.shapes, &self.groups)
         }
     }
 }
@@ -83,12 +83,12 @@ impl Fault for PortPartition {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let links = spec.selection().draw(spec.shapes.choose(rng).copied(), cx, rng);
-        vec![cx.whole(PortPartitionAct { links, port: spec.port })]
+        vec![cx.for_whole_period(PortPartitionAct { links, port: spec.port })]
     }
 
     fn describe_options(spec: &PortPartitionSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: !spec.selection().draws_around_leader(),
+            leader_is_sole_target: !spec.selection().may_add_nodes_to_leader(),
             ..OptionsInfo::default()
         }
     }

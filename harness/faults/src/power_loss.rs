@@ -22,7 +22,7 @@ pub struct PowerLoss {
 }
 
 impl Fault for PowerLoss {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = Vec<String>;
     type Nemesis = PowerLoss;
 
@@ -32,15 +32,15 @@ impl Fault for PowerLoss {
             them only in part. Their connections vanish without a packet, and they answer nothing until they restart.",
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
-        tags: &[FaultTag::HoldsNodes, FaultTag::SharesNodes, FaultTag::InterceptsDisk],
-        offers: &[
+        tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::InterceptsDisk],
+        explore_presets: &[
             ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
             ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
         ],
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_group(cx, rng, |nodes| nodes)
     }
 

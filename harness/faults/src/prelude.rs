@@ -6,8 +6,8 @@ pub use anyhow::Result;
 pub use async_trait::async_trait;
 pub use checker::FaultWindow;
 pub use plan::fault::{
-    Act, ActInfo, Affected, AtOnce, CommonOptions, DrawContext, ExploredForm, Fault, FaultInfo,
-    FaultSpec, FaultTag, MembershipSnapshot, NodeSelection, OptionsInfo, ProcessSpec, Targeting,
+    Act, ActInfo, Affected, AtOnce, CommonOptions, DrawContext, ExplorePreset, Fault, FaultInfo,
+    FaultOptions, FaultSpec, FaultTag, MembershipSnapshot, NodeSelection, OptionsInfo, Targeting,
     TimedAct, affects, fault_options, selector,
 };
 pub use plan::grudge::Grudge;

@@ -24,7 +24,7 @@ impl Fault for Remove {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
-        offers: &[("remove", 12, "at: 500ms, lasting: 8s")],
+        explore_presets: &[("remove", 12, "at: 500ms, lasting: 8s")],
     };
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {

@@ -39,7 +39,7 @@ impl Fault for Replace {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
-        offers: &[("replace", 12, "at: 500ms, lasting: 6s")],
+        explore_presets: &[("replace", 12, "at: 500ms, lasting: 6s")],
     };
 
     fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {

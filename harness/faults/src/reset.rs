@@ -41,7 +41,7 @@ impl ResetSpec {
     fn selection(&self) -> LinkSelection<'_> {
         LinkSelection {
             clients: self.clients,
-            ..LinkSelection::new(self.process(), &[], &self.groups)
+            ..LinkSelection::new(self.common(), &[], &self.groups)
         }
     }
 }
@@ -87,12 +87,12 @@ impl Fault for Reset {
     }
 
     fn describe_options(spec: &ResetSpec) -> OptionsInfo {
-        OptionsInfo { reaches_clients: spec.clients, ..OptionsInfo::default() }
+        OptionsInfo { affects_client_links: spec.clients, ..OptionsInfo::default() }
     }
 
     fn draw(spec: &ResetSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let links = spec.selection().draw(None, cx, rng);
-        vec![cx.whole(ResetAct { links, port: spec.port })]
+        vec![cx.for_whole_period(ResetAct { links, port: spec.port })]
     }
 
     fn describe_act(act: &ResetAct) -> ActInfo {

@@ -70,8 +70,8 @@ impl Fault for RollingRestart {
             "has no effect, because a rolling restart takes one node after the other",
         ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
-        tags: &[FaultTag::HoldsNodes],
-        offers: &[("rolling restart", 1, "at: 500ms, lasting: 3s")],
+        tags: &[FaultTag::ReservesNodes],
+        explore_presets: &[("rolling restart", 1, "at: 500ms, lasting: 3s")],
         ..FaultInfo::DEFAULT
     };
 
@@ -94,16 +94,18 @@ impl Fault for RollingRestart {
     }
 
     fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let nodes =
-            shuffled(&ProcessSpec { at_once: AtOnce::All, ..spec.process() }.victims(cx, rng), rng);
+        let nodes = shuffled(
+            &CommonOptions { at_once: AtOnce::All, ..spec.common() }.choose_nodes(cx, rng),
+            rng,
+        );
         if nodes.is_empty() {
             return Vec::new();
         }
-        vec![cx.whole(Restart { nodes, program: spec.program.clone() })]
+        vec![cx.for_whole_period(Restart { nodes, program: spec.program.clone() })]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {
-        OptionsInfo { selects_leader_alone: true, ..OptionsInfo::default() }
+        OptionsInfo { leader_is_sole_target: true, ..OptionsInfo::default() }
     }
 
     fn describe_act(act: &Restart) -> ActInfo {

@@ -47,7 +47,7 @@ impl Fault for Reweigh {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
-        offers: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
+        explore_presets: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
     };
 
     fn validate(spec: &ReweighSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {

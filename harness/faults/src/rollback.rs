@@ -15,7 +15,7 @@ pub struct Rollback {
 }
 
 impl Fault for Rollback {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = Rollback;
 
@@ -29,15 +29,15 @@ impl Fault for Rollback {
             whether the node kept running, time to catch up",
         example: "rollback: { every: 4s, lasting: 2s }",
         selects: NodeSelection::ONE_DISK,
-        tags: &[FaultTag::HoldsNodes, FaultTag::LosesDisk, FaultTag::RestoresOldData],
+        tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk, FaultTag::RestoresOldData],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        ProcessSpec::validate_disk_loss(suite, at)
+    fn validate(_: &CommonOptions, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+        CommonOptions::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 

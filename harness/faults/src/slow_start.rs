@@ -14,7 +14,7 @@ pub struct SlowStart {
 }
 
 impl Fault for SlowStart {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = SlowStart;
 
@@ -24,12 +24,12 @@ impl Fault for SlowStart {
             resumed, so that it listens long before it answers.",
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",
-        tags: &[FaultTag::HoldsNodes],
-        offers: &[("slow start", 1, "every: 1s, lasting: 800ms")],
+        tags: &[FaultTag::ReservesNodes],
+        explore_presets: &[("slow start", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 

@@ -26,7 +26,7 @@ pub struct Wipe {
 }
 
 impl Fault for Wipe {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = Wipe;
 
@@ -39,16 +39,16 @@ impl Fault for Wipe {
             up",
         example: "wipe: { every: 4s, lasting: 500ms }",
         selects: NodeSelection::ONE_DISK,
-        tags: &[FaultTag::HoldsNodes, FaultTag::LosesDisk],
-        offers: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
+        tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk],
+        explore_presets: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        ProcessSpec::validate_disk_loss(suite, at)
+    fn validate(_: &CommonOptions, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+        CommonOptions::validate_disk_loss(suite, at)
     }
 
-    fn draw(spec: &ProcessSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.draw_each(cx, rng)
     }
 

@@ -1,7 +1,7 @@
 //! Draws the schedule of faults from the suite and the seed.
 //!
 //! Each entry of the suite is scheduled independently, once or repeatedly
-//! ([`Pace`](crate::fault::Pace)). Every fault ends before the faults phase does, so every
+//! ([`Pace`](crate::fault::FaultTiming)). Every fault ends before the faults phase does, so every
 //! schedule ends with a healed cluster. Each entry draws from a random stream of its own, so adding
 //! an entry does not move the faults of the others.
 //!
@@ -21,7 +21,7 @@ use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{Act, BoundSpec, DrawContext, FaultTag, TimedAct};
+use crate::fault::{Act, DrawContext, FaultTag, ResolvedSpec, TimedAct};
 use crate::scenario::ScenarioStep;
 use crate::seed::Seed;
 use crate::suite::Suite;
@@ -113,7 +113,7 @@ fn draw_entry(
 ) -> Vec<PlannedFault> {
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
-    for window in fault.pace().sped_up(speedup).windows(&suite.phases, rng) {
+    for window in fault.timing().sped_up(speedup).windows(&suite.phases, rng) {
         let mut exclusive =
             planned.iter().filter(|it| suite.faults[it.spec].describe().is_exclusive);
         if exclusive.any(|it| {
@@ -122,7 +122,7 @@ fn draw_entry(
         }) {
             continue;
         }
-        let Ok(bound) = BoundSpec::new(fault, suite, Some(rng), &[]) else { continue };
+        let Ok(bound) = ResolvedSpec::new(fault, suite, Some(rng), &[]) else { continue };
         let follows_leader = bound.follows_leader;
         let acts = bound.spec.draw(&DrawContext { suite, planned, window, follows_leader }, rng);
         let leader = bound

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use plan::schedule::PlannedFault;
 use plan::seed::Seed;
 use plan::suite::EmbeddedSuite;
-use plan::{Plan, promises};
+use plan::{Plan, suite_checkers};
 use search::explore::space::Recipe;
 
 use super::*;
@@ -35,7 +35,7 @@ fn draw_survivable_runs(seeds: std::ops::Range<u64>) -> BTreeSet<String> {
         if let Some(quorums) = recipe.get("N/R/W") {
             let (n, r, w) =
                 quorums.split('/').map(|it| it.parse::<u8>().unwrap()).collect_tuple().unwrap();
-            let judges = promises(&plan.suite, &checker::Budget::default());
+            let judges = suite_checkers(&plan.suite, &checker::Budget::default());
             let needs_overlap =
                 judges.iter().any(|it| ["stale-reads", "pipelines"].contains(&it.name()));
             let is_strict = recipe.get("sloppy quorums").is_none_or(|it| it == "no");
@@ -97,11 +97,11 @@ fn each_fault_of_a_chain_meets_the_one_before_it_on_the_node_that_was_drawn() {
     assert!(chains.len() > 50, "{} chains", chains.len());
     for (plan, recipe) in chains {
         assert_eq!(plan.faults.len().to_string(), recipe["length of a chain"], "{recipe:?}");
-        assert_eq!(plan.faults[0].act.holds(), [&*recipe["victim"]]);
+        assert_eq!(plan.faults[0].act.reserved_nodes(), [&*recipe["victim"]]);
         for (index, fault) in plan.faults.iter().enumerate().skip(1) {
             let healed = plan.faults[..index].iter().map(PlannedFault::end).max().unwrap();
             assert!(fault.at <= healed + Duration::from_millis(200), "{recipe:?}");
-            let hits_victim = fault.act.holds() == plan.faults[0].act.holds();
+            let hits_victim = fault.act.reserved_nodes() == plan.faults[0].act.reserved_nodes();
             assert_eq!(hits_victim, recipe[&format!("node in a chain#{index}")] == "the victim");
         }
     }
@@ -126,7 +126,7 @@ fn a_slow_disk_as_a_condition_leaves_the_victim_free_for_other_faults() {
     assert!(slow.len() > 1, "{} runs", slow.len());
     for (plan, recipe) in slow {
         let disk = plan.faults.iter().find(|it| it.act.kind() == "disk").unwrap();
-        assert_ne!(disk.act.holds(), [&*recipe["victim"]]);
+        assert_ne!(disk.act.reserved_nodes(), [&*recipe["victim"]]);
     }
 }
 

@@ -83,8 +83,8 @@ impl Fault for CrashAt {
         evidence: "the wait status, and how often the node reached the point",
         example: "crash-at: { points: [log-written, log-synced], every: 3s, lasting: 500ms }",
         requires: &[CRASH_POINTS],
-        tags: &[FaultTag::HoldsNodes, FaultTag::InterceptsDisk],
-        offers: &[
+        tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
+        explore_presets: &[
             (
                 "crash in the log",
                 2,
@@ -125,10 +125,10 @@ impl Fault for CrashAt {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let power_loss = spec.power_loss;
-        let victims = spec.process().victims(context, rng).into_iter();
+        let victims = spec.common().choose_nodes(context, rng).into_iter();
         let crash = |node| {
             let point = *spec.points.choose(rng)?;
-            Some(context.whole(Crash { node, point, power_loss }))
+            Some(context.for_whole_period(Crash { node, point, power_loss }))
         };
         victims.filter_map(crash).collect()
     }

@@ -20,7 +20,7 @@ pub struct ForeignDisk {
 }
 
 impl Fault for ForeignDisk {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = ForeignDisk;
 
@@ -35,7 +35,7 @@ impl Fault for ForeignDisk {
         requires: &[DISK_IDENTITY, Capability::Placement],
         selects: NodeSelection::ONE_DISK,
         tags: &[
-            FaultTag::HoldsNodes,
+            FaultTag::ReservesNodes,
             FaultTag::LosesDisk,
             FaultTag::NeedsOneMachine,
             FaultTag::AssumesFixedMembers,
@@ -43,12 +43,16 @@ impl Fault for ForeignDisk {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        ProcessSpec::validate_disk_loss(suite, at)
+    fn validate(
+        _: &CommonOptions,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
+        CommonOptions::validate_disk_loss(suite, at)
     }
 
     fn draw(
-        spec: &ProcessSpec,
+        spec: &CommonOptions,
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {

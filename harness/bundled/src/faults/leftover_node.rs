@@ -20,7 +20,7 @@ pub struct LeftoverNode {
 }
 
 impl Fault for LeftoverNode {
-    type Options = ProcessSpec;
+    type Options = CommonOptions;
     type Act = String;
     type Nemesis = LeftoverNode;
 
@@ -34,7 +34,7 @@ impl Fault for LeftoverNode {
         requires: &[DISK_IDENTITY, Capability::Placement],
         selects: NodeSelection::ONE_DISK,
         tags: &[
-            FaultTag::HoldsNodes,
+            FaultTag::ReservesNodes,
             FaultTag::LosesDisk,
             FaultTag::CutsLinks,
             FaultTag::NeedsOneMachine,
@@ -43,12 +43,16 @@ impl Fault for LeftoverNode {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &ProcessSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        ProcessSpec::validate_disk_loss(suite, at)
+    fn validate(
+        _: &CommonOptions,
+        suite: &Suite,
+        at: &[PathSegment],
+    ) -> Result<(), ValidationError> {
+        CommonOptions::validate_disk_loss(suite, at)
     }
 
     fn draw(
-        spec: &ProcessSpec,
+        spec: &CommonOptions,
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {

@@ -47,8 +47,8 @@ impl Fault for SwapDisks {
             "has no effect, because exactly two nodes swap their disks",
         ),
         nodes_help: "Two of these, or a single one and any other; default: any two.",
-        tags: &[FaultTag::HoldsNodes, FaultTag::NeedsOneMachine, FaultTag::AssumesFixedMembers],
-        offers: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
+        tags: &[FaultTag::ReservesNodes, FaultTag::NeedsOneMachine, FaultTag::AssumesFixedMembers],
+        explore_presets: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
     };
 
     fn validate(_: &SwapSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
@@ -63,13 +63,13 @@ impl Fault for SwapDisks {
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        let mut pair = spec.process().victims(context, rng);
+        let mut pair = spec.common().choose_nodes(context, rng);
         let mut nodes =
             if spec.nodes.len() < 2 { context.suite.node_names() } else { spec.nodes.clone() };
         nodes.retain(|node| !pair.contains(node));
-        pair.extend(ProcessSpec { nodes, ..spec.process() }.victims(context, rng));
+        pair.extend(CommonOptions { nodes, ..spec.common() }.choose_nodes(context, rng));
         pair.sort_unstable();
-        if pair.len() == 2 { vec![context.whole(pair)] } else { Vec::new() }
+        if pair.len() == 2 { vec![context.for_whole_period(pair)] } else { Vec::new() }
     }
 
     fn nemesis(nodes: Vec<String>) -> SwapDisks {

@@ -131,12 +131,12 @@ impl Instance {
             MachineRequest::LacksFiles => json!(self.process()?.lacks_files()),
             MachineRequest::DenyFiles => {
                 let process = self.process()?;
-                evidence_unless_exited(process.deny_files(), process)?
+                evidence_unless_exited(process.exhaust_descriptors(), process)?
             }
             MachineRequest::AllowFiles => {
                 let process = self.process()?;
                 json!(
-                    !evidence_unless_exited(process.allow_files().map(|()| true), process)?
+                    !evidence_unless_exited(process.restore_descriptors().map(|()| true), process)?
                         .is_null()
                 )
             }

@@ -32,7 +32,7 @@ impl Node {
 
     /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
     /// serve clients yet: it could not start without files, and that would be no bug.
-    pub async fn deny_files(&mut self) -> Result<Option<FilesEvidence>> {
+    pub async fn exhaust_descriptors(&mut self) -> Result<Option<FilesEvidence>> {
         if !self.is_started
             || !self.runner.ask::<bool>(MachineRequest::LacksFiles)?
                 && !self.answers_new_client().await
@@ -43,7 +43,7 @@ impl Node {
     }
 
     /// Restores the limit of open files. Returns false if the node has exited meanwhile.
-    pub fn allow_files(&mut self) -> Result<bool> {
+    pub fn restore_descriptors(&mut self) -> Result<bool> {
         Ok(self.is_started && self.runner.ask(MachineRequest::AllowFiles)?)
     }
 

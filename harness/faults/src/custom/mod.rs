@@ -157,9 +157,9 @@ impl<T: CustomFault> Fault for Custom<T> {
         about: T::DESCRIPTION,
         requires: T::REQUIRES,
         tags: if T::CUTS_LINKS {
-            &[FaultTag::HoldsNodes, FaultTag::CutsLinks]
+            &[FaultTag::ReservesNodes, FaultTag::CutsLinks]
         } else {
-            &[FaultTag::HoldsNodes]
+            &[FaultTag::ReservesNodes]
         },
         ..FaultInfo::DEFAULT
     };
@@ -169,7 +169,7 @@ impl<T: CustomFault> Fault for Custom<T> {
     }
 
     fn draw(spec: &CustomSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.process()
+        spec.common()
             .draw_group(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 

@@ -75,5 +75,5 @@ pub(crate) fn draw_change<A>(
     }
     let all = cx.suite.node_names();
     let candidates = shuffled(if named.is_empty() { &all } else { named }, rng);
-    vec![cx.whole(act(candidates, rng))]
+    vec![cx.for_whole_period(act(candidates, rng))]
 }

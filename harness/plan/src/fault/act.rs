@@ -28,7 +28,7 @@ impl Act {
             info.tags.extend(FaultTag::OF_CLIENT_LINKS);
         }
         if info.tags.contains(&FaultTag::ChangesMembers)
-            && !info.tags.contains(&FaultTag::HoldsNodes)
+            && !info.tags.contains(&FaultTag::ReservesNodes)
         {
             // They are candidates, in a random order.
             info.nodes = info.nodes.into_iter().sorted().dedup().collect();
@@ -75,8 +75,8 @@ impl Act {
     }
 
     /// Returns the nodes whose processes no other fault may control at the same time.
-    pub fn holds(&self) -> &[String] {
-        if self.has(FaultTag::HoldsNodes) { &self.subjects } else { &[] }
+    pub fn reserved_nodes(&self) -> &[String] {
+        if self.has(FaultTag::ReservesNodes) { &self.subjects } else { &[] }
     }
 
     /// Returns the data, if this is a scenario.
@@ -102,7 +102,7 @@ impl Act {
 
     /// Returns the node that has lost its disk when this fault is over, and must catch up.
     pub fn wiped_node(&self) -> Option<&str> {
-        self.holds().first().filter(|_| self.has(FaultTag::LosesDisk)).map(String::as_str)
+        self.reserved_nodes().first().filter(|_| self.has(FaultTag::LosesDisk)).map(String::as_str)
     }
 
     /// Returns whether nodes must fetch keys from each other after this fault. No other such fault

@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::{
-    ActInfo, Affected, CommonOptions, DrawContext, FaultInfo, MembershipSnapshot, OptionsInfo,
+    ActInfo, Affected, DrawContext, FaultInfo, FaultOptions, MembershipSnapshot, OptionsInfo,
     TimedAct,
 };
 use crate::suite::{PathSegment, Suite, ValidationError};
@@ -27,7 +27,7 @@ impl<T: Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync +
 /// A kind of fault. Only `draw` and `nemesis` are required. In validation, `at` is the path of its keys in the file.
 pub trait Fault: 'static {
     /// The keys in a suite, declared with `fault_options!`.
-    type Options: CommonOptions + JsonSchema + PlanData;
+    type Options: FaultOptions + JsonSchema + PlanData;
     /// One injection in a plan, with every random choice made.
     type Act: Affected + PlanData;
     /// The state that injects an act, heals it and collects its evidence. It implements the run's trait `Nemesis`.

@@ -3,7 +3,7 @@
 use sandbox::network::fabric::CLIENTS;
 
 use super::selector::Selector;
-use super::{Affected, ProcessSpec};
+use super::{Affected, CommonOptions};
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
@@ -30,7 +30,7 @@ pub struct FaultInfo {
     /// The facts that other code asks for.
     pub tags: &'static [FaultTag],
     /// The forms that `explore` draws.
-    pub offers: &'static [ExploredForm],
+    pub explore_presets: &'static [ExplorePreset],
 }
 
 impl FaultInfo {
@@ -44,7 +44,7 @@ impl FaultInfo {
         nodes_help: "The nodes to choose from; default: all.",
         requires: &[],
         tags: &[],
-        offers: &[],
+        explore_presets: &[],
     };
 }
 
@@ -54,11 +54,11 @@ impl FaultInfo {
 pub struct OptionsInfo {
     /// Whether `nodes: leader` selects the leader alone. Otherwise the fault is drawn as for any node, and the leader
     /// takes the place of the node that it affects most. Further nodes then fill `at-once`, or the leader's side.
-    pub selects_leader_alone: bool,
+    pub leader_is_sole_target: bool,
     /// Whether a member may replace a spare node of the fault. `None`: if the suite selects no nodes.
-    pub affects_any: Option<bool>,
+    pub targets_random_nodes: Option<bool>,
     /// Whether the options turn a fault of the links between nodes into one of the links to clients.
-    pub reaches_clients: bool,
+    pub affects_client_links: bool,
     /// Whether some nodes keep working while others miss their writes.
     pub is_outage: bool,
     /// Whether no fault of another entry may overlap it.
@@ -68,7 +68,7 @@ pub struct OptionsInfo {
     /// The tags that it has besides those of its kind.
     pub tags: Vec<FaultTag>,
     /// How `explore` directs it at one node.
-    pub aim: Targeting,
+    pub targeting: Targeting,
 }
 
 /// How `explore` edits the options of a fault so that they target the first node of a list.
@@ -151,7 +151,7 @@ impl NodeSelection {
 
     pub(crate) fn validate(
         self,
-        spec: &ProcessSpec,
+        spec: &CommonOptions,
         at: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
@@ -175,13 +175,13 @@ impl NodeSelection {
 }
 
 /// A form of a fault that `explore` draws: its label, its relative frequency, and its keys in YAML.
-pub type ExploredForm = (&'static str, usize, &'static str);
+pub type ExplorePreset = (&'static str, usize, &'static str);
 
 /// A fact about a kind of fault. Other code asks for these, never for a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultTag {
     /// It controls its nodes' processes, so two such faults never share a node.
-    HoldsNodes,
+    ReservesNodes,
     /// In a scenario, it may share a node with other faults that have this tag.
     SharesNodes,
     /// It needs a packet filter.

@@ -8,12 +8,12 @@ use rand::seq::SliceRandom;
 
 use super::links::most_affected;
 use super::selector::{Bindings, NodeState, Selector, leader_role, require_leader};
-use super::{Act, FaultSpec, ProcessSpec};
+use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
 
 /// An entry of a suite with names of nodes in place of its selectors.
-pub struct BoundSpec {
+pub struct ResolvedSpec {
     /// The entry after binding.
     pub spec: FaultSpec,
     /// Whether its nodes depend on which node is the leader.
@@ -24,19 +24,19 @@ pub struct BoundSpec {
     pub role: Option<String>,
 }
 
-impl BoundSpec {
+impl ResolvedSpec {
     /// Binds `entry`, whose keys have the path `at`. Without `rng`, the first member is the placeholder.
     pub fn new(
         entry: &FaultSpec,
         suite: &Suite,
         rng: Option<&mut ChaCha8Rng>,
         at: &[PathSegment],
-    ) -> Result<BoundSpec, ValidationError> {
+    ) -> Result<ResolvedSpec, ValidationError> {
         let selectors = entry.selector_words();
         let mut bindings = Bindings::new(suite.node_names(), &selectors, suite);
         if selectors.iter().all(|it| Selector::parse(it).state().is_none()) {
             let spec = bindings.bind(entry, suite, at)?;
-            return Ok(BoundSpec { spec, follows_leader: false, leader: None, role: None });
+            return Ok(ResolvedSpec { spec, follows_leader: false, leader: None, role: None });
         }
         let (mut spec, role) = (entry.clone(), leader_role(&selectors).map(str::to_owned));
         for (key, list) in spec.selectors() {
@@ -45,17 +45,17 @@ impl BoundSpec {
             list.iter()
                 .try_for_each(|selector| validate_selector(selector, key, &bindings, suite, at))?;
         }
-        if entry.is_drawn_around_leader() {
+        if entry.adds_nodes_to_leader() {
             let (_, nodes) = spec.selectors().swap_remove(0);
             *nodes = bindings.order;
-            return Ok(BoundSpec { spec, follows_leader: true, leader: None, role });
+            return Ok(ResolvedSpec { spec, follows_leader: true, leader: None, role });
         }
         bindings.order.retain(|it| suite.member_names().contains(it));
         if let Some(rng) = rng {
             bindings.order.shuffle(rng);
         }
         let (spec, leader) = (bindings.bind(entry, suite, at)?, bindings.order.first().cloned());
-        Ok(BoundSpec { spec, follows_leader: true, leader, role })
+        Ok(ResolvedSpec { spec, follows_leader: true, leader, role })
     }
 }
 
@@ -90,15 +90,15 @@ fn validate_selector(
 
 impl FaultSpec {
     /// Whether its only selector is the leader, and further nodes may join that.
-    pub fn is_drawn_around_leader(&self) -> bool {
-        let ProcessSpec { nodes, at_once, .. } = self.common();
+    pub fn adds_nodes_to_leader(&self) -> bool {
+        let CommonOptions { nodes, at_once, .. } = self.common();
         let [selector] = &nodes[..] else { return false };
         let Selector::State(NodeState::Leader, role) = Selector::parse(selector) else {
             return false;
         };
         (role.is_none() || !at_once.is_one())
             && self.selector_words() == nodes
-            && self.draws_around_leader()
+            && self.may_add_nodes_to_leader()
     }
 }
 
@@ -146,8 +146,8 @@ impl PlannedFault {
 
     /// Returns whether this fault holds the process of `node`, or may do so because that node may
     /// lead by then.
-    pub fn may_hold(&self, node: &String) -> bool {
-        let held = self.act.holds();
+    pub fn may_reserve(&self, node: &String) -> bool {
+        let held = self.act.reserved_nodes();
         held.contains(node) || self.leader.is_some() && !held.is_empty()
     }
 }

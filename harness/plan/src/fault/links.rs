@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::direction::Direction;
-use super::{DrawContext, ProcessSpec};
+use super::{CommonOptions, DrawContext};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 use crate::shuffled;
@@ -88,7 +88,7 @@ fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng)
     }
     let is_lost = |nodes: &[String]| {
         context.planned.iter().any(|other| {
-            let lost = other.act.changes_members() && other.act.holds() == nodes;
+            let lost = other.act.changes_members() && other.act.reserved_nodes() == nodes;
             lost && context.meets(other)
         })
     };
@@ -135,7 +135,7 @@ fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
 /// The keys by which a network fault selects its links.
 pub struct LinkSelection<'a> {
     /// The keys `nodes` and `at-once`, and the times.
-    pub common: ProcessSpec,
+    pub common: CommonOptions,
     /// The shapes to draw from.
     pub shapes: &'a [Shape],
     /// Fixed sides of the partition, in place of shapes.
@@ -148,13 +148,13 @@ pub struct LinkSelection<'a> {
 
 impl<'a> LinkSelection<'a> {
     /// Selects links between nodes, in both directions unless a shape has only one.
-    pub fn new(common: ProcessSpec, shapes: &'a [Shape], groups: &'a [Vec<String>]) -> Self {
+    pub fn new(common: CommonOptions, shapes: &'a [Shape], groups: &'a [Vec<String>]) -> Self {
         LinkSelection { common, shapes, groups, direction: Direction::Both, clients: false }
     }
 
     /// Whether the node with the most links can stand for the leader. Between two equal sides, it may be on the
     /// wrong one for a direction.
-    pub fn draws_around_leader(&self) -> bool {
+    pub fn may_add_nodes_to_leader(&self) -> bool {
         self.direction.is_both() || !self.common.at_once.is_one()
     }
 
@@ -165,7 +165,8 @@ impl<'a> LinkSelection<'a> {
         suite: &Suite,
         at: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        let LinkSelection { common: ProcessSpec { nodes, at_once, .. }, shapes, groups, .. } = self;
+        let LinkSelection { common: CommonOptions { nodes, at_once, .. }, shapes, groups, .. } =
+            self;
         let below = |key: &str| [at, &[key.into()]].concat();
         if self.clients {
             if !groups.is_empty() || !shapes.is_empty() {
@@ -246,15 +247,17 @@ impl<'a> LinkSelection<'a> {
                 if common.nodes.is_empty() {
                     common.nodes = context.suite.client_nodes();
                 }
-                self.direction
-                    .between(&common.victims(&context.unreserved(), rng), &[CLIENTS.to_owned()])
+                self.direction.between(
+                    &common.choose_nodes(&context.unreserved(), rng),
+                    &[CLIENTS.to_owned()],
+                )
             }
             _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
             _ if let [first, others @ ..] = self.groups => {
                 self.direction.between(first, &others.concat())
             }
             (None, _) => {
-                self.direction.between(&self.common.victims(&context.unreserved(), rng), &all)
+                self.direction.between(&self.common.choose_nodes(&context.unreserved(), rng), &all)
             }
             (Some(shape), []) => self.direction.orient(draw_partition(shape, context, rng), None),
             (Some(shape), _)

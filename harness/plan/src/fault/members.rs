@@ -77,8 +77,8 @@ impl PlannedFault {
         planned: &[PlannedFault],
     ) -> PlannedFault {
         let is_reserved = |node: &String| {
-            let mut holders = planned.iter().filter(|other| other.may_hold(node));
-            !self.act.holds().is_empty()
+            let mut holders = planned.iter().filter(|other| other.may_reserve(node));
+            !self.act.reserved_nodes().is_empty()
                 && holders.any(|other| other.may_overlap(self.at..self.end()))
         };
         let members: Vec<&String> =

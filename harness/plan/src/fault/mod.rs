@@ -17,10 +17,10 @@ mod kind;
 pub mod leader;
 pub mod links;
 pub mod members;
-mod pace;
 pub mod schema;
 pub mod selector;
 mod spec;
+mod timing;
 mod victims;
 
 use std::time::Duration;
@@ -29,15 +29,17 @@ pub use act::Act;
 pub use affected::Affected;
 pub use catalogue::{CatalogueEntry, FaultParameter, catalogue};
 pub use definition::{Fault, PlanData};
-pub use info::{ActInfo, ExploredForm, FaultInfo, FaultTag, NodeSelection, OptionsInfo, Targeting};
+pub use info::{
+    ActInfo, ExplorePreset, FaultInfo, FaultTag, NodeSelection, OptionsInfo, Targeting,
+};
 pub use kind::FaultKind;
-pub use leader::BoundSpec;
+pub use leader::ResolvedSpec;
 pub use links::{Impaired, Shape, validate_impairment};
 pub use members::MembershipSnapshot;
-pub use pace::{CommonOptions, FaultPeriod, Pace};
 pub use sandbox::disk::{Breakpoint, CorruptionMode, Decay, FileOperation, FilePattern, Point};
 pub use spec::FaultSpec;
-pub use victims::{AtOnce, ProcessSpec};
+pub use timing::{FaultOptions, FaultPeriod, FaultTiming};
+pub use victims::{AtOnce, CommonOptions};
 
 use crate::schedule::PlannedFault;
 use crate::suite::Suite;

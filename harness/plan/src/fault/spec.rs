@@ -8,8 +8,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::json;
 
 use super::{
-    Act, AtOnce, BoundSpec, CommonOptions, DrawContext, Fault, FaultInfo, FaultTag, OptionsInfo,
-    Pace, ProcessSpec, Targeting, TimedAct, kind,
+    Act, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultOptions, FaultTag, FaultTiming,
+    OptionsInfo, ResolvedSpec, Targeting, TimedAct, kind,
 };
 use crate::suite::{PathSegment, Suite, ValidationError};
 
@@ -39,9 +39,9 @@ impl FaultSpec {
 
     /// Returns its tags. A scenario also has those of its steps.
     pub(crate) fn tags(&self) -> Vec<FaultTag> {
-        let OptionsInfo { mut tags, reaches_clients, .. } = self.describe();
+        let OptionsInfo { mut tags, affects_client_links, .. } = self.describe();
         tags.extend(self.0.info().tags);
-        tags.extend(FaultTag::OF_CLIENT_LINKS.iter().filter(|_| reaches_clients));
+        tags.extend(FaultTag::OF_CLIENT_LINKS.iter().filter(|_| affects_client_links));
         tags
     }
 
@@ -64,8 +64,8 @@ impl FaultSpec {
         info.check_support(suite, at)?;
         let at = &[at, &[info.name.into()]].concat();
         info.selects.validate(&self.common(), at)?;
-        BoundSpec::new(self, suite, None, at)?.spec.0.validate(suite, at)?;
-        self.pace().validate(suite, at)
+        ResolvedSpec::new(self, suite, None, at)?.spec.0.validate(suite, at)?;
+        self.timing().validate(suite, at)
     }
 
     /// Whether it has a condition that the target does not meet, so that the parser drops it.
@@ -74,18 +74,18 @@ impl FaultSpec {
     }
 
     /// Returns the keys that every fault has.
-    pub fn common(&self) -> ProcessSpec {
-        self.0.keys().process()
+    pub fn common(&self) -> CommonOptions {
+        self.0.keys().common()
     }
 
     /// Returns when it begins, and how long it lasts.
-    pub fn pace(&self) -> Pace {
-        self.0.keys().pace()
+    pub fn timing(&self) -> FaultTiming {
+        self.0.keys().timing()
     }
 
     /// Sets the times, and keeps `after-operations`.
-    pub fn set_pace(&mut self, pace: Pace) {
-        self.0.keys_mut().set_pace(pace);
+    pub fn set_timing(&mut self, timing: FaultTiming) {
+        self.0.keys_mut().set_timing(timing);
     }
 
     /// Returns each list of selectors with its key, `nodes` first.
@@ -93,30 +93,30 @@ impl FaultSpec {
         self.0.keys_mut().selectors()
     }
 
-    /// The opposite of [`OptionsInfo::selects_leader_alone`].
-    pub(crate) fn draws_around_leader(&self) -> bool {
-        !self.changes_members() && !self.describe().selects_leader_alone
+    /// The opposite of [`OptionsInfo::leader_is_sole_target`].
+    pub(crate) fn may_add_nodes_to_leader(&self) -> bool {
+        !self.changes_members() && !self.describe().leader_is_sole_target
     }
 
     /// Whether the seed chooses the nodes, so that a member may replace a spare one.
-    pub fn affects_any(&self) -> bool {
+    pub fn targets_random_nodes(&self) -> bool {
         let selects_none = || {
             self.clone().selectors().iter().all(|(key, words)| *key == "peers" || words.is_empty())
         };
-        !self.changes_members() && self.describe().affects_any.unwrap_or_else(selects_none)
+        !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(selects_none)
     }
 
     /// Draws the acts for one window of time. *Requires* that the selectors are names of nodes.
-    pub fn draw(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        self.0.draw(scene, rng)
+    pub fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        self.0.draw(cx, rng)
     }
 
     /// Returns this fault for the first of `nodes`. Faults of all nodes or of random links stay as they are.
     #[must_use]
-    pub fn aimed(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
+    pub fn with_target_node(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);
         let keys = &mut entry[self.kind()];
-        match self.describe().aim {
+        match self.describe().targeting {
             Targeting::Node if self.common().at_once.is_one() => {
                 keys["nodes"] = json!(nodes()[..1]);
             }
@@ -171,14 +171,14 @@ struct OptionsOf<F: Fault>(F::Options);
 /// [`OptionsOf`] as a trait object.
 trait ErasedOptions: Any + Send + Sync {
     fn info(&self) -> FaultInfo;
-    fn keys(&self) -> &dyn CommonOptions;
-    fn keys_mut(&mut self) -> &mut dyn CommonOptions;
+    fn keys(&self) -> &dyn FaultOptions;
+    fn keys_mut(&mut self) -> &mut dyn FaultOptions;
     fn data(&self) -> &dyn erased_serde::Serialize;
     fn to_spec(&self) -> FaultSpec;
     fn equals(&self, other: &FaultSpec) -> bool;
     fn describe(&self) -> OptionsInfo;
     fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError>;
-    fn draw(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
+    fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 }
 
 impl<F: Fault> ErasedOptions for OptionsOf<F> {
@@ -186,11 +186,11 @@ impl<F: Fault> ErasedOptions for OptionsOf<F> {
         F::INFO
     }
 
-    fn keys(&self) -> &dyn CommonOptions {
+    fn keys(&self) -> &dyn FaultOptions {
         &self.0
     }
 
-    fn keys_mut(&mut self) -> &mut dyn CommonOptions {
+    fn keys_mut(&mut self) -> &mut dyn FaultOptions {
         &mut self.0
     }
 
@@ -214,9 +214,9 @@ impl<F: Fault> ErasedOptions for OptionsOf<F> {
         F::validate(&self.0, suite, at)
     }
 
-    fn draw(&self, scene: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let erase =
             |TimedAct { after, lasting, act }| TimedAct { after, lasting, act: Act::new::<F>(act) };
-        F::draw(&self.0, scene, rng).into_iter().map(erase).collect()
+        F::draw(&self.0, cx, rng).into_iter().map(erase).collect()
     }
 }

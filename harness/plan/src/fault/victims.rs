@@ -9,15 +9,15 @@ use rand::rngs::ChaCha8Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::pace::FaultPeriod;
-use super::{DrawContext, Pace, TimedAct};
+use super::timing::FaultPeriod;
+use super::{DrawContext, FaultTiming, TimedAct};
 use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
 use crate::{fault_options, shuffled};
 
 fault_options! {
     /// Parameters of faults that kill or stop processes.
-    pub struct ProcessSpec {}
+    pub struct CommonOptions {}
 }
 
 /// How many nodes a fault affects at once.
@@ -52,11 +52,11 @@ impl AtOnce {
     }
 }
 
-impl ProcessSpec {
+impl CommonOptions {
     /// Returns the options of a fault with this schedule. Empty `nodes` select any node.
-    pub fn at(pace: Pace, nodes: Vec<String>, at_once: AtOnce) -> ProcessSpec {
-        let Pace { every, at, after_operations, lasting } = pace;
-        ProcessSpec { nodes, at_once, every, at, after_operations, lasting }
+    pub fn at(timing: FaultTiming, nodes: Vec<String>, at_once: AtOnce) -> CommonOptions {
+        let FaultTiming { every, at, after_operations, lasting } = timing;
+        CommonOptions { nodes, at_once, every, at, after_operations, lasting }
     }
 
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
@@ -74,8 +74,8 @@ impl ProcessSpec {
         rng: &mut ChaCha8Rng,
         act: impl FnOnce(Vec<String>) -> A,
     ) -> Vec<TimedAct<A>> {
-        let victims = self.victims(context, rng);
-        if victims.is_empty() { Vec::new() } else { vec![context.whole(act(victims))] }
+        let victims = self.choose_nodes(context, rng);
+        if victims.is_empty() { Vec::new() } else { vec![context.for_whole_period(act(victims))] }
     }
 
     /// Draws an act for each chosen node.
@@ -84,17 +84,20 @@ impl ProcessSpec {
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<String>> {
-        self.victims(context, rng).into_iter().map(|node| context.whole(node)).collect()
+        self.choose_nodes(context, rng)
+            .into_iter()
+            .map(|node| context.for_whole_period(node))
+            .collect()
     }
 
     /// Returns as many random nodes as are asked for that no other fault of processes holds during
     /// the window, or none if fewer are free.
-    pub fn victims(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
+    pub fn choose_nodes(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
         let is_held = |node: &String| {
-            let meets = |other: &PlannedFault| other.may_hold(node) && context.meets(other);
+            let meets = |other: &PlannedFault| other.may_reserve(node) && context.meets(other);
             context.planned.iter().any(meets)
         };
         if context.follows_leader && all.iter().any(is_held) {
@@ -115,7 +118,7 @@ impl DrawContext<'_> {
     }
 
     /// Returns `act` with a duration that fills the window.
-    pub fn whole<A>(&self, act: A) -> TimedAct<A> {
+    pub fn for_whole_period<A>(&self, act: A) -> TimedAct<A> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 

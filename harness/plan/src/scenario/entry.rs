@@ -9,8 +9,8 @@ use rand::rngs::ChaCha8Rng;
 
 use super::{LIBRARY, ScenarioAct, ScenarioStep};
 use crate::fault::{
-    ActInfo, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultTag, NodeSelection,
-    OptionsInfo, ProcessSpec, TimedAct, fault_options,
+    ActInfo, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultOptions, FaultTag,
+    NodeSelection, OptionsInfo, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_distinct_nodes};
@@ -85,7 +85,7 @@ impl Fault for Scenario {
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
         selects: NodeSelection::One("belongs in a step, because each step selects its own nodes"),
         nodes_help: "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.",
-        tags: &[FaultTag::HoldsNodes, FaultTag::HasSteps],
+        tags: &[FaultTag::ReservesNodes, FaultTag::HasSteps],
         ..FaultInfo::DEFAULT
     };
 
@@ -127,7 +127,7 @@ impl Fault for Scenario {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(context.suite, rng.random::<u32>().into());
-        ProcessSpec::at(spec.pace(), Vec::new(), AtOnce::All).draw_group(context, rng, |_| act)
+        CommonOptions::at(spec.timing(), Vec::new(), AtOnce::All).draw_group(context, rng, |_| act)
     }
 
     fn describe_act(act: &ScenarioAct) -> ActInfo {
@@ -138,8 +138,8 @@ impl Fault for Scenario {
 
     fn describe_options(spec: &ScenarioSpec) -> OptionsInfo {
         OptionsInfo {
-            selects_leader_alone: true,
-            affects_any: Some(false),
+            leader_is_sole_target: true,
+            targets_random_nodes: Some(false),
             is_exclusive: spec.exclusive,
             condition: spec.if_leader.then_some(Capability::Leader),
             tags: spec.steps().iter().flat_map(ScenarioStep::tags).collect(),

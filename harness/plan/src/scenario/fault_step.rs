@@ -142,7 +142,7 @@ impl FaultStep {
     fn draw_bound(&self, spec: &FaultSpec, suite: &Suite, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let window = FaultPeriod {
             at: suite.phases.warm_up,
-            lasting: spec.pace().lasting,
+            lasting: spec.timing().lasting,
             after_operations: None,
         };
         let follows_leader = self.spec.selector_words().iter().any(|it| refers_to_leader(it));

@@ -72,7 +72,7 @@ fn wipes_are_drawn_move_no_other_fault_and_share_no_node_with_one() {
         assert_eq!(rest.iter().copied().map(place).collect::<Vec<_>>(), before);
         assert!(!wipes.is_empty(), "seed {seed} draws no wipe");
         let same = |a: &PlannedFault, b: &PlannedFault| {
-            a.act.holds() == b.act.holds() && a.at < b.end() && b.at < a.end()
+            a.act.reserved_nodes() == b.act.reserved_nodes() && a.at < b.end() && b.at < a.end()
         };
         let shared = |wipe: &&PlannedFault| rest.iter().any(|other| same(wipe, other));
         assert!(!wipes.iter().any(shared), "seed {seed}: {wipes:?} share a node");

@@ -77,7 +77,7 @@ impl FaultScheduler {
         let Plan { suite, faults, seed, .. } = &*cluster.plan;
         // A shrunk plan has no entries.
         let entry = suite.faults.get(fault.spec).filter(|it| it.kind() == fault.act.kind());
-        let Some(entry) = entry.filter(|it| !it.is_drawn_around_leader()) else { return Ok(None) };
+        let Some(entry) = entry.filter(|it| !it.adds_nodes_to_leader()) else { return Ok(None) };
         let binding = self.leaders.entry((fault.spec, fault.at)).or_default();
         let mut members = suite.node_names();
         members.retain(|it| !cluster.is_spare(it));

@@ -140,7 +140,7 @@ impl FaultScheduler {
 
     /// Returns the nodes whose processes faults hold now.
     pub(crate) fn held_nodes(&self) -> BTreeSet<String> {
-        let faults = self.active.values().flat_map(|state| state.fault.act.holds());
+        let faults = self.active.values().flat_map(|state| state.fault.act.reserved_nodes());
         faults.cloned().collect()
     }
 
@@ -156,7 +156,7 @@ impl FaultScheduler {
 
     /// Returns the nodes that faults hold now, or will hold when they no longer have to wait.
     pub(crate) fn claimed_nodes(&self) -> BTreeSet<String> {
-        let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.holds());
+        let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.reserved_nodes());
         waiting.cloned().chain(self.held_nodes()).collect()
     }
 

@@ -197,7 +197,7 @@ impl<'r> Supervisor<'r> {
         now: Duration,
     ) -> Result<PlannedFault> {
         let spec = self.run.plan.suite.faults.get(fault.spec);
-        if fault.leader.is_some() || !spec.is_some_and(FaultSpec::affects_any) {
+        if fault.leader.is_some() || !spec.is_some_and(FaultSpec::targets_random_nodes) {
             return Ok(fault.clone());
         }
         // With `after_operations`, a fault begins before its `at`.

@@ -226,7 +226,7 @@ impl NodeProcess {
 
     /// Prevents the process from opening further files and connections. Those that are open stay
     /// usable.
-    pub fn deny_files(&mut self) -> Result<FilesEvidence, ProcessError> {
+    pub fn exhaust_descriptors(&mut self) -> Result<FilesEvidence, ProcessError> {
         let doing = "lower the open-file limit of";
         self.require_running(doing)?;
         let deny = || {
@@ -248,7 +248,7 @@ impl NodeProcess {
     }
 
     /// Restores the original limit of open files.
-    pub fn allow_files(&mut self) -> Result<(), ProcessError> {
+    pub fn restore_descriptors(&mut self) -> Result<(), ProcessError> {
         let doing = "restore the open-file limit of";
         self.require_running(doing)?;
         let Some(before) = self.files_max.take() else { return Ok(()) };

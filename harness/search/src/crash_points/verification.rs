@@ -11,9 +11,9 @@ use checker::{Budget, History, Value};
 use crash::{Outcome, Steps, Symptom, SymptomKind};
 use itertools::Itertools as _;
 use results::printable::one_line;
+use run::checking;
 use run::clients::workers::setup_operations;
 use run::history::log_patterns::search_logs;
-use run::checking;
 use run::supervisor::assertions;
 use workloads::{Completion, Invocation, OperationKind};
 

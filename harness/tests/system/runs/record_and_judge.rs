@@ -139,7 +139,7 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
     let worker = |number| Worker {
         number,
         workers: WORKERS,
-        seat: ClientSlot::new(nodes.clone(), number as usize, connector.clone(), TIMEOUT),
+        slot: ClientSlot::new(nodes.clone(), number as usize, connector.clone(), TIMEOUT),
         generator: generator.clone(),
         recorder: recorder.clone(),
         pacing: Pacing::AtOnce,
@@ -160,7 +160,7 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
         connector,
         recorder: recorder.clone(),
         timeout: TIMEOUT,
-        patience: TIMEOUT,
+        silence_max: TIMEOUT,
     };
     assert_eq!(reads.run().await.expect("it could record"), []);
     recorder.finish().expect("it could sync");

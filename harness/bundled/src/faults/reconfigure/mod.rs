@@ -88,8 +88,8 @@ impl Fault for Reconfigure {
         selects: NodeSelection::Nothing(
             "has no effect, because all nodes must get the same configuration",
         ),
-        tags: &[FaultTag::HoldsNodes, FaultTag::ChangesPlacement, FaultTag::AssumesFixedMembers],
-        offers: &[
+        tags: &[FaultTag::ReservesNodes, FaultTag::ChangesPlacement, FaultTag::AssumesFixedMembers],
+        explore_presets: &[
             ("restart with other weights", 1, "weights: { n1: 4 }, at: 1s, lasting: 100ms"),
             ("restart with an emptied node", 1, "weights: { n2: 0 }, at: 2s, lasting: 100ms"),
         ],
@@ -138,11 +138,13 @@ impl Fault for Reconfigure {
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
-        if (ProcessSpec { at_once: AtOnce::All, ..spec.process() }).victims(context, rng).is_empty()
+        if (CommonOptions { at_once: AtOnce::All, ..spec.common() })
+            .choose_nodes(context, rng)
+            .is_empty()
         {
             return Vec::new();
         }
-        let timed = context.whole(spec.change(context.suite));
+        let timed = context.for_whole_period(spec.change(context.suite));
         let (at, act) = (context.window.at, Act::new::<Self>(timed.act.clone()));
         let lasting = timed.lasting;
         let planned_change = PlannedFault {
@@ -177,7 +179,7 @@ impl Fault for Reconfigure {
     }
 
     fn describe_options(_: &ReconfigureSpec) -> OptionsInfo {
-        OptionsInfo { affects_any: Some(false), ..OptionsInfo::default() }
+        OptionsInfo { targets_random_nodes: Some(false), ..OptionsInfo::default() }
     }
 
     fn describe_act(act: &Reconfiguration) -> ActInfo {

@@ -80,7 +80,7 @@ pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
     let kind = registry::fault(act.kind()).expect("every act is of a registered kind");
     let nemesis = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
     if act.has(FaultTag::InterceptsDisk) || act.has(FaultTag::LosesDisk) {
-        return Box::new(OnDisk { nemesis, nodes: act.holds().to_vec() });
+        return Box::new(OnDisk { nemesis, nodes: act.reserved_nodes().to_vec() });
     }
     nemesis
 }

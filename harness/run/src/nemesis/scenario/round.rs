@@ -386,5 +386,5 @@ impl ScenarioRound {
 /// Whether both faults need control of the same process.
 pub(super) fn are_conflicting(one: &Act, other: &Act) -> bool {
     let can_share = one.has(FaultTag::SharesNodes) && other.has(FaultTag::SharesNodes);
-    !can_share && one.holds().iter().any(|node| other.holds().contains(node))
+    !can_share && one.reserved_nodes().iter().any(|node| other.reserved_nodes().contains(node))
 }

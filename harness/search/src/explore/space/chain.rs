@@ -37,12 +37,12 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
     suite.phases.faults = FIRST_FAULT_AT;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, candidates, choices);
-        let fault = fault.aimed(|| draw_nodes(slot, suite, victim, choices));
+        let fault = fault.with_target_node(|| draw_nodes(slot, suite, victim, choices));
         // Only keyspaces say which guarantees hold under two faults of one kind at once.
         let is_same_kind = |it: &&FaultSpec| {
             it.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
         };
-        let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::pace);
+        let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::timing);
         let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();
         let timed: Vec<_> = start_times(suite)
             .into_iter()
@@ -70,9 +70,9 @@ fn draw_fault<'o>(
         let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }
-    let repeatable = candidates.iter().filter(|it| it.spec.pace().every.is_some());
+    let repeatable = candidates.iter().filter(|it| it.spec.timing().every.is_some());
     let fault = &faults::choose(slot, repeatable, choices).spec;
-    (fault, fault.pace().lasting)
+    (fault, fault.timing().lasting)
 }
 
 /// Returns all nodes in a ring that begins at the victim, or at one of its neighbours.
@@ -87,7 +87,7 @@ fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -
 
 /// Returns the times at which the next fault may begin. At the last of them all nodes are free.
 fn start_times(suite: &Suite) -> Vec<(&'static str, Duration)> {
-    let Some(last) = suite.faults.last().map(FaultSpec::pace) else {
+    let Some(last) = suite.faults.last().map(FaultSpec::timing) else {
         return vec![("first", FIRST_FAULT_AT)];
     };
     let (begun, healed) = (last.at.unwrap_or_default(), suite.phases.faults);

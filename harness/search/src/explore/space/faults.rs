@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use itertools::Itertools as _;
-use plan::fault::{FaultSpec, Pace};
+use plan::fault::{FaultSpec, FaultTiming};
 use plan::seed::Seed;
 use plan::suite::{Suite, validate_faults};
 use plan::targets::Capability;
@@ -30,7 +30,7 @@ pub struct FaultCandidate {
 pub fn catalogue() -> Vec<FaultCandidate> {
     static CATALOGUE: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
         let candidates = registry::faults().flat_map(|fault| {
-            fault.info.offers.iter().map(|&(label, weight, keys)| {
+            fault.info.explore_presets.iter().map(|&(label, weight, keys)| {
                 let entry = serde_yaml::from_str(&format!("{}: {{ {keys} }}", fault.info.name));
                 let spec = parse_entry(entry.expect("tests draw every offer"));
                 FaultCandidate { label: label.to_owned(), weight, spec }
@@ -74,7 +74,7 @@ pub fn add(suite: &mut Suite, mut candidates: Vec<FaultCandidate>, choices: &mut
 
 /// Returns `fault` with the leader among its victims, if it may hit any node and the target has a leader.
 fn aimed_at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
-    if !suite.cluster.supports(Capability::Leader) || !fault.affects_any() {
+    if !suite.cluster.supports(Capability::Leader) || !fault.targets_random_nodes() {
         return None;
     }
     let mut aimed = fault.clone();
@@ -105,7 +105,7 @@ pub fn fits(suite: &Suite, fault: &FaultSpec) -> bool {
 
 /// Returns `suite` with `fault`, and with a faults phase that is long enough for it.
 pub fn with_fault(suite: &Suite, fault: FaultSpec) -> Suite {
-    let Pace { every, at, lasting, .. } = fault.pace();
+    let FaultTiming { every, at, lasting, .. } = fault.timing();
     let needed = every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
     let mut suite = suite.clone();
     suite.phases.faults = suite.phases.faults.max(needed);
@@ -115,7 +115,7 @@ pub fn with_fault(suite: &Suite, fault: FaultSpec) -> Suite {
 
 /// Returns `fault` at each pace that it can have. One that comes once stays as it is.
 fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
-    let (default, phase) = (fault.pace(), suite.phases.faults);
+    let (default, phase) = (fault.timing(), suite.phases.faults);
     if default.every.is_none() || fault.changes_members() {
         return vec![("usual", fault.clone())];
     }
@@ -130,20 +130,21 @@ fn paces(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     if suite.cluster.nodes > 1 {
         paces.push(("once, for long", once(phase / 5, phase * 4 / 5)));
     }
-    let all = paces.into_iter().map(|(label, pace)| (label, with_pace(fault, pace)));
+    let all = paces.into_iter().map(|(label, timing)| (label, with_pace(fault, timing)));
     all.filter(|(_, fault)| fits(suite, fault)).collect()
 }
 
 /// Returns the pace of a fault that comes once.
-pub(super) fn once(at: Duration, lasting: Duration) -> Pace {
-    Pace { every: None, at: Some(at), after_operations: None, lasting }
+pub(super) fn once(at: Duration, lasting: Duration) -> FaultTiming {
+    FaultTiming { every: None, at: Some(at), after_operations: None, lasting }
 }
 
 /// Returns `fault` at another pace, in whole microseconds.
-pub(super) fn with_pace(fault: &FaultSpec, pace: Pace) -> FaultSpec {
+pub(super) fn with_pace(fault: &FaultSpec, timing: FaultTiming) -> FaultSpec {
     let round = |time: Duration| Duration::from_micros(time.as_micros() as u64);
-    let (every, at, lasting) = (pace.every.map(round), pace.at.map(round), round(pace.lasting));
+    let (every, at, lasting) =
+        (timing.every.map(round), timing.at.map(round), round(timing.lasting));
     let mut fault = fault.clone();
-    fault.set_pace(Pace { every, at, lasting, ..pace });
+    fault.set_timing(FaultTiming { every, at, lasting, ..timing });
     fault
 }

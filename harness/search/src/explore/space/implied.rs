@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 use ::faults::crash_point::{CrashKind, CrashPoint};
 use ::faults::disk::{Disk, DiskError};
 use itertools::Itertools as _;
-use plan::fault::{AtOnce, FaultSpec, ProcessSpec};
+use plan::fault::{AtOnce, CommonOptions, FaultSpec};
 use plan::scenario::{LIBRARY, Scenario, ScenarioStep};
 use plan::suite::Suite;
 use serde_json::json;
@@ -30,19 +30,19 @@ pub(super) fn draw_candidates(
         candidates.iter_mut().filter(|_| clients::is_leaderless(suite))
     {
         // A fault late in a long suite would leave most of the run idle.
-        let pace = spec.pace();
-        if pace.every.is_none() && pace.at > Some(suite.phases.faults) {
-            spec.set_pace(faults::once(suite.phases.faults / 5, pace.lasting));
+        let timing = spec.timing();
+        if timing.every.is_none() && timing.at > Some(suite.phases.faults) {
+            spec.set_timing(faults::once(suite.phases.faults / 5, timing.lasting));
         }
     }
     for (index, candidate) in
-        candidates.iter_mut().enumerate().filter(|(_, it)| it.spec.affects_any())
+        candidates.iter_mut().enumerate().filter(|(_, it)| it.spec.targets_random_nodes())
     {
         let alone = Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
         let mut implied = faults::catalogue();
         implied.retain(|it| {
             it.spec.kind() != candidate.spec.kind()
-                && it.spec.pace().every.is_some()
+                && it.spec.timing().every.is_some()
                 && !space.lacks_fuse_for(suite, &it.spec)
                 && is_implied(&it.spec, &alone)
                 && faults::fits(suite, &it.spec)
@@ -127,7 +127,7 @@ fn component_faults(fault: &FaultSpec) -> Vec<&FaultSpec> {
 
 fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
     let selectors = fault.selector_words();
-    fault.affects_any()
+    fault.targets_random_nodes()
         || fault.changes_members() && selectors.is_empty()
         || selectors.iter().any(|it| it == "first" || it == "all")
         // Another role, such as a cache, may have no leader and survive no crash.
@@ -136,9 +136,9 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
 
 /// Returns how much of the cluster `fault` hits at once. `at-once` alone refers to the selected nodes.
 fn blast_radius(fault: &FaultSpec) -> AtOnce {
-    let ProcessSpec { nodes, at_once, .. } = fault.common();
+    let CommonOptions { nodes, at_once, .. } = fault.common();
     let selects = |word: &str| nodes.iter().any(|it| it == word);
-    if nodes.is_empty() || selects("all") || fault.is_drawn_around_leader() {
+    if nodes.is_empty() || selects("all") || fault.adds_nodes_to_leader() {
         at_once
     } else if at_once == AtOnce::All && (selects("followers") || selects("others")) {
         AtOnce::Majority

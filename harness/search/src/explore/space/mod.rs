@@ -149,7 +149,9 @@ impl SearchSpace {
         // A chain chooses the nodes and times of its faults.
         let mut chainable = candidates.clone();
         chainable.retain(|it| {
-            it.spec.affects_any() && it.spec.pace().every.is_some() && faults::fits(suite, &it.spec)
+            it.spec.targets_random_nodes()
+                && it.spec.timing().every.is_some()
+                && faults::fits(suite, &it.spec)
         });
         if chain::is_possible(suite, &chainable) && choices.one_in("faults form a chain", 4) {
             let victim = choices.one_of("victim", suite.node_names());

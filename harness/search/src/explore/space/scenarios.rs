@@ -85,7 +85,7 @@ pub(super) fn add_adapted(
 ) {
     let FaultCandidate { label, spec, .. } =
         choices.labelled("scenario", candidates.iter().map(|it| (&it.label, it)));
-    let lasting = spec.pace().lasting.max(time_for_failovers(original));
+    let lasting = spec.timing().lasting.max(time_for_failovers(original));
     let mut steps = LIBRARY[label].clone();
     limit_waits(&mut steps, lasting * 4 / 5);
     for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
@@ -114,7 +114,7 @@ pub(super) fn add_adapted(
 
 /// Long repeated faults in a suite suggest a server that reacts slowly.
 fn time_for_failovers(original: &Suite) -> Duration {
-    let repeated = original.faults.iter().map(FaultSpec::pace).filter(|it| it.every.is_some());
+    let repeated = original.faults.iter().map(FaultSpec::timing).filter(|it| it.every.is_some());
     repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
 }
 

@@ -62,7 +62,7 @@ fn what_does_not_fit_a_suite_is_refused() {
 fn a_suite_that_kills_one_node_at_a_time_never_gets_two_down() {
     for seed in 0..60 {
         let (plan, recipe) = drawn(&of("etcd-crashes"), seed);
-        let outages = plan.faults.iter().filter(|it| !it.act.holds().is_empty());
+        let outages = plan.faults.iter().filter(|it| !it.act.reserved_nodes().is_empty());
         assert!(outages.tuple_windows().all(|(one, next)| one.end() <= next.at), "{recipe:?}");
     }
 }

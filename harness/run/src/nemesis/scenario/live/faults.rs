@@ -211,12 +211,15 @@ impl LiveScenario {
             let next = cx.cluster.members().configuration()?.after(change);
             next.map_err(|error| Refused(error.to_string()))?;
         }
-        for node in act.holds() {
+        for node in act.reserved_nodes() {
             if act.reconfiguration.is_some() && cx.cluster.is_spare(node) {
                 continue;
             }
-            let mut holders =
-                self.round.faults.iter().filter(|it| it.planned.act.holds().contains(node));
+            let mut holders = self
+                .round
+                .faults
+                .iter()
+                .filter(|it| it.planned.act.reserved_nodes().contains(node));
             let is_in_the_way = |it: &&StepFault| {
                 are_conflicting(&it.planned.act, act) || it.planned.act.kind() == act.kind()
             };

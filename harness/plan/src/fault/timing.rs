@@ -71,47 +71,47 @@ macro_rules! fault_options {
             pub lasting: std::time::Duration,
         }
 
-        impl $crate::fault::CommonOptions for $name {
+        impl $crate::fault::FaultOptions for $name {
             fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
                 let all = [("nodes", &mut self.nodes) $(, (stringify!($list), &mut self.$list))?].into_iter();
                 all$(.chain(self.$lists.iter_mut().map(|it| (stringify!($lists), it))))?.collect()
             }
 
-            fn set_pace(&mut self, pace: $crate::fault::Pace) {
-                (self.every, self.at, self.lasting) = (pace.every, pace.at, pace.lasting);
+            fn set_timing(&mut self, timing: $crate::fault::FaultTiming) {
+                (self.every, self.at, self.lasting) = (timing.every, timing.at, timing.lasting);
             }
 
-            fn process(&self) -> $crate::fault::ProcessSpec {
-                $crate::fault::ProcessSpec::at(self.pace(), self.nodes.clone(), self.at_once)
+            fn common(&self) -> $crate::fault::CommonOptions {
+                $crate::fault::CommonOptions::at(self.timing(), self.nodes.clone(), self.at_once)
             }
 
-            fn pace(&self) -> $crate::fault::Pace {
+            fn timing(&self) -> $crate::fault::FaultTiming {
                 let $name { every, at, after_operations, lasting, .. } = *self;
-                $crate::fault::Pace { every, at, after_operations, lasting }
+                $crate::fault::FaultTiming { every, at, after_operations, lasting }
             }
         }
     };
 }
 
 /// The keys that every fault has.
-pub trait CommonOptions: std::fmt::Debug {
+pub trait FaultOptions: std::fmt::Debug {
     /// Returns the times.
-    fn pace(&self) -> Pace;
+    fn timing(&self) -> FaultTiming;
 
     /// Sets the times, and keeps `after-operations`.
-    fn set_pace(&mut self, pace: Pace);
+    fn set_timing(&mut self, timing: FaultTiming);
 
     /// Returns each list of selectors with its key, `nodes` first.
     fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;
 
     /// Returns only these keys.
-    fn process(&self) -> super::ProcessSpec;
+    fn common(&self) -> super::CommonOptions;
 }
 
 /// When a fault begins, and how long it lasts. *Invariant*: exactly one of the first three fields
 /// is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pace {
+pub struct FaultTiming {
     /// Mean time from the end of one fault to the begin of the next. Each time is drawn between
     /// half and one and a half times the mean.
     pub every: Option<Duration>,
@@ -134,12 +134,12 @@ pub struct FaultPeriod {
     pub after_operations: Option<u64>,
 }
 
-impl Pace {
+impl FaultTiming {
     /// Returns the windows of one entry of a suite. With `every` they fill the faults phase. All
     /// end within it.
     pub(crate) fn windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
-        let Pace { every, at, after_operations, lasting } = self;
+        let FaultTiming { every, at, after_operations, lasting } = self;
         let Some(every) = every else {
             let latest = end.saturating_sub(lasting);
             let at = at.map_or(latest, |at| begin + at);
@@ -160,10 +160,10 @@ impl Pace {
 
     /// Returns this pace `times` as fast, if the fault comes repeatedly.
     #[must_use]
-    pub fn sped_up(self, times: f64) -> Pace {
+    pub fn sped_up(self, times: f64) -> FaultTiming {
         let Some(every) = self.every else { return self };
         let lasting = self.lasting.div_f64(times).max(FAULT_MIN);
-        Pace { every: Some(every.div_f64(times)), lasting, ..self }
+        FaultTiming { every: Some(every.div_f64(times)), lasting, ..self }
     }
 
     /// Refuses times that do not fit the faults phase, because such a fault would never be
@@ -220,27 +220,32 @@ mod tests {
         quiesce: Duration::from_secs(1),
     };
 
-    fn windows(pace: Pace) -> Vec<FaultPeriod> {
-        pace.windows(&PHASES, &mut Seed(1).stream("pace"))
+    fn windows(timing: FaultTiming) -> Vec<FaultPeriod> {
+        timing.windows(&PHASES, &mut Seed(1).stream("pace"))
     }
 
     #[test]
     fn a_fault_that_says_where_it_stands_stands_there_once() {
         let lasting = Duration::from_secs(3);
-        let pace =
-            Pace { every: None, at: Some(Duration::from_secs(4)), after_operations: None, lasting };
+        let timing = FaultTiming {
+            every: None,
+            at: Some(Duration::from_secs(4)),
+            after_operations: None,
+            lasting,
+        };
         let at = Duration::from_secs(6);
-        assert_eq!(windows(pace), [FaultPeriod { at, lasting, after_operations: None }]);
-        let pace = Pace { at: None, after_operations: Some(500), ..pace };
+        assert_eq!(windows(timing), [FaultPeriod { at, lasting, after_operations: None }]);
+        let timing = FaultTiming { at: None, after_operations: Some(500), ..timing };
         let at = Duration::from_secs(19);
-        assert_eq!(windows(pace), [FaultPeriod { at, lasting, after_operations: Some(500) }]);
+        assert_eq!(windows(timing), [FaultPeriod { at, lasting, after_operations: Some(500) }]);
     }
 
     #[test]
     fn a_fault_that_comes_every_so_often_fills_its_phase() {
         let lasting = Duration::from_secs(1);
-        let pace = Pace { every: Some(lasting), at: None, after_operations: None, lasting };
-        let windows = windows(pace);
+        let timing =
+            FaultTiming { every: Some(lasting), at: None, after_operations: None, lasting };
+        let windows = windows(timing);
         assert!(windows.len() >= 6, "{windows:?}");
         assert!(windows.windows(2).all(|pair| pair[0].at + pair[0].lasting < pair[1].at));
     }
