@@ -14,57 +14,39 @@
 
 pub use async_trait::async_trait;
 #[doc(inline)]
-pub use bundled::clients::StoreDriver;
-#[doc(inline)]
-pub use checker::{
-    Anomaly, AnomalyKind, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event,
-    Finding, Function, Gap, History, ModelChecker, Needs, Operation, Reason, ReplicaReads,
-    SequentialModel, TypedHistory, Undecided, Value, Verdict, check, check_within,
+pub use {
+    crate::command_line::run_cli,
+    crate::registry::register_target,
+    crate::runner::{RunResult, Runner},
+    bundled::clients::StoreDriver,
+    checker::{
+        Anomaly, AnomalyKind, AwaitedData, Budget, CheckResult, Checker, Counterexample, Event,
+        Finding, Function, Gap, History, ModelChecker, Needs, Operation, Reason, ReplicaReads,
+        SequentialModel, TypedHistory, Undecided, Value, Verdict, check, check_within,
+    },
+    cluster::Cluster,
+    cluster::{Disk, Links},
+    faults::{CustomFault, Evidence, Injection, register as register_fault},
+    plan::Plan,
+    plan::configuration::Configuration,
+    plan::fault::Impaired,
+    plan::scale::LoadSurvey,
+    plan::suite::{Suite, ValidationError},
+    plan::targets::inspection::{Inspector, KeyReport, PeerView},
+    plan::targets::keyspaces::{ConfigEdit, Keyspaces},
+    plan::targets::{
+        Capability, ClientEnvironment, Launch, Leader, MarkSource, MayExit, NodeContext, NodeGroup,
+        NodeKind, Peer, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope,
+        StartCondition, Status, Target, TargetInfo, membership,
+    },
+    results::Snapshot,
+    results::marks::Marks,
+    sandbox::network::{grudge::Grudge, impairment::Impairment},
+    workloads::{
+        BoxFuture, BrokenClient, ChaCha8Rng, CheckerCommand, Client, ClientOptions, Completion,
+        Connector, Datatype, Driver, FinalReads, Generator, Invocation, Leadership, OperationKind,
+        Operations, OptionsError, OwnOperations, Protocol, RecoveryTracker, RunHooks, SplitReply,
+        Variation, Workload, WorkloadInfo, WorkloadOptions, antithesis::Assertions,
+        registry::register as register_workload, test_template::QuietRequests,
+    },
 };
-#[doc(inline)]
-pub use cluster::Cluster;
-#[doc(inline)]
-pub use cluster::{Disk, Links};
-#[doc(inline)]
-pub use faults::{CustomFault, Evidence, Injection, register as register_fault};
-#[doc(inline)]
-pub use plan::Plan;
-#[doc(inline)]
-pub use plan::configuration::Configuration;
-#[doc(inline)]
-pub use plan::fault::Impaired;
-#[doc(inline)]
-pub use plan::scale::LoadSurvey;
-#[doc(inline)]
-pub use plan::suite::{Suite, ValidationError};
-#[doc(inline)]
-pub use plan::targets::inspection::{Inspector, KeyReport, PeerView};
-#[doc(inline)]
-pub use plan::targets::keyspaces::{ConfigEdit, Keyspaces};
-#[doc(inline)]
-pub use plan::targets::{
-    Capability, ClientEnvironment, Launch, Leader, MarkSource, MayExit, NodeContext, NodeGroup,
-    NodeKind, Peer, Repairer, ReplicaState, Replicas, RestartPolicy, SetupScope, StartCondition,
-    Status, Target, TargetInfo, membership,
-};
-#[doc(inline)]
-pub use results::Snapshot;
-#[doc(inline)]
-pub use results::marks::Marks;
-#[doc(inline)]
-pub use sandbox::network::{grudge::Grudge, impairment::Impairment};
-#[doc(inline)]
-pub use workloads::{
-    BoxFuture, BrokenClient, ChaCha8Rng, CheckerCommand, Client, ClientOptions, Completion,
-    Connector, Datatype, Driver, FinalReads, Generator, Invocation, Leadership, OperationKind,
-    Operations, OptionsError, OwnOperations, Protocol, RunHooks, Variation, Workload, WorkloadInfo,
-    WorkloadOptions, antithesis::Assertions, registry::register as register_workload,
-    test_template::QuietRequests,
-};
-
-#[doc(inline)]
-pub use crate::command_line::run_cli;
-#[doc(inline)]
-pub use crate::registry::register_target;
-#[doc(inline)]
-pub use crate::runner::{RunResult, Runner};
