@@ -1,4 +1,4 @@
-//! Selects the checkers that apply to a suite.
+//! Selects the checkers for a suite (a test definition): those of its workloads, and those of the cluster's health.
 
 use checker::{Budget, Checker, ReplicaReads};
 
@@ -9,8 +9,8 @@ pub fn suite_checkers(suite: &Suite, budget: &Budget) -> Vec<Box<dyn Checker>> {
     applicable_checkers(suite, budget, &[])
 }
 
-/// Returns those of [`suite_checkers`] that can be checked if some keyspaces have no local reads. There an
-/// ordinary read through any node shows the final state, and says nothing about convergence.
+/// Returns [`suite_checkers`] without the convergence checkers of the keyspaces in `without_local_reads`. A local read
+/// returns one node's own copy of a key, so replicas cannot be compared without such reads.
 pub fn applicable_checkers(
     suite: &Suite,
     budget: &Budget,
@@ -18,14 +18,14 @@ pub fn applicable_checkers(
 ) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     let target = suite.cluster.target();
-    for load in &suite.workloads {
-        let keyspace = load.workload.keyspace();
+    for entry in &suite.workloads {
+        let keyspace = entry.workload.keyspace();
         if without_local_reads.iter().any(|it| it == keyspace) {
-            let all = load.workload.checkers(1, budget);
+            let all = entry.workload.checkers(1, budget);
             checkers
                 .extend(all.into_iter().filter(|it| it.needs().replicas != ReplicaReads::AllLocal));
         } else {
-            checkers.extend(load.workload.checkers(target.replica_count(suite, keyspace), budget));
+            checkers.extend(entry.workload.checkers(target.replica_count(suite, keyspace), budget));
         }
     }
     checkers.push(Box::new(checker::Crashes));

@@ -1,9 +1,9 @@
-//! Parses and validates suites, draws plans from them, and defines the traits of targets and faults.
+//! Parses and validates *suites* (YAML test definitions), draws plans from them, and defines the traits that faults and
+//! *targets* (databases under test) implement.
 //!
-//! A [`Plan`] holds every random choice of a run, made from a suite and a seed before any process starts: the
-//! nodes that each client uses, and each fault with its nodes, time and duration. It is written to `plan.yaml`
-//! first, and that file is enough to repeat the run. The operations of clients are not listed, but are determined
-//! too: generators draw from named streams of the same seed.
+//! A [`Plan`] holds every random choice of a run, made from a suite and a seed before any process starts: each client's
+//! nodes, and each fault's nodes, time and duration. Its file `plan.yaml` is enough to repeat the run. It does not list
+//! the clients' operations, because generators derive them from the same seed.
 
 mod checkers;
 pub mod configuration;
@@ -56,14 +56,13 @@ pub struct Plan {
     pub suite: Suite,
     /// The clients of all workloads, ordered by number.
     pub clients: Vec<PlannedClient>,
-    /// Indices of the suite's faults that could not be placed, because other faults held their
-    /// nodes during the whole phase.
+    /// Indices of the suite's faults that were not scheduled, because other faults always reserved their nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unplaced: Vec<usize>,
-    /// The faults, ordered by begin.
+    /// The faults, ordered by start time.
     #[serde(with = "serde_yaml::with::singleton_map_recursive")]
     pub faults: Vec<PlannedFault>,
-    /// Operations of the clients, one by one. Empty: generators draw the operations.
+    /// A fixed list of client operations. If it is empty, the workloads generate random ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub script: Vec<ScriptLine>,
     /// How many copies of the script run at the same time, each on keys of its own.
@@ -74,7 +73,7 @@ pub struct Plan {
     pub replay_note: Option<&'static str>,
 }
 
-/// The number [`Plan::FORMAT`] in a file.
+/// The format version in a plan file. Deserialization accepts only the current version.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "u64")]
 pub struct Format(u64);
@@ -101,7 +100,7 @@ fn is_one(copies: &u32) -> bool {
     *copies == 1
 }
 
-/// One client.
+/// A client's workload and the nodes that it connects to.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PlannedClient {
@@ -117,7 +116,7 @@ pub struct PlannedClient {
 impl Plan {
     /// The version of the file format.
     pub(crate) const FORMAT: u64 = 2;
-    /// The size of the largest file. A script has a few lines for each operation.
+    /// The size limit of a plan file. It is large because a script takes a few lines for each operation.
     pub const BYTES_MAX: usize = 64 << 20;
 
     /// Returns whether faults or scaling may change the members during the run.
@@ -125,8 +124,8 @@ impl Plan {
         self.suite.cluster.scale.is_some() || self.faults.iter().any(|it| it.act.changes_members())
     }
 
-    /// Whether faults wait until there is something to lose. Scripts keep their timing, and a suite
-    /// without a warm-up asks for faults during start-up.
+    /// Whether faults wait until the workloads have acknowledged writes that could be lost. They do not with a script,
+    /// whose timing is fixed, or without a warm-up phase, which asks for faults during start-up.
     pub fn awaits_updates(&self) -> bool {
         let has_faults = !self.faults.is_empty() || self.suite.cluster.scale.is_some();
         has_faults && self.script.is_empty() && !self.suite.phases.warm_up.is_zero()
@@ -134,7 +133,7 @@ impl Plan {
 
     /// Draws the plan that follows from `suite` and `seed`.
     pub fn resolve(mut suite: Suite, seed: u64) -> Plan {
-        // The plan states it, because `crash-points` has another default.
+        // Record `settle` (whether the first start's files are durable), because `crash-points` has another default.
         if suite.cluster.supports(targets::Capability::FileOperations) {
             suite.cluster.settle.get_or_insert(true);
         }
@@ -178,14 +177,14 @@ impl Plan {
         phases.warm_up + phases.faults + phases.recovery
     }
 
-    /// Returns the faults that could not be placed, for messages: `kill (faults[1])`.
+    /// Returns the names of the faults that could not be scheduled, for messages: `kill (faults[1])`.
     pub fn left_out(&self) -> Vec<String> {
         let named =
             self.unplaced.iter().filter_map(|&entry| Some((entry, self.suite.faults.get(entry)?)));
         named.map(|(entry, fault)| format!("{} (faults[{entry}])", fault.kind())).collect()
     }
 
-    /// Returns whether links may be cut: by a fault, to fence a primary, or for isolated reads.
+    /// Whether the run may partition nodes: as a fault, to fence a primary, or to read one replica in isolation.
     pub fn cuts_links(&self) -> bool {
         let cuts = |fault: &PlannedFault| fault.act.has(FaultTag::CutsLinks);
         self.suite.cluster.needs_partitions() || self.faults.iter().any(cuts)
@@ -214,13 +213,13 @@ impl Plan {
 fn place_clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
     let mut rng = seed.stream("placement");
     let mut clients = Vec::new();
-    for (workload, load) in suite.workloads.iter().enumerate() {
-        // By chance all clients could be at replicas, where none would write.
-        let is_spread = load.placement == Placement::Any
-            && load.workload.build().describe().reads_from_replicas;
-        let names = suite.nodes_of(&load.placement);
-        for number in 0..load.clients {
-            let nodes = match if is_spread { &Placement::PerNode } else { &load.placement } {
+    for (workload, entry) in suite.workloads.iter().enumerate() {
+        // Clients of replicas only read here, so a random placement might leave no client that writes.
+        let is_spread = entry.placement == Placement::Any
+            && entry.workload.build().describe().reads_from_replicas;
+        let names = suite.nodes_of(&entry.placement);
+        for number in 0..entry.clients {
+            let nodes = match if is_spread { &Placement::PerNode } else { &entry.placement } {
                 Placement::Any | Placement::Datacentre(_) | Placement::Role(_) => {
                     shuffled(&names, &mut rng)
                 }

@@ -1,4 +1,4 @@
-//! Migrates plans of format 1, which have no key `format`, and the suites in them.
+//! Upgrades plan files of format 1 (those without the key `format`) by rewriting their YAML, so old runs still replay.
 
 use checker::migration::{ANOMALIES, FAULTS, Renames, current_name};
 use serde_yaml::{Mapping, Value};
@@ -20,7 +20,7 @@ const CHECKERS: &Renames = &[
 ];
 const MODELS: &Renames = &[("queue", "fifo-queue")];
 
-/// A plan of format 1 in today's format.
+/// A format 1 plan after conversion to the current format.
 pub(crate) struct Migrated {
     /// The plan as YAML.
     pub(crate) text: String,
@@ -46,10 +46,10 @@ pub(crate) fn migrate(text: &str) -> Option<Migrated> {
 }
 
 impl Migrated {
-    /// Completes the `plan` that was parsed from its text.
+    /// Sets the defaults of format 1 in the parsed `plan`, and a warning if its power losses now behave differently.
     pub(crate) fn complete(&self, plan: &mut Plan) {
         if plan.suite.cluster.supports(Capability::FileOperations) {
-            // Releases that settled the first start said so in the plan.
+            // Without this key, the recording release did not make the files of the first start durable.
             plan.suite.cluster.settle.get_or_insert(false);
         }
         let loses_power = plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
@@ -60,7 +60,7 @@ impl Migrated {
     }
 }
 
-/// Migrates a suite as plans and explorations stored it.
+/// Migrates a format 1 suite, as embedded in a plan or saved by `schism explore`.
 pub fn migrate_suite(suite: &mut Value) {
     if let Some(cluster) = suite.get_mut("cluster").and_then(Value::as_mapping_mut) {
         cluster.shift_remove("disk-model");
@@ -71,8 +71,8 @@ pub fn migrate_suite(suite: &mut Value) {
         rename_value(entry.get_mut("anomaly"), ANOMALIES);
     }
     for key in ["workloads", "explore-workloads"] {
-        for load in items(suite.get_mut(key)) {
-            let workload = load.get_mut("workload").and_then(Value::as_mapping_mut);
+        for entry in items(suite.get_mut(key)) {
+            let workload = entry.get_mut("workload").and_then(Value::as_mapping_mut);
             for (name, options) in workload.into_iter().flatten() {
                 if name == "append" || name == "predicate" {
                     keep_fixed_shape(options);
@@ -84,7 +84,7 @@ pub fn migrate_suite(suite: &mut Value) {
     }
 }
 
-/// Format 1 omitted `varying: false`, which any of the three limits implied, even with its default value.
+/// Adds `varying: false` to a transaction workload that sets one of three size limits, as format 1 implied.
 fn keep_fixed_shape(options: &mut Value) {
     if let Value::Mapping(options) = options
         && ["keys", "writes-per-key", "max-length"].iter().any(|it| options.contains_key(it))

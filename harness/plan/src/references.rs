@@ -1,6 +1,6 @@
-//! Keeps secrets out of plans and suites on disk. In memory they have the values.
-//!
-//! The reference to a missing secret stays in place, because checking a history needs none.
+//! Keeps secrets, such as passwords, out of saved plans and suites. On disk a secret is replaced by a *reference* to an
+//! environment variable; in memory it has its value. A reference whose variable is unset stays in place, because
+//! checking a recorded history needs no secrets.
 
 use std::borrow::Cow;
 
@@ -21,7 +21,7 @@ pub fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
     if document == original { Ok(text) } else { serde_yaml::to_string(&document) }
 }
 
-/// Returns YAML with secrets in place of references. Invalid text stays as it is, for its parser to explain.
+/// Returns `text` with secrets in place of references. Invalid YAML is unchanged, so that the parser reports it.
 pub fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
     if secrets::references(text).is_empty() {
         return text.into();
@@ -33,7 +33,7 @@ pub fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
     resolved.map_or(text.into(), Cow::Owned)
 }
 
-/// Registers the secrets that stand in a suite. `file` has its text, unless that was changed or is embedded.
+/// Registers the secrets in a suite's `text` for masking. `file` is its path, or `None` if no file has this text.
 pub fn register(file: Option<&str>, text: &str) {
     match yaml::parse::<Value>(text) {
         Ok(document) => {
@@ -42,7 +42,7 @@ pub fn register(file: Option<&str>, text: &str) {
             }
             secrets::add_document(&document);
         }
-        // The error quotes the text.
+        // The syntax error will quote the text, so its secrets must still be masked.
         Err(_) => secrets::add_document(&text.into()),
     }
 }
@@ -57,7 +57,7 @@ pub(crate) fn resolve_values(values: &VariableValues) -> VariableValues {
     values.iter().map(resolve).collect()
 }
 
-/// Returns an error that names each secret that `suite` still refers to.
+/// Returns an error that lists the unresolved references in `suite`, if there are any.
 pub fn require_secrets(suite: &Suite) -> Result<()> {
     let missing = secrets::references(&serde_yaml::to_string(suite)?);
     ensure!(
@@ -68,7 +68,7 @@ pub fn require_secrets(suite: &Suite) -> Result<()> {
     Ok(())
 }
 
-/// Keeps the names of a suite and its nodes from being masked, because results are found by them.
+/// Exempts the names of a suite and its nodes from masking, because results are looked up by these names.
 pub(super) fn register_names(suite: &Suite) {
     for name in suite.node_names().iter().chain(&suite.support_names()).chain([&suite.suite]) {
         secrets::add_public_name(name);

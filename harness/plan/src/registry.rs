@@ -1,7 +1,7 @@
-//! The targets and faults that suites can name.
+//! The targets (databases under test) and faults that suites can name. A *ready-made* target is a built-in YAML one.
 //!
-//! This crate implements none of them. The program that links it submits its own with [`BuiltIns`], and users of the
-//! library add theirs at run time. The registry belongs to the process, because serde gives a parser no context.
+//! The linking program submits its own with [`BuiltIns`], and library users add theirs at run time. The registry is a
+//! global, because serde cannot pass context to a deserializer.
 
 use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard};
 
@@ -12,7 +12,7 @@ use super::fault::FaultKind;
 use super::suite::{PlantedBug, ValidationError, steps};
 use super::targets::{Description, ReadyMadeTarget, Target, TargetSpec};
 
-/// Builds a target from its description, and from the ready-made target that it is `like`.
+/// Builds a target from its description, and from the ready-made target that it inherits from with the key `like`.
 pub type BuildTarget =
     fn(&Description, Option<&ReadyMadeTarget>) -> Result<Arc<dyn Target>, ValidationError>;
 
@@ -24,9 +24,9 @@ pub struct Registry {
     pub ready_made: &'static [ReadyMadeTarget],
     /// Builds the targets that YAML or a Compose file describes.
     pub build_target: BuildTarget,
-    /// The built-in faults. The seeds of explorations depend on their order.
+    /// The built-in faults. Their order affects which suite `schism explore` generates from a seed.
     pub faults: &'static [FaultKind],
-    /// The bugs that targets can plant.
+    /// The deliberate bugs that a suite can switch on, to test that the checkers find them.
     pub bugs: Vec<PlantedBug>,
     /// The faults that users of the library have added.
     pub custom_faults: Vec<&'static FaultKind>,
@@ -50,9 +50,9 @@ fn name_of(target: &dyn Target) -> String {
     target.describe(&["n1".to_owned()]).name
 }
 
-/// Adds a target. It replaces a ready-made one of its name with a Python or S3 client.
+/// Adds a target. It may replace a ready-made target of the same name whose client is a subprocess or S3.
 ///
-/// *Panics* if the name is taken otherwise, or if the target has no port.
+/// *Panics* if any other target has its name, or if the target has no port.
 pub fn add_target(target: Arc<dyn Target>) {
     let info = target.describe(&["n1".to_owned()]);
     let name = &info.name;
@@ -91,12 +91,12 @@ pub fn target_names() -> Vec<String> {
 /// Returns the target that a suite selects.
 pub fn resolve_target(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, ValidationError> {
     let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
-    let (own, build) = (spec.description(), read().build_target);
-    let Some(name) = own.like.as_ref().filter(|_| own.compose.is_none()) else {
-        return build(&own, None);
+    let (description, build) = (spec.description(), read().build_target);
+    let Some(name) = description.like.as_ref().filter(|_| description.compose.is_none()) else {
+        return build(&description, None);
     };
     if let Some(base) = built_in(name) {
-        return build(&own, Some(base));
+        return build(&description, Some(base));
     }
     let Some(target) = rust_target(name) else {
         let message =
@@ -108,8 +108,10 @@ pub fn resolve_target(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Vali
             TargetSpec::Named(_) => ValidationError::at(steps!["cluster", "target"], message),
         });
     };
-    let Description { program, build, actions, fail_on_log, .. } = own.clone();
-    if own != (Description { program, build, fail_on_log, actions, ..Description::like(name) }) {
+    let Description { program, build, actions, fail_on_log, .. } = description.clone();
+    if description
+        != (Description { program, build, fail_on_log, actions, ..Description::like(name) })
+    {
         let message = format!(
             "{name} is not defined in YAML, so only its `program`, `build`, `actions` and `fail-on-log` can be set"
         );

@@ -1,17 +1,11 @@
-//! Draws the schedule of faults from the suite and the seed.
+//! Draws the time windows of a run's faults from a suite and a seed. Each kind of fault then chooses its nodes.
 //!
-//! Each entry of the suite is scheduled independently, once or repeatedly
-//! ([`Pace`](crate::fault::FaultTiming)). Every fault ends before the faults phase does, so every
-//! schedule ends with a healed cluster. Each entry draws from a random stream of its own, so adding
-//! an entry does not move the faults of the others.
+//! Each fault entry of the suite has its own random stream, so adding an entry does not move the faults of the others.
+//! Every fault ends within the faults phase, so every schedule ends with a healed cluster. The run, not the schedule,
+//! ensures that no two disks are lost at once, because the time that a node needs to catch up is unknown here.
 //!
-//! A *swarm* suite uses a random subset of its entries and injects each of them faster, by a random
-//! factor. Many kinds of faults at once hide each other's effects, so different subsets find
-//! different bugs. Source: Groce et al., "Swarm Testing", ISSTA 2012.
-//!
-//! What a fault does in its window of time, and to which nodes, is drawn by its module in
-//! `faults`. That no two disks are lost at once is ensured at run time, not here,
-//! because the time a node needs to catch up is not known in advance.
+//! A *swarm* suite uses a random subset of its entries, each sped up by a random factor. Faults mask each other's
+//! effects, so different subsets find different bugs (Groce et al., "Swarm Testing", ISSTA 2012).
 
 use std::ops::Range;
 use std::time::Duration;
@@ -26,24 +20,23 @@ use crate::scenario::ScenarioStep;
 use crate::seed::Seed;
 use crate::suite::Suite;
 
-/// How often the faults of one entry are drawn anew if no nodes are free.
+/// How many times an entry is drawn before it is given up because other faults reserve its nodes.
 const DRAW_ATTEMPTS: usize = 20;
-/// Factor by which faults of a swarm come and go faster than the suite says.
+/// The range of the factor by which a swarm suite speeds up an entry.
 const SWARM_SPEEDUP: Range<f64> = 1.0..4.0;
 
 /// A fault with its time and duration.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PlannedFault {
-    /// Number within the run, counted from 1 in the order of begin.
+    /// The fault's number, counted from 1 in the order of start times.
     pub fault: u64,
     /// Index into the suite's faults.
     pub spec: usize,
     /// When the fault begins, since the start of the run.
     #[serde(with = "duration")]
     pub at: Duration,
-    /// Begins the fault earlier, as soon as clients have begun this many operations, but not before
-    /// the faults phase.
+    /// Begins the fault earlier, as soon as clients have begun this many operations, but not before the faults phase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_operations: Option<u64>,
     /// How long the fault lasts.
@@ -52,7 +45,7 @@ pub struct PlannedFault {
     /// The node in `act` that is replaced by the leader when the fault begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<String>,
-    /// The role whose leader that is. `None`: any.
+    /// The role (node group) whose leader is meant. `None`: any leader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
     /// What the fault does, and to which nodes.
@@ -65,7 +58,7 @@ impl PlannedFault {
         self.at + self.lasting
     }
 
-    /// Whether its nodes, or those of its steps, depend on the leader.
+    /// Whether its nodes, or those of its scenario steps, depend on the leader.
     pub fn needs_leader(&self) -> bool {
         self.leader.is_some()
             || self.act.scenario().is_some_and(|it| it.steps.iter().any(ScenarioStep::needs_leader))
@@ -77,13 +70,11 @@ impl PlannedFault {
     }
 }
 
-/// Returns the faults of a run ordered by begin, and the indices of entries that could not be
-/// placed because other faults held their nodes during the whole phase.
+/// Returns the faults ordered by start time, and the indices of the entries for which no nodes were ever free.
 pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let (mut planned, mut unplaced) = (Vec::new(), Vec::new());
     let mut entries = select_entries(suite, seed);
-    // These are drawn first, because partitions depend on which nodes hold a key at that time, and which
-    // data centres there are.
+    // Draw exclusive faults first, then those that move keys, because partitions depend on which nodes hold a key.
     entries.sort_by_key(|(spec, _)| !suite.faults[*spec].has(FaultTag::ChangesPlacement));
     entries.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
     for (spec, speedup) in entries {
@@ -104,7 +95,7 @@ pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     (planned, unplaced)
 }
 
-/// Draws the faults of one entry of the suite, given the faults planned before.
+/// Draws the faults of the suite's entry number `spec`, avoiding conflicts with those already `planned`.
 fn draw_entry(
     suite: &Suite,
     planned: &[PlannedFault],
@@ -122,15 +113,15 @@ fn draw_entry(
         }) {
             continue;
         }
-        let Ok(bound) = ResolvedSpec::new(fault, suite, Some(rng), &[]) else { continue };
-        let follows_leader = bound.follows_leader;
-        let acts = bound.spec.draw(&DrawContext { suite, planned, window, follows_leader }, rng);
-        let leader = bound
+        let Ok(resolved) = ResolvedSpec::new(fault, suite, Some(rng), &[]) else { continue };
+        let follows_leader = resolved.follows_leader;
+        let acts = resolved.spec.draw(&DrawContext { suite, planned, window, follows_leader }, rng);
+        let leader = resolved
             .leader
             .or_else(|| acts.first().filter(|_| follows_leader)?.act.most_affected_node());
         let place = |TimedAct { after, lasting, act }| {
             let (at, after_operations) = (window.at + after, window.after_operations);
-            let (leader, role) = (leader.clone(), bound.role.clone());
+            let (leader, role) = (leader.clone(), resolved.role.clone());
             PlannedFault { fault: 0, spec, at, after_operations, lasting, leader, role, act }
         };
         drawn.extend(acts.into_iter().map(place));
@@ -138,8 +129,7 @@ fn draw_entry(
     drawn
 }
 
-/// Returns the entries that are used, each with the factor by which it is faster than the suite
-/// says.
+/// Returns the index and the speed-up factor of each entry to schedule.
 fn select_entries(suite: &Suite, seed: Seed) -> Vec<(usize, f64)> {
     let all = 0..suite.faults.len();
     if !suite.swarm {

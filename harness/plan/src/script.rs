@@ -1,11 +1,8 @@
-//! A script: the operations of clients one by one, instead of those that generators draw.
+//! A *script* is a fixed list of client operations in a plan, which replaces the workloads' random generators.
 //!
-//! Each line has a time, like a fault. On a slow machine, an operation may take longer than the
-//! time until the next line. So a line can also say how many operations must have ended before it
-//! begins, which preserves the order.
-//!
-//! A violation that needs a rare order of messages may show in one run of ten. So a script can run
-//! in several *copies* at the same time, each with clients and keys of its own.
+//! Each line has a start time, and the number of operations that must have completed before it, which preserves the
+//! order on a slow machine. Several *copies* of a script can run at once, each with its own clients and keys, to raise
+//! the chance of a violation that needs a rare order of messages.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -39,12 +36,12 @@ pub struct ScriptLine {
     /// The argument of the operation.
     #[serde(default, skip_serializing_if = "Value::is_nil")]
     pub value: Value,
-    /// Whether the client hangs up before the reply to this update is due.
+    /// Whether the client closes its connection without waiting for the reply to this update.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub abandon: bool,
 }
 
-/// The remaining operations of each worker, as a generator. Workers are numbered copy by copy.
+/// A generator that replays a script. Worker number `copy * clients + client` runs one client of one copy.
 #[derive(Debug)]
 pub struct Script {
     /// Remaining operations by worker.

@@ -1,6 +1,5 @@
-//! Converts suites and faults from and to JSON values by way of YAML text.
-//!
-//! Serde compiles a type's parser once for each format, and these types are large. They need the one for YAML anyway.
+//! Converts suites and faults from and to JSON values by way of YAML text. This keeps the binary small: serde generates
+//! a deserializer for each format, these types are large, and they need the YAML one anyway.
 
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
@@ -10,7 +9,7 @@ use serde_json::Value;
 use crate::references;
 use crate::suite::parser_error;
 
-/// Parses a value whose type spells its enums itself, as a whole suite does.
+/// Deserializes `T` from `value`. Enums written as `{name: …}` need `singleton_map` in `T`, or [`parse_entry`].
 pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     // JSON in printable ASCII is YAML already, and is much faster to write.
     let json = value.to_string();
@@ -21,11 +20,11 @@ pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     };
     let result =
         text.and_then(|text| serde_yaml::from_str(&references::resolve(&text, yaml::BYTES_MAX)));
-    // The position is one in a text that the user has never seen.
+    // Drop the error's position, which refers to generated text that the user has never seen.
     result.map_err(|error| parser_error::split(&error).0)
 }
 
-/// For `#[serde(with)]`: writes the structure of the value's YAML, with references in place of secrets.
+/// For `#[serde(with)]`: writes `value` as its YAML is structured, with secrets replaced by references to variables.
 pub fn serialize<S: Serializer>(value: &impl Serialize, serializer: S) -> Result<S::Ok, S::Error> {
     references::to_yaml(value)
         .and_then(|text| serde_yaml::from_str::<Value>(&text))

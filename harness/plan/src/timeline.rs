@@ -1,9 +1,7 @@
-//! The remaining steps of a run in order: phases, and the begin and end of each fault.
+//! The queue of a run's pending steps, ordered by time: phase changes, and the start and end of each fault.
 //!
-//! Most steps have a fixed time. A fault with `after-operations` is scheduled at its latest time,
-//! and moved forward when clients have begun enough operations ([`Timeline::reached`]). A fault
-//! that begins late, because an earlier step took long, still lasts at least half of its planned
-//! duration.
+//! A fault with `after-operations` is queued at its latest start time, and moved earlier once clients have invoked
+//! enough operations ([`Timeline::reached`]). A fault that starts late still lasts half of its planned duration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,11 +11,10 @@ use checker::notes;
 
 use crate::Plan;
 
-/// One step of a run.
+/// One step of a run. A `u64` is the number of a fault in the plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TimelineStep {
-    /// A fault ends. Ordered first, so that at equal times all faults have ended before a phase
-    /// does.
+    /// A fault ends. Ordered first, so that at equal times all faults have ended before a phase does.
     End(u64),
     /// A phase begins.
     Phase(Phase),
@@ -56,7 +53,7 @@ pub struct Timeline {
     /// Steps by time since the start of the run.
     steps: BTreeSet<(Duration, TimelineStep)>,
     /// Faults that wait for a number of operations.
-    waiting: Vec<Waiting>,
+    waiting: Vec<WaitingFault>,
     /// Scheduled end and planned duration of each fault.
     ends: BTreeMap<u64, (Duration, Duration)>,
     /// The faults phase: no fault begins before it or ends after it.
@@ -65,7 +62,7 @@ pub struct Timeline {
 
 /// A fault that waits for a number of operations.
 #[derive(Clone, Copy, Debug)]
-struct Waiting {
+struct WaitingFault {
     operations: u64,
     fault: u64,
     at: Duration,
@@ -89,13 +86,13 @@ impl Timeline {
             steps.insert((planned.end(), TimelineStep::End(fault)));
             ends.insert(fault, (planned.end(), lasting));
             let waits = planned.after_operations;
-            waiting.extend(waits.map(|operations| Waiting { operations, fault, at, lasting }));
+            waiting.extend(waits.map(|operations| WaitingFault { operations, fault, at, lasting }));
         }
         let faults = phases.warm_up..phases.warm_up + phases.faults;
         Timeline { steps, waiting, ends, faults }
     }
 
-    /// Returns when the next step is due, since the start of the run.
+    /// Returns the scheduled time of the next step, relative to the start of the run.
     pub fn next(&self) -> Option<Duration> {
         self.steps.first().map(|(at, _)| *at)
     }
@@ -105,21 +102,20 @@ impl Timeline {
         self.steps.first().map(|(_, step)| *step)
     }
 
-    /// Removes and returns the next step. `now` is the time at which it is done; a fault that
-    /// begins late has its end moved.
+    /// Removes and returns the next step. If it starts a fault late at `now`, the fault's end may be postponed.
     pub fn take(&mut self, now: Duration) -> Option<TimelineStep> {
         let (_, step) = self.steps.pop_first()?;
         if let TimelineStep::Begin(fault) = step {
             self.waiting.retain(|waiting| waiting.fault != fault);
             if let Some(&(end, lasting)) = self.ends.get(&fault) {
                 let earliest_end = (now + lasting / 2).min(self.faults.end);
-                self.end_at(fault, end.max(earliest_end));
+                self.reschedule_end(fault, end.max(earliest_end));
             }
         }
         Some(step)
     }
 
-    fn end_at(&mut self, fault: u64, at: Duration) {
+    fn reschedule_end(&mut self, fault: u64, at: Duration) {
         let Some((end, _)) = self.ends.get_mut(&fault) else { return };
         self.steps.remove(&(std::mem::replace(end, at), TimelineStep::End(fault)));
         self.steps.insert((at, TimelineStep::End(fault)));
@@ -130,22 +126,22 @@ impl Timeline {
         !self.waiting.is_empty()
     }
 
-    /// Moves faults that waited for at most `operations` operations to `now`. Call this as clients
-    /// begin operations.
+    /// Reports that clients have invoked `operations` operations, and moves the faults that waited for them to `now`.
     pub fn reached(&mut self, operations: u64, now: Duration) {
         if now < self.faults.start {
             return;
         }
-        let is_due = |waiting: &mut Waiting| waiting.operations <= operations && now < waiting.at;
-        let due: Vec<Waiting> = self.waiting.extract_if(.., is_due).collect();
-        for &Waiting { fault, at, lasting, operations } in &due {
-            // Faults that were drawn together keep their distances.
-            let together = due.iter().filter(|other| other.operations == operations);
+        let is_triggered =
+            |waiting: &mut WaitingFault| waiting.operations <= operations && now < waiting.at;
+        let triggered: Vec<WaitingFault> = self.waiting.extract_if(.., is_triggered).collect();
+        for &WaitingFault { fault, at, lasting, operations } in &triggered {
+            // Faults that wait for the same number of operations keep their offsets from each other.
+            let together = triggered.iter().filter(|other| other.operations == operations);
             let first = together.map(|other| other.at).min().unwrap_or(at);
             let moved = now + at.saturating_sub(first);
             self.steps.remove(&(at, TimelineStep::Begin(fault)));
             self.steps.insert((moved, TimelineStep::Begin(fault)));
-            self.end_at(fault, moved + lasting);
+            self.reschedule_end(fault, moved + lasting);
         }
     }
 }

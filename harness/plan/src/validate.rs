@@ -1,7 +1,5 @@
-//! Validates a plan, which may have been edited by hand.
-//!
-//! A drawn plan is valid by construction. An error made while editing one, such as leaving out
-//! faults or moving them, is reported with line and column before anything starts.
+//! Validates a plan (a suite with its clients and fault schedule) that was read from a file, and may have been edited
+//! by hand. Each error has the YAML path, built with `steps!`, of the invalid value.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +9,7 @@ use crate::suite::{
 };
 use crate::{Plan, configuration};
 
-/// Limits the number of connections, because each copy has its own.
+/// The most concurrent copies of a script (a fixed list of operations). Each copy opens its own connections.
 const COPIES_MAX: u32 = 1000;
 
 /// Returns the first error found, in the order of the file.
@@ -39,8 +37,7 @@ fn validate_reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
     })
 }
 
-/// Checks that each line of the script uses an existing client, and a key of that client's
-/// workload.
+/// Checks that each line of the script uses an existing client, and a key of that client's workload.
 fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
         bail_at!(steps!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);
@@ -66,7 +63,7 @@ fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
 }
 
 fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
-    let (workloads, serving) = (plan.suite.workloads.len(), plan.suite.client_nodes());
+    let (workloads, client_nodes) = (plan.suite.workloads.len(), plan.suite.client_nodes());
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
             let message = format!("clients are numbered from 0, so this is {index}");
@@ -77,18 +74,17 @@ fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
             return Err(ValidationError::at(steps!["clients", index, "workload"], message)
                 .help("workloads are counted from 0"));
         }
-        let at = steps!["clients", index, "nodes"];
+        let path = steps!["clients", index, "nodes"];
         if client.nodes.is_empty() {
-            bail_at!(at, "names no node");
+            bail_at!(path, "names no node");
         }
-        known_nodes(&plan.suite, &client.nodes, at)?;
-        roles::require_client_nodes(&serving, &client.nodes, at)?;
+        known_nodes(&plan.suite, &client.nodes, path)?;
+        roles::require_client_nodes(&client_nodes, &client.nodes, path)?;
     }
     Ok(())
 }
 
-/// Checks that each fault begins and ends within the faults phase, so that all are healed
-/// afterwards.
+/// Checks that each fault begins and ends within the faults phase, so that all are healed afterwards.
 fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;

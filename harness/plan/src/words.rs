@@ -1,4 +1,4 @@
-//! Parsers for values that are written alike in files and on the command line.
+//! Parsers for scalar values, such as durations, that have the same syntax in YAML files and on the command line.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -21,19 +21,19 @@ pub fn duration_or_seconds(text: &str) -> Result<Duration, String> {
     text.parse::<u32>().map(|it| Duration::from_secs(it.into())).or_else(|_| duration(text))
 }
 
-/// Parses the name that a setting has in suites.
+/// Parses an enum's variant from the name that it has in YAML.
 pub fn named<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
     T::deserialize(name.into_deserializer())
 }
 
-/// Deserializes a word or number with the parser of `T`. It parses inside the visitor, so that an error has its line.
+/// Deserializes a scalar with `T::from_str`. It parses inside the visitor, so that an error has a line number.
 pub fn parsed<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
 where
     D: Deserializer<'de>,
     T: FromStr<Err = String> + Into<Field>,
 {
-    struct Word<T>(PhantomData<T>);
-    impl<T: FromStr<Err = String>> Visitor<'_> for Word<T> {
+    struct FromStrVisitor<T>(PhantomData<T>);
+    impl<T: FromStr<Err = String>> Visitor<'_> for FromStrVisitor<T> {
         type Value = T;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -44,5 +44,5 @@ where
             text.parse().map_err(E::custom)
         }
     }
-    deserializer.deserialize_str(Word::<T>(PhantomData)).map(Into::into)
+    deserializer.deserialize_str(FromStrVisitor::<T>(PhantomData)).map(Into::into)
 }

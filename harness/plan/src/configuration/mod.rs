@@ -1,11 +1,8 @@
-//! The configuration of all nodes at one time of a run: the quorums of each keyspace, and each
-//! node's share of the ring.
+//! The replication settings of the bundled Dynamo-style store at one time of a run: the quorums of each keyspace (a key
+//! prefix with its own N, R and W), and each node's weight, which is its share of the hash ring.
 //!
-//! A run starts with the configuration of its suite. Each [`Reconfiguration`] then changes the
-//! fields it names and leaves the others as they are. Which nodes hold a key follows from the
-//! active configuration, so everything that depends on it (partitions around a key, the number of
-//! copies a checker expects) uses this module. [`at`] finds the active configuration at a
-//! given time.
+//! A run starts with the configuration of its suite, and each [`Reconfiguration`] fault changes some fields. The active
+//! configuration, which [`at`] finds, decides which nodes hold a key and how many copies a checker expects.
 //!
 //! ```text
 //! Suite -initial-> Configuration -after(Reconfiguration)-> Configuration -after(…)-> …
@@ -28,7 +25,7 @@ use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
 
-/// Shares of the ring by node. A node that is not named has weight 1.
+/// The weight of each node. A node that is not listed has weight 1.
 pub type Weights = BTreeMap<String, u32>;
 
 /// New quorums of a keyspace. Absent fields keep their values.
@@ -56,7 +53,7 @@ pub struct Reconfiguration {
     /// New quorums by keyspace.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub keyspaces: BTreeMap<String, QuorumChange>,
-    /// New shares of the ring by node.
+    /// New weights by node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub weights: Weights,
 }
@@ -79,15 +76,15 @@ impl fmt::Display for Reconfiguration {
 pub struct Configuration {
     /// The settings of each keyspace, by name.
     pub keyspaces: BTreeMap<String, Keyspace>,
-    /// Share of the ring of every node.
+    /// The weight of every member.
     pub weights: Weights,
     /// Data centres and racks of the nodes.
     pub sites: BTreeMap<String, Site>,
-    /// The token seeds that replacements have inherited.
+    /// For each node that replaced a dead member: the seed of the ring tokens that it took over from that member.
     pub seeds: BTreeMap<String, String>,
 }
 
-/// Where a node is. Names that the suite does not give are empty.
+/// The location of a node. A name is empty if the suite does not set it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Site {
     /// The name of its data centre.
@@ -107,7 +104,7 @@ pub struct InvalidConfiguration {
 }
 
 impl InvalidConfiguration {
-    /// Returns the error for a document in which the keyspaces are at this path.
+    /// Converts this to a validation error. `keyspaces` is the YAML path of the map that holds the keyspace.
     pub fn below(self, keyspaces: &[PathSegment]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
         ValidationError::at(&[keyspaces, &field].concat(), self.message)
@@ -151,11 +148,11 @@ impl Configuration {
                 );
                 return refuse("n", message);
             }
-            let all = self.replicas(n).iter().sum();
+            let total = self.replicas(n).iter().sum();
             let limit_name = if has_centres { "the replicas in all data centres" } else { "n" };
             for (field, value) in [("r", r), ("w", w)] {
-                if value.of(all).is_none() {
-                    return refuse(field, format!("{field} must be from 1 to {limit_name} ({all}), not {value}"));
+                if value.of(total).is_none() {
+                    return refuse(field, format!("{field} must be from 1 to {limit_name} ({total}), not {value}"));
                 }
             }
             Ok(())
@@ -167,7 +164,7 @@ impl Configuration {
         self.centres().values().map(|nodes| nodes.len().min(n)).collect()
     }
 
-    /// Returns the nodes that take keys, by data centre.
+    /// Returns the nodes with a weight above 0, by data centre.
     pub(crate) fn centres(&self) -> BTreeMap<&str, Vec<&String>> {
         let mut centres = BTreeMap::<_, Vec<_>>::new();
         for (node, _) in self.weights.iter().filter(|(_, weight)| **weight > 0) {
@@ -183,8 +180,8 @@ impl Configuration {
             return false;
         };
         let copies = self.centres().into_values().map(|centre| {
-            let among = centre.iter().filter(|node| nodes.contains(node)).count();
-            (among.min(n), centre.len().min(n))
+            let selected_count = centre.iter().filter(|node| nodes.contains(node)).count();
+            (selected_count.min(n), centre.len().min(n))
         });
         settings::may_hold_all_copies(w, &copies.collect::<Vec<_>>())
     }
@@ -198,18 +195,18 @@ impl Configuration {
     }
 }
 
-/// Refuses weights of nodes that the cluster of `suite` does not have, and weights that no node
-/// accepts.
+/// Rejects weights of unknown nodes, and weights above [`WEIGHT_MAX`]. `path` is the YAML path for errors.
 pub fn validate_weights(
     suite: &Suite,
     weights: &Weights,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     weights.iter().try_for_each(|(node, &weight)| {
-        let at = [at, &[node.as_str().into()]].concat();
-        known_nodes(suite, std::slice::from_ref(node), &at).map_err(|error| error.up_to(&at))?;
+        let path = [path, &[node.as_str().into()]].concat();
+        known_nodes(suite, std::slice::from_ref(node), &path)
+            .map_err(|error| error.up_to(&path))?;
         if weight > WEIGHT_MAX {
-            bail_at!(&at, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
+            bail_at!(&path, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
         }
         Ok(())
     })

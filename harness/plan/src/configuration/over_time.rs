@@ -1,4 +1,4 @@
-//! Finds the active configuration at a given time, as planned or as recorded in a history.
+//! Finds the configuration (quorums and node weights) that is active at a given time, since faults can change it.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use crate::suite::Suite;
 /// Returns every configuration of a run of `suite` with these faults, with the time from which it
 /// is active. The first is the initial one.
 ///
-/// A reconfiguration that waits for operations is placed at its latest possible time, and those of a scenario at
-/// its start.
+/// A fault with `after-operations` counts at its latest start. A step of a scenario (a scripted sequence of faults)
+/// counts at the scenario's start.
 ///
 /// *Errors*: the index of the first fault that leads to a configuration nodes would refuse.
 pub fn sequence(
@@ -28,17 +28,17 @@ pub fn sequence(
         changes.extend(all.map(|change| (fault.at, index, change)));
     }
     changes.sort_by_key(|(at, index, _)| (*at, *index));
-    let mut last = Configuration::initial(suite);
-    let mut sequence = vec![(Duration::ZERO, last.clone())];
-    // Which steps are reached is known only at run time, where an impossible change is skipped.
-    let has_steps = changes.iter().any(|(_, index, _)| faults[*index].act.scenario().is_some());
+    let mut current = Configuration::initial(suite);
+    let mut sequence = vec![(Duration::ZERO, current.clone())];
+    // Only the run knows which scenario steps are reached, and it skips an invalid change, so that is no error.
+    let has_scenario = changes.iter().any(|(_, index, _)| faults[*index].act.scenario().is_some());
     for (at, index, change) in changes {
-        last = match last.after(&change) {
+        current = match current.after(&change) {
             Ok(next) => next,
-            Err(_) if has_steps => continue,
+            Err(_) if has_scenario => continue,
             Err(error) => return Err((index, error)),
         };
-        sequence.push((at, last.clone()));
+        sequence.push((at, current.clone()));
     }
     Ok(sequence)
 }
@@ -46,17 +46,16 @@ pub fn sequence(
 /// Returns the active configuration at `time` of a run of `suite` with these faults.
 pub fn at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Configuration {
     let before = faults.iter().filter(|fault| fault.at <= time).cloned().collect::<Vec<_>>();
-    let last = sequence(suite, &before).ok().and_then(|mut sequence| sequence.pop());
-    last.map_or_else(|| Configuration::initial(suite), |(_, configuration)| configuration)
+    let current = sequence(suite, &before).ok().and_then(|mut sequence| sequence.pop());
+    current.map_or_else(|| Configuration::initial(suite), |(_, configuration)| configuration)
 }
 
-/// Returns the configuration at the end of a run, with only the reconfigurations that its history
-/// shows.
+/// Returns the configuration at the end of a run. Only reconfigurations that began according to `history` count.
 pub fn at_end(plan: &Plan, history: &History) -> Configuration {
     let mut windows = history.faults();
     windows.retain(|window| window.begin.is_some());
     windows.sort_by_key(|window| (window.begin, window.fault));
-    // Scenarios never overlap, so a step belongs to the one that began last.
+    // Scenarios never overlap, so an unplanned fault is a step of the scenario that began last.
     let mut scenario = None;
     let changes = windows.iter().filter_map(|window| {
         if let Some(planned) = plan.faults.iter().find(|it| it.fault == window.fault) {
@@ -66,8 +65,8 @@ pub fn at_end(plan: &Plan, history: &History) -> Configuration {
         let index = window.evidence.get(FaultWindow::STEP)?.as_u64()?;
         scenario?.steps.get(index as usize)?.fault()?.reconfiguration(&plan.suite)
     });
-    changes.fold(Configuration::initial(&plan.suite), |last, change| {
+    changes.fold(Configuration::initial(&plan.suite), |current, change| {
         // An impossible change is skipped at run time as well.
-        last.after(&change).unwrap_or(last)
+        current.after(&change).unwrap_or(current)
     })
 }

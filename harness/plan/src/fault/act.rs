@@ -1,4 +1,4 @@
-//! One injection in a plan, of any kind.
+//! An *act* is one concrete fault injection in a plan, such as "kill n2". [`Act`] erases the fault's Rust type.
 
 use std::any::Any;
 use std::fmt;
@@ -12,7 +12,7 @@ use super::{ActInfo, Affected, Fault, FaultInfo, FaultTag, MembershipSnapshot, k
 use crate::scenario::{Scenario, ScenarioAct};
 use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
 
-/// The effect of a planned fault on the cluster. It dereferences to its facts.
+/// One fault injection of any kind. It dereferences to [`ActInfo`], which lists its nodes, links and tags.
 #[derive(Clone)]
 pub struct Act {
     info: Arc<ActInfo>,
@@ -25,23 +25,23 @@ impl Act {
         let mut info = F::describe_act(&data);
         info.tags.extend(F::INFO.tags);
         if info.links.as_ref().is_some_and(links::includes_clients) {
-            info.tags.extend(FaultTag::OF_CLIENT_LINKS);
+            info.tags.extend(FaultTag::CLIENT_LINK_TAGS);
         }
         if info.tags.contains(&FaultTag::ChangesMembers)
             && !info.tags.contains(&FaultTag::ReservesNodes)
         {
-            // They are candidates, in a random order.
+            // A membership change lists its candidate nodes in a random order, which `subjects` still has.
             info.nodes = info.nodes.into_iter().sorted().dedup().collect();
         }
-        Act { info: Arc::new(info), data: Arc::new(ActOf::<F>(data)) }
+        Act { info: Arc::new(info), data: Arc::new(TypedAct::<F>(data)) }
     }
 
     /// Returns the data, if this is an act of the kind `F`.
     pub fn data<F: Fault>(&self) -> Option<&F::Act> {
-        (&*self.data as &dyn Any).downcast_ref::<ActOf<F>>().map(|it| &it.0)
+        (&*self.data as &dyn Any).downcast_ref::<TypedAct<F>>().map(|it| &it.0)
     }
 
-    /// Changes the data. *Panics* unless this is an act of the kind `F`.
+    /// Applies `edit` to the data, and recomputes the [`ActInfo`]. *Panics* unless this is an act of the kind `F`.
     pub fn edit<F: Fault>(&mut self, edit: impl FnOnce(&mut F::Act)) {
         let Some(mut data) = self.data::<F>().cloned() else {
             panic!("expected a `{}`, not a `{}`", F::INFO.name, self.kind())
@@ -65,13 +65,13 @@ impl Act {
         self.has(FaultTag::ChangesMembers)
     }
 
-    /// Checks the act whose path in its file is `at`.
-    pub fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        self.data.info().check_support(suite, at)?;
-        let at = &[at, &[self.kind().into()]].concat();
-        // Nodes are not listed in a fixed order, so the error points at the fault.
-        known_nodes(suite, &self.nodes, at).map_err(|mistake| mistake.up_to(at))?;
-        self.data.validate(suite, at)
+    /// Validates an act that was read from a plan file. `path` is its YAML path, for errors.
+    pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+        self.data.info().check_support(suite, path)?;
+        let path = &[path, &[self.kind().into()]].concat();
+        // The order of `self.nodes` is not that of the file, so the error points at the whole fault.
+        known_nodes(suite, &self.nodes, path).map_err(|error| error.up_to(path))?;
+        self.data.validate(suite, path)
     }
 
     /// Returns the nodes whose processes no other fault may control at the same time.
@@ -79,14 +79,14 @@ impl Act {
         if self.has(FaultTag::ReservesNodes) { &self.subjects } else { &[] }
     }
 
-    /// Returns the data, if this is a scenario.
+    /// Returns the data, if this is a scenario: a scripted sequence of other faults.
     pub fn scenario(&self) -> Option<&ScenarioAct> {
         self.data::<Scenario>()
     }
 
-    /// Returns this act with its first candidate that is possible `now`, or why there is none.
-    pub fn chosen(&self, now: &MembershipSnapshot) -> Result<Act, String> {
-        self.data.choose(now)
+    /// Narrows a membership change to its first candidate node that is eligible in `membership`, or says why none is.
+    pub fn chosen(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
+        self.data.choose(membership)
     }
 
     /// Returns this act with two nodes in each other's place.
@@ -105,8 +105,8 @@ impl Act {
         self.reserved_nodes().first().filter(|_| self.has(FaultTag::LosesDisk)).map(String::as_str)
     }
 
-    /// Returns whether nodes must fetch keys from each other after this fault. No other such fault
-    /// begins before they have, because together they could destroy every copy of a key.
+    /// Whether nodes must transfer keys to each other after this fault. The next such fault waits for that transfer,
+    /// because two at once could destroy every copy of a key.
     pub fn moves_keys(&self) -> bool {
         self.has(FaultTag::LosesDisk)
             || self.has(FaultTag::ChangesPlacement)
@@ -158,20 +158,20 @@ impl<'de> Deserialize<'de> for Act {
     }
 }
 
-struct ActOf<F: Fault>(F::Act);
+struct TypedAct<F: Fault>(F::Act);
 
-/// [`ActOf`] as a trait object.
+/// The object-safe interface of [`TypedAct`], which forwards to the [`Fault`] implementation.
 trait ErasedAct: Any + Send + Sync {
     fn info(&self) -> FaultInfo;
     fn data(&self) -> &dyn erased_serde::Serialize;
     fn debug(&self) -> &dyn fmt::Debug;
     fn equals(&self, other: &Act) -> bool;
-    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError>;
-    fn choose(&self, now: &MembershipSnapshot) -> Result<Act, String>;
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError>;
+    fn choose(&self, membership: &MembershipSnapshot) -> Result<Act, String>;
     fn rename(&self, new_name: &dyn Fn(&str) -> String) -> Act;
 }
 
-impl<F: Fault> ErasedAct for ActOf<F> {
+impl<F: Fault> ErasedAct for TypedAct<F> {
     fn info(&self) -> FaultInfo {
         F::INFO
     }
@@ -188,12 +188,12 @@ impl<F: Fault> ErasedAct for ActOf<F> {
         other.data::<F>() == Some(&self.0)
     }
 
-    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        F::validate_act(&self.0, suite, at)
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+        F::validate_act(&self.0, suite, path)
     }
 
-    fn choose(&self, now: &MembershipSnapshot) -> Result<Act, String> {
-        F::choose(&self.0, now).map(Act::new::<F>)
+    fn choose(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
+        F::choose(&self.0, membership).map(Act::new::<F>)
     }
 
     fn rename(&self, new_name: &dyn Fn(&str) -> String) -> Act {

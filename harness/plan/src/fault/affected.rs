@@ -1,21 +1,21 @@
-//! Finds the nodes or links in the data of an act, and renames them.
+//! Lists and renames the nodes in an *act* (one planned fault injection), for example to put in the current leader.
 
 use super::Impaired;
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
 use crate::scenario::ScenarioAct;
 
-/// The nodes or links that an act affects.
+/// Access to the nodes or network links that an act affects. A `String` is one node's name.
 pub trait Affected {
-    /// Returns the nodes that it names.
+    /// Returns the nodes that the act lists by name. An act that has only links returns none.
     fn named(&self) -> &[String] {
         &[]
     }
-    /// Returns its links.
+    /// Returns the affected links, if this is a network fault.
     fn links(&self) -> Option<&Grudge> {
         None
     }
-    /// Gives each node its `new_name`.
+    /// Replaces each node's name with `new_name(name)`.
     fn rename(&mut self, new_name: &dyn Fn(&str) -> String);
 }
 
@@ -50,7 +50,7 @@ impl Affected for Grudge {
     }
 }
 
-/// Implements [`Affected`] for an act through one of its fields.
+/// Implements [`Affected`] for an act's type by delegating to one of its fields.
 #[macro_export]
 macro_rules! affects {
     ($act:ident.$field:ident) => {

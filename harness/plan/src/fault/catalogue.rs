@@ -19,9 +19,9 @@ pub struct CatalogueEntry {
     pub kind: &'static str,
     /// What the fault does, and how it is healed.
     pub what: &'static str,
-    /// Parameters besides those for time and duration.
+    /// The fault's parameters, except for its start time and duration.
     pub parameters: &'static [FaultParameter],
-    /// The evidence that the fault took effect.
+    /// What the run observes to confirm that the fault took effect.
     pub evidence: &'static str,
     /// An example entry of a suite.
     pub example: &'static str,
@@ -46,17 +46,17 @@ pub fn catalogue() -> &'static [CatalogueEntry] {
 }
 
 impl FaultKind {
-    /// Derives the entry from the schema of the options. This leaks its texts, so keep the result.
+    /// Builds the catalogue entry from the JSON schema of the fault's options. This leaks strings, so cache the result.
     pub fn entry(&self) -> CatalogueEntry {
         let mut generator = SchemaGenerator::default();
         let options = schema::options(self, &mut generator);
         let keys = options["properties"].as_object().into_iter().flatten();
-        let own = keys.filter(|(name, it)| {
+        let specific = keys.filter(|(name, it)| {
             *name != "lasting"
                 && !schema::TRIGGERS.contains(&name.as_str())
                 && it.get("const").is_none()
         });
-        let sorted = own.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
+        let sorted = specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
         let parameters = sorted.map(|(name, key)| FaultParameter {
             name: name.clone().leak(),
             takes: describe_type(key, &generator).leak(),
@@ -84,8 +84,8 @@ fn describe_type(schema: &Value, generator: &SchemaGenerator) -> String {
     if let Some(keys) = schema["properties"].as_object() {
         return format!("{{ {} }}", keys.keys().join(", "));
     }
-    if let Some(word) = schema.as_str().or(schema["const"].as_str()) {
-        return word.to_owned();
+    if let Some(literal) = schema.as_str().or(schema["const"].as_str()) {
+        return literal.to_owned();
     }
     match schema["type"].as_str().or(schema["type"][0].as_str()) {
         Some("array") => format!("list of {}", describe(&schema["items"])),

@@ -1,4 +1,5 @@
-//! The trait that every kind of fault implements.
+//! The trait that every kind of fault implements. A suite gives a fault *options*. Planning draws *acts* from them,
+//! which are concrete injections such as "kill n2". At run time, a *nemesis* injects and heals each act.
 
 use std::fmt::Debug;
 
@@ -24,30 +25,34 @@ impl<T: Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync +
 {
 }
 
-/// A kind of fault. Only `draw` and `nemesis` are required. In validation, `at` is the path of its keys in the file.
+/// A kind of fault. Only `draw` and `nemesis` are required. Validation reports errors at the YAML path `_path`.
 pub trait Fault: 'static {
-    /// The keys in a suite, declared with `fault_options!`.
+    /// The fault's options in a suite, declared with `fault_options!`.
     type Options: FaultOptions + JsonSchema + PlanData;
     /// One injection in a plan, with every random choice made.
     type Act: Affected + PlanData;
     /// The state that injects an act, heals it and collects its evidence. It implements the run's trait `Nemesis`.
     type Nemesis;
 
-    /// The name, documentation and needs.
+    /// The fault's name, documentation and required target capabilities.
     const INFO: FaultInfo;
 
-    /// Checks the fault's own keys. The caller checks the schedule, the selectors and the capabilities.
-    fn validate(_: &Self::Options, _: &Suite, _at: &[PathSegment]) -> Result<(), ValidationError> {
+    /// Validates the options specific to this fault. The caller checks timing, node selectors and capabilities.
+    fn validate(
+        _: &Self::Options,
+        _: &Suite,
+        _path: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         Ok(())
     }
 
-    /// Returns the facts that follow from the options.
+    /// Returns the metadata that depends on the options.
     fn describe_options(_: &Self::Options) -> OptionsInfo {
         OptionsInfo::default()
     }
 
-    /// Draws the acts for one window of time. Returns none if all eligible nodes are taken. Selectors have been
-    /// replaced by names of nodes.
+    /// Draws the acts for one time window, or none if other faults reserve all eligible nodes. Selectors such as
+    /// `leader` in `options` are already replaced by node names.
     fn draw(
         options: &Self::Options,
         context: &DrawContext<'_>,
@@ -55,20 +60,24 @@ pub trait Fault: 'static {
     ) -> Vec<TimedAct<Self::Act>>;
 
     /// Checks an act in a plan that was read from a file. The caller checks that its nodes exist.
-    fn validate_act(_: &Self::Act, _: &Suite, _at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate_act(
+        _: &Self::Act,
+        _: &Suite,
+        _path: &[PathSegment],
+    ) -> Result<(), ValidationError> {
         Ok(())
     }
 
-    /// Returns the facts about an act.
+    /// Returns the act's summary, nodes and links.
     fn describe_act(act: &Self::Act) -> ActInfo {
         ActInfo::new(act, act.named().join(" "))
     }
 
-    /// Narrows a membership change to its first candidate that is possible `now`, or says why none is.
+    /// Narrows a membership change to its first candidate node that is eligible now, or says why none is.
     fn choose(act: &Self::Act, _now: &MembershipSnapshot) -> Result<Self::Act, String> {
         Ok(act.clone())
     }
 
-    /// Returns the state that carries out `act`.
+    /// Creates the nemesis that injects and heals `act`.
     fn nemesis(act: Self::Act) -> Self::Nemesis;
 }

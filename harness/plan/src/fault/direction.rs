@@ -34,7 +34,7 @@ impl Direction {
         }
     }
 
-    /// Turns `links` between two sides in this direction, for the side of `node` or else the smaller one.
+    /// Restricts a two-sided partition to this direction, as seen from the side of `node` (default: the smaller side).
     pub(super) fn orient(self, links: Grudge, node: Option<&str>) -> Grudge {
         let Some(node) = node.or(most_affected(&links)).filter(|_| !self.is_both()) else {
             return links;

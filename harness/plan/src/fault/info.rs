@@ -1,4 +1,5 @@
-//! The facts about a kind of fault, about its options in a suite, and about one injection in a plan.
+//! Metadata of faults, so that other code needs no fault's Rust type: [`FaultInfo`] for a kind of fault,
+//! [`OptionsInfo`] for an entry in a suite, and [`ActInfo`] for an *act*, which is one planned injection.
 
 use sandbox::network::fabric::CLIENTS;
 
@@ -10,31 +11,31 @@ use crate::impairment::Impairment;
 use crate::suite::{PathSegment, ValidationError};
 use crate::targets::Capability;
 
-/// The name, documentation and needs of a kind of fault. Its options are documented by the comments of their fields.
+/// The name, documentation and requirements of a kind of fault.
 #[derive(Clone, Copy)]
 pub struct FaultInfo {
     /// The name in suites, plans and reports.
     pub name: &'static str,
     /// The effect of the fault, and how it is healed.
     pub about: &'static str,
-    /// The evidence that it took effect.
+    /// What the run observes to confirm that the fault took effect.
     pub evidence: &'static str,
     /// An example entry of a suite.
     pub example: &'static str,
-    /// Which selections of nodes it accepts.
+    /// Which values of the options `nodes` and `at-once` the fault accepts.
     pub selects: NodeSelection,
     /// The meaning of its key `nodes`, for the manual.
     pub nodes_help: &'static str,
     /// The capabilities that the target must have.
     pub requires: &'static [Capability],
-    /// The facts that other code asks for.
+    /// The tags that every fault of this kind has.
     pub tags: &'static [FaultTag],
-    /// The forms that `explore` draws.
+    /// The variants of this fault that `schism explore` uses in the random suites that it generates.
     pub explore_presets: &'static [ExplorePreset],
 }
 
 impl FaultInfo {
-    /// A fault of any nodes that works on every target, and that `explore` does not draw.
+    /// Defaults: the fault accepts any nodes, works on every target, and is not used by `explore`.
     pub const DEFAULT: FaultInfo = FaultInfo {
         name: "",
         about: "",
@@ -48,55 +49,55 @@ impl FaultInfo {
     };
 }
 
-/// The facts that follow from a fault's options. All are false by default.
+/// The metadata that depends on a fault's options in a suite.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct OptionsInfo {
-    /// Whether `nodes: leader` selects the leader alone. Otherwise the fault is drawn as for any node, and the leader
-    /// takes the place of the node that it affects most. Further nodes then fill `at-once`, or the leader's side.
+    /// Whether `nodes: leader` affects only the leader. Otherwise the fault is drawn for random nodes, and the leader
+    /// replaces the most affected one. Other nodes then make up the `at-once` count or the leader's partition side.
     pub leader_is_sole_target: bool,
-    /// Whether a member may replace a spare node of the fault. `None`: if the suite selects no nodes.
+    /// Whether the nodes are random, so a member may replace one that has not joined. `None`: true if none is selected.
     pub targets_random_nodes: Option<bool>,
-    /// Whether the options turn a fault of the links between nodes into one of the links to clients.
+    /// Whether the fault affects the links between clients and nodes instead of those between nodes.
     pub affects_client_links: bool,
     /// Whether some nodes keep working while others miss their writes.
     pub is_outage: bool,
     /// Whether no fault of another entry may overlap it.
     pub is_exclusive: bool,
-    /// A capability without which the parser drops the entry.
+    /// The entry is skipped, without an error, if the target lacks this capability.
     pub condition: Option<Capability>,
     /// The tags that it has besides those of its kind.
     pub tags: Vec<FaultTag>,
-    /// How `explore` directs it at one node.
+    /// How `explore` aims this fault at a chosen node.
     pub targeting: Targeting,
 }
 
-/// How `explore` edits the options of a fault so that they target the first node of a list.
+/// How `explore` edits a fault's options to aim it at a chosen node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Targeting {
-    /// It becomes `nodes`, unless the fault affects several nodes at once.
+    /// The option `nodes` is set to that node, unless the fault affects several nodes at once.
     #[default]
     Node,
-    /// A majority that includes it becomes `nodes`.
+    /// The option `nodes` is set to a majority that includes that node.
     Majority,
-    /// It is on the smaller side of two `groups`.
+    /// The option `groups` is set to two halves, with that node in the smaller one.
     Halves,
     /// The fault stays random.
     Never,
 }
 
-/// The facts about one injection, so that no other code needs its type.
+/// The metadata of one planned injection.
 #[derive(Clone, Debug, Default)]
 pub struct ActInfo {
     /// A few words for histories and reports.
     pub summary: String,
-    /// The nodes that it names. For a membership change, these are the candidates in order.
+    /// The nodes that the act lists by name. For a membership change, the candidate nodes in order of preference.
     pub subjects: Vec<String>,
-    /// All nodes that it affects.
+    /// All affected nodes: the subjects, or the endpoints of `links`.
     pub nodes: Vec<String>,
     /// The links that it affects.
     pub links: Option<Grudge>,
-    /// What the network must be able to do to packets.
+    /// The delay, loss or other packet impairment that the network must support for this act.
     pub impairment: Option<Impairment>,
     /// The change of quorums and weights that later faults and the checkers must know.
     pub reconfiguration: Option<Reconfiguration>,
@@ -109,7 +110,7 @@ pub struct ActInfo {
 }
 
 impl ActInfo {
-    /// Returns the facts about an act that only affects its nodes or links.
+    /// Returns metadata with only the summary, nodes and links set.
     pub fn new(act: &impl Affected, summary: String) -> ActInfo {
         let linked_nodes = |links: &Grudge| {
             links.nodes().into_iter().filter(|it| *it != CLIENTS).map(str::to_owned).collect()
@@ -124,16 +125,16 @@ impl ActInfo {
     }
 }
 
-/// Which selections a fault accepts. A restriction comes with its reason.
+/// Which values of `nodes` and `at-once` a fault accepts. Each string is the error message for other values.
 #[derive(Clone, Copy)]
 pub enum NodeSelection {
     /// Any nodes, and any number at once.
     Several,
     /// Any nodes, but no `at-once`.
     One(&'static str),
-    /// Several nodes in a way of its own, so no `at-once`.
+    /// The fault decides itself how many of the nodes it affects, so it rejects `at-once`.
     Together(&'static str),
-    /// One node that is not a member.
+    /// One spare node, which is a node that has not joined the cluster.
     Spare,
     /// Neither `nodes` nor `at-once`.
     Nothing(&'static str),
@@ -152,7 +153,7 @@ impl NodeSelection {
     pub(crate) fn validate(
         self,
         spec: &CommonOptions,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
         let (key, why) = match self {
@@ -170,14 +171,14 @@ impl NodeSelection {
             }
             _ => return Ok(()),
         };
-        Err(ValidationError::at(&[at, &[key.into()]].concat(), why))
+        Err(ValidationError::at(&[path, &[key.into()]].concat(), why))
     }
 }
 
-/// A form of a fault that `explore` draws: its label, its relative frequency, and its keys in YAML.
+/// A variant of a fault for `explore`: its label, its relative frequency, and its options in YAML.
 pub type ExplorePreset = (&'static str, usize, &'static str);
 
-/// A fact about a kind of fault. Other code asks for these, never for a name.
+/// A property of a fault. Other code tests for tags, never for a fault's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultTag {
     /// It controls its nodes' processes, so two such faults never share a node.
@@ -204,24 +205,24 @@ pub enum FaultTag {
     ChangesMembers,
     /// It leaves one member fewer, so the cluster must have more members than replicas.
     ShrinksCluster,
-    /// It moves keys in a way that the plan knows, so it is drawn before other faults.
+    /// It changes which nodes hold which keys. Other faults depend on that, so it is planned first.
     ChangesPlacement,
     /// `explore` does not combine it with membership changes.
     AssumesFixedMembers,
     /// It does not work on remote hosts.
     NeedsOneMachine,
-    /// It does not work with relays.
+    /// It needs network namespaces, and does not work with userspace TCP relays.
     NeedsNamespaces,
     /// It drops or delays packets of clients.
     BlocksClients,
     /// It may continue after its planned end, until its action is over.
     RunsInBackground,
-    /// It starts other faults.
+    /// It is a scenario, whose steps start other faults.
     HasSteps,
 }
 
 impl FaultTag {
-    /// The tags that any fault gains if its links lead to clients.
-    pub(super) const OF_CLIENT_LINKS: [FaultTag; 2] =
+    /// The tags that a fault gains if it affects links to clients.
+    pub(super) const CLIENT_LINK_TAGS: [FaultTag; 2] =
         [FaultTag::NeedsNamespaces, FaultTag::BlocksClients];
 }

@@ -1,4 +1,5 @@
-//! A kind of fault without its types, as the registry holds it, and its spelling in suites and plans.
+//! The registry's type-erased entry for a kind of fault, and the serde code that reads and writes a fault as `NAME: {
+//! options }` by looking NAME up in the registry. An *act* is one planned injection of a fault.
 
 use std::any::{Any, TypeId};
 use std::fmt;
@@ -12,14 +13,14 @@ use super::{Act, Fault, FaultInfo, FaultSpec, FaultTag, NodeSelection};
 use crate::registry;
 use crate::suite::{PathSegment, Suite, ValidationError, missing_capability_message};
 
-/// Parses the keys of a fault.
+/// Parses the map that follows a fault's name.
 type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_serde::Error>;
 
-/// An entry of the registry.
+/// A kind of fault, with function pointers in place of its associated types.
 pub struct FaultKind {
-    /// The facts about it.
+    /// The fault's name, documentation and requirements.
     pub info: FaultInfo,
-    /// Returns the nemesis of an act. Its type belongs to the layer of runs, which the planner does not know.
+    /// Creates the nemesis that injects an act. It is `Any` because its trait is in a crate that depends on this one.
     pub nemesis: fn(&Act) -> Box<dyn Any>,
     pub(crate) type_id: TypeId,
     /// Returns the JSON schema of its options.
@@ -41,12 +42,12 @@ impl FaultKind {
         }
     }
 
-    /// Whether it affects only one of its `nodes`, unless it has `at-once`.
+    /// Whether the fault affects only one of its selected `nodes` by default.
     pub fn chooses_one_node(&self) -> bool {
         !matches!(self.info.selects, NodeSelection::Together(_))
     }
 
-    /// Whether suites can give it the key `key`.
+    /// Whether the fault has an option called `key`.
     pub fn has_option(&self, key: &str) -> bool {
         let schema = (self.schema)(&mut SchemaGenerator::default());
         schema.get("properties").is_some_and(|it| it.get(key).is_some())
@@ -54,17 +55,17 @@ impl FaultKind {
 }
 
 impl FaultInfo {
-    /// Refuses the fault if the target lacks a capability for it, or if it cannot run on hosts.
+    /// Rejects the fault if the target lacks a required capability, or if it cannot run on the suite's remote hosts.
     pub(super) fn check_support(
         &self,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let name = self.name;
         if !suite.cluster.hosts.is_empty() && self.tags.contains(&FaultTag::NeedsOneMachine) {
-            let mistake =
-                ValidationError::at(at, format!("`{name}` needs all nodes on this machine"));
-            return Err(mistake.help("leave out this fault, or `cluster.hosts`"));
+            let error =
+                ValidationError::at(path, format!("`{name}` needs all nodes on this machine"));
+            return Err(error.help("leave out this fault, or `cluster.hosts`"));
         }
         let missing = |fault: &FaultInfo| {
             fault.requires.iter().copied().find(|it| !suite.cluster.supports(*it))
@@ -75,7 +76,7 @@ impl FaultInfo {
             .map(|it| it.info.name)
             .join(", ");
         Err(ValidationError::at(
-            at,
+            path,
             format!("`{name}` {}", missing_capability_message(suite, capability)),
         )
         .help(format!("this target supports: {supported}")))
@@ -96,12 +97,12 @@ pub(super) fn deserialize<'de, D: Deserializer<'de>, T>(
     deserializer: D,
     select: fn(&FaultKind) -> Parse<T>,
 ) -> Result<T, D::Error> {
-    deserializer.deserialize_enum("Fault", &[], Variant(select))
+    deserializer.deserialize_enum("Fault", &[], FaultVisitor(select))
 }
 
-struct Variant<T>(fn(&FaultKind) -> Parse<T>);
+struct FaultVisitor<T>(fn(&FaultKind) -> Parse<T>);
 
-impl<'de, T> Visitor<'de> for Variant<T> {
+impl<'de, T> Visitor<'de> for FaultVisitor<T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -110,13 +111,13 @@ impl<'de, T> Visitor<'de> for Variant<T> {
 
     fn visit_enum<A: EnumAccess<'de>>(self, entry: A) -> Result<T, A::Error> {
         let (kind, keys) = entry.variant_seed(FaultName)?;
-        keys.newtype_variant_seed(Keys(self.0(kind)))
+        keys.newtype_variant_seed(OptionsSeed(self.0(kind)))
     }
 }
 
-struct Keys<T>(Parse<T>);
+struct OptionsSeed<T>(Parse<T>);
 
-impl<'de, T> DeserializeSeed<'de> for Keys<T> {
+impl<'de, T> DeserializeSeed<'de> for OptionsSeed<T> {
     type Value = T;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<T, D::Error> {
@@ -125,7 +126,7 @@ impl<'de, T> DeserializeSeed<'de> for Keys<T> {
     }
 }
 
-/// Looks a name up inside the visitor, so that the error for an unknown one has its line.
+/// Looks a fault's name up inside the visitor, so that the error for an unknown name has a line number.
 struct FaultName;
 
 impl<'de> DeserializeSeed<'de> for FaultName {

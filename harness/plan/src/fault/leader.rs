@@ -1,7 +1,7 @@
 //! Plans faults whose nodes depend on which node is the leader.
 //!
-//! A plan is made before any node runs. So such a fault is drawn with one node as a placeholder for the leader. At
-//! the injection, the placeholder and the real leader change places, which leaves all other nodes as followers.
+//! The leader is unknown when a plan is made, so such a fault is drawn with some node as a placeholder for the leader.
+//! At injection time, the placeholder and the real leader are swapped in the *act* (the planned injection).
 
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
@@ -12,38 +12,37 @@ use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
 
-/// An entry of a suite with names of nodes in place of its selectors.
+/// A suite's fault entry whose selectors, such as `leader` or `role:router`, are replaced by node names.
 pub struct ResolvedSpec {
-    /// The entry after binding.
+    /// The entry with node names.
     pub spec: FaultSpec,
     /// Whether its nodes depend on which node is the leader.
     pub follows_leader: bool,
-    /// The placeholder, unless the fault is drawn around the leader.
+    /// The placeholder for the leader. `None` with `follows_leader`: the caller uses the act's most affected node.
     pub(crate) leader: Option<String>,
-    /// The role whose leader is meant.
+    /// The role (node group) in a selector such as `leader:shard1`.
     pub role: Option<String>,
 }
 
 impl ResolvedSpec {
-    /// Binds `entry`, whose keys have the path `at`. Without `rng`, the first member is the placeholder.
+    /// Resolves the selectors of `entry`, at the YAML `path`. Without `rng`, the first member is the placeholder.
     pub fn new(
         entry: &FaultSpec,
         suite: &Suite,
         rng: Option<&mut ChaCha8Rng>,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<ResolvedSpec, ValidationError> {
         let selectors = entry.selector_words();
         let mut bindings = Bindings::new(suite.node_names(), &selectors, suite);
         if selectors.iter().all(|it| Selector::parse(it).state().is_none()) {
-            let spec = bindings.bind(entry, suite, at)?;
+            let spec = bindings.bind(entry, suite, path)?;
             return Ok(ResolvedSpec { spec, follows_leader: false, leader: None, role: None });
         }
         let (mut spec, role) = (entry.clone(), leader_role(&selectors).map(str::to_owned));
         for (key, list) in spec.selectors() {
-            let at = &[at, &[key.into()]].concat();
-            role.iter().try_for_each(|role| suite.nodes_of_role(role, at).map(drop))?;
-            list.iter()
-                .try_for_each(|selector| validate_selector(selector, key, &bindings, suite, at))?;
+            let path = &[path, &[key.into()]].concat();
+            role.iter().try_for_each(|role| suite.nodes_of_role(role, path).map(drop))?;
+            list.iter().try_for_each(|it| validate_selector(it, key, &bindings, suite, path))?;
         }
         if entry.adds_nodes_to_leader() {
             let (_, nodes) = spec.selectors().swap_remove(0);
@@ -54,18 +53,18 @@ impl ResolvedSpec {
         if let Some(rng) = rng {
             bindings.order.shuffle(rng);
         }
-        let (spec, leader) = (bindings.bind(entry, suite, at)?, bindings.order.first().cloned());
+        let (spec, leader) = (bindings.bind(entry, suite, path)?, bindings.order.first().cloned());
         Ok(ResolvedSpec { spec, follows_leader: true, leader, role })
     }
 }
 
-/// Refuses a selector that would not keep its meaning when the leader takes the place of its placeholder.
+/// Rejects a selector whose meaning would change when the real leader is swapped with its placeholder.
 fn validate_selector(
     selector: &String,
     key: &str,
     bindings: &Bindings,
     suite: &Suite,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
     let why = match Selector::parse(selector) {
@@ -75,21 +74,21 @@ fn validate_selector(
         Selector::State(state, _) if spans_roles && state != NodeState::Leader => {
             format!("is ambiguous, because each role has its own leader; write `{selector}:ROLE`")
         }
-        Selector::State(..) => return require_leader(suite, at),
+        Selector::State(..) => return require_leader(suite, path),
         Selector::All if key != "groups" => return Ok(()),
         Selector::All | Selector::Node(_) | Selector::Role(_) => {
-            let nodes = bindings.select(std::slice::from_ref(selector), suite, at)?;
+            let nodes = bindings.select(std::slice::from_ref(selector), suite, path)?;
             if !nodes.iter().any(|it| bindings.order.contains(it)) {
                 return Ok(());
             }
             "may include the leader; use `follower`, `followers` or `others`".to_owned()
         }
     };
-    Err(ValidationError::at(at, format!("`{selector}` {why}")))
+    Err(ValidationError::at(path, format!("`{selector}` {why}")))
 }
 
 impl FaultSpec {
-    /// Whether its only selector is the leader, and further nodes may join that.
+    /// Whether the only selector is `leader` and the fault may hit further nodes, as in a partition around the leader.
     pub fn adds_nodes_to_leader(&self) -> bool {
         let CommonOptions { nodes, at_once, .. } = self.common();
         let [selector] = &nodes[..] else { return false };
@@ -103,7 +102,7 @@ impl FaultSpec {
 }
 
 impl Act {
-    /// Returns the node that this fault affects most, to stand for the leader.
+    /// Returns the node with the most affected links, or else the first node, as a placeholder for the leader.
     pub(crate) fn most_affected_node(&self) -> Option<String> {
         let Some(grudge) = &self.links else { return self.nodes.first().cloned() };
         most_affected(grudge).map(str::to_owned)
@@ -111,27 +110,30 @@ impl Act {
 }
 
 impl PlannedFault {
-    /// Returns the nodes among which its leader is looked for.
+    /// Returns the nodes that may be the leader this fault targets: those of its role, or else all.
     pub fn leader_candidates(
         &self,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
         self.role
             .as_ref()
-            .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, at))
+            .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, path))
     }
 
     pub(crate) fn validate_leader(
         &self,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let Some(placeholder) = &self.leader else { return Ok(()) };
-        if !self.leader_candidates(suite, at)?.contains(placeholder) {
-            bail_at!(at, "its `leader` {placeholder} is not in the cluster, or not in its `role`");
+        if !self.leader_candidates(suite, path)?.contains(placeholder) {
+            bail_at!(
+                path,
+                "its `leader` {placeholder} is not in the cluster, or not in its `role`"
+            );
         }
-        require_leader(suite, at)
+        require_leader(suite, path)
     }
 
     /// Returns this fault with the current `leader` in place of its placeholder.
@@ -144,10 +146,9 @@ impl PlannedFault {
         PlannedFault { act, leader: Some(leader.to_owned()), ..self.clone() }
     }
 
-    /// Returns whether this fault holds the process of `node`, or may do so because that node may
-    /// lead by then.
+    /// Whether this fault may need exclusive control of the process of `node`. A fault of the leader may hit any node.
     pub fn may_reserve(&self, node: &String) -> bool {
-        let held = self.act.reserved_nodes();
-        held.contains(node) || self.leader.is_some() && !held.is_empty()
+        let reserved = self.act.reserved_nodes();
+        reserved.contains(node) || self.leader.is_some() && !reserved.is_empty()
     }
 }

@@ -1,4 +1,5 @@
-//! Selects the links that a network fault affects.
+//! Selects the links that a network fault affects: from a random partition *shape*, from fixed groups, or around chosen
+//! nodes. As in Jepsen, a `Grudge` is a set of directed links. `path` is always the YAML path for errors.
 
 use std::collections::BTreeSet;
 
@@ -15,23 +16,23 @@ use crate::impairment::Impairment;
 use crate::shuffled;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
 
-/// Links and their impairment.
+/// A set of links, with the delay, loss or other impairment of their packets.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Impaired {
-    /// The affected links: those that this partition would cut.
+    /// The affected links.
     pub links: Grudge,
     /// The impairment of their packets.
     pub how: Impairment,
 }
 
 /// Refuses an impairment that is impossible, or has no effect.
-pub fn validate_impairment(how: &Impairment, at: &[PathSegment]) -> Result<(), ValidationError> {
+pub fn validate_impairment(how: &Impairment, path: &[PathSegment]) -> Result<(), ValidationError> {
     if *how == Impairment::default() {
-        bail_at!(at, "has no effect on packets");
+        bail_at!(path, "has no effect on packets");
     }
-    let below = |name: &str| [at, &[name.into()]].concat();
-    how.validate().map_err(|error| ValidationError::at(&below(error.part), error.why))
+    let path_of = |name: &str| [path, &[name.into()]].concat();
+    how.validate().map_err(|error| ValidationError::at(&path_of(error.part), error.why))
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
@@ -59,28 +60,26 @@ pub enum Shape {
 }
 
 impl Shape {
-    /// Returns the smallest number of nodes among which this shape cuts anything.
+    /// Returns the smallest cluster that this shape can partition.
     pub(crate) fn min_nodes(self) -> usize {
         if matches!(self, Shape::Bridge | Shape::MajorityRing) { 3 } else { 2 }
     }
 }
 
-/// Refuses [`Shape::Datacentre`] in a cluster that has no two data centres.
 fn require_datacentres(
     shapes: &[Shape],
     suite: &Suite,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
-    let number = shapes.iter().position(|shape| *shape == Shape::Datacentre);
-    let Some(number) = number.filter(|_| suite.cluster.datacentres.len() < 2) else {
+    let index = shapes.iter().position(|shape| *shape == Shape::Datacentre);
+    let Some(index) = index.filter(|_| suite.cluster.datacentres.len() < 2) else {
         return Ok(());
     };
-    Err(ValidationError::at(&[at, &[number.into()]].concat(), "needs at least two data centres")
+    Err(ValidationError::at(&[path, &[index.into()]].concat(), "needs at least two data centres")
         .help("add to the cluster: datacentres: { east: [n1, n2], west: [n3, n4] }"))
 }
 
-/// Returns a partition of this shape between random nodes, or around a random data centre that is not lost at
-/// that time.
+/// Returns a random partition of this shape. It avoids isolating a data centre that another fault has destroyed.
 fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Grudge {
     let all = context.suite.node_names();
     if shape != Shape::Datacentre {
@@ -124,7 +123,8 @@ fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
             let links: Vec<_> = links.filter(|(from, to)| from != to).collect();
             // At least one link is cut, because a fault must have an effect.
             let always_cut = rng.random_range(0..links.len());
-            let cut = links.iter().enumerate().filter(|(at, _)| rng.random() || *at == always_cut);
+            let cut =
+                links.iter().enumerate().filter(|(index, _)| rng.random() || *index == always_cut);
             cut.fold(Grudge::none(), |all, (_, (from, to))| {
                 all.union(&Grudge::one_way(&[(*from).clone()], &[(*to).clone()]))
             })
@@ -132,7 +132,7 @@ fn draw_shape(shape: Shape, nodes: &[String], rng: &mut ChaCha8Rng) -> Grudge {
     }
 }
 
-/// The keys by which a network fault selects its links.
+/// The options with which a network fault selects its links.
 pub struct LinkSelection<'a> {
     /// The keys `nodes` and `at-once`, and the times.
     pub common: CommonOptions,
@@ -152,46 +152,46 @@ impl<'a> LinkSelection<'a> {
         LinkSelection { common, shapes, groups, direction: Direction::Both, clients: false }
     }
 
-    /// Whether the node with the most links can stand for the leader. Between two equal sides, it may be on the
-    /// wrong one for a direction.
+    /// Whether the node with the most affected links can be the placeholder for the leader. In a one-way partition with
+    /// equal sides, that node might be on the wrong side.
     pub fn may_add_nodes_to_leader(&self) -> bool {
         self.direction.is_both() || !self.common.at_once.is_one()
     }
 
-    /// Refuses keys that contradict each other or the cluster. `shapes_key` is the fault's name for `shapes`.
+    /// Rejects options that contradict each other or the cluster. `shapes_key` is the fault's YAML key for `shapes`.
     pub fn validate(
         &self,
         shapes_key: &str,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let LinkSelection { common: CommonOptions { nodes, at_once, .. }, shapes, groups, .. } =
             self;
-        let below = |key: &str| [at, &[key.into()]].concat();
+        let path_of = |key: &str| [path, &[key.into()]].concat();
         if self.clients {
             if !groups.is_empty() || !shapes.is_empty() {
                 let other = if groups.is_empty() { shapes_key } else { "groups" };
                 return Err(ValidationError::at(
-                    at,
+                    path,
                     format!("takes `clients` or `{other}`, not both"),
                 )
                 .help("`nodes` selects the nodes whose clients are affected"));
             }
             if !suite.cluster.hosts.is_empty() {
-                bail_at!(&below("clients"), "needs all nodes on this machine");
+                bail_at!(&path_of("clients"), "needs all nodes on this machine");
             }
             return Ok(());
         }
         if suite.cluster.nodes < 2 {
-            bail_at!(at, "a single node has no links");
+            bail_at!(path, "a single node has no links");
         }
         if !groups.is_empty() && (!shapes.is_empty() || !nodes.is_empty()) {
             let other = if nodes.is_empty() { shapes_key } else { "nodes" };
-            bail_at!(at, "takes `{other}` or `groups`, not both");
+            bail_at!(path, "takes `{other}` or `groups`, not both");
         }
         if !at_once.is_one() && (!shapes.is_empty() || !groups.is_empty()) {
             bail_at!(
-                &below("at-once"),
+                &path_of("at-once"),
                 "has no effect, because the shape or the groups decide the sides"
             );
         }
@@ -217,16 +217,16 @@ impl<'a> LinkSelection<'a> {
                 _ => continue,
             };
             return Err(ValidationError::at(
-                &[&below(shapes_key)[..], &[index.into()]].concat(),
+                &[&path_of(shapes_key)[..], &[index.into()]].concat(),
                 why,
             ));
         }
-        require_datacentres(shapes, suite, &below(shapes_key))?;
-        validate_groups(suite, groups, &below("groups"))
+        require_datacentres(shapes, suite, &path_of(shapes_key))?;
+        validate_groups(suite, groups, &path_of("groups"))
     }
 
-    /// Returns the selected nodes if a shape splits them among themselves: all nodes, or several named ones of a
-    /// target with roles. Otherwise a shape is drawn around one of them.
+    /// Returns the selected nodes if the shape partitions only them: all nodes are selected, or several in a target
+    /// with roles (node groups). `None`: the shape is centred on one selected node.
     pub fn subset(&self, suite: &Suite, follows_leader: bool) -> Option<Vec<String>> {
         let count = self.common.nodes.len();
         let names_roles = count > 1 && !follows_leader && !suite.roles().is_empty();
@@ -267,7 +267,7 @@ impl<'a> LinkSelection<'a> {
             }
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
-                // A node is in a minority only among its own replicas.
+                // Draw the shape within the node's role, because a minority only has a meaning among its replicas.
                 let groups = context.suite.groups();
                 let role = groups.into_iter().find(|it| it.contains(node)).map(|it| it.nodes);
                 let role =
@@ -280,7 +280,7 @@ impl<'a> LinkSelection<'a> {
     }
 }
 
-/// Returns the first of the nodes that have most `links`.
+/// Returns the node that is an endpoint of the most `links`. The first one wins a tie.
 pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
     let count =
         |node: &str| links.pairs().filter(|(from, to)| *from == node || *to == node).count();
@@ -305,7 +305,7 @@ pub fn describe_links(links: &Grudge) -> String {
     }
 }
 
-/// Returns the renaming that puts two nodes in each other's place.
+/// Returns a function that swaps two node names.
 pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
     move |node| match node {
         _ if node == one => other.to_owned(),
@@ -317,20 +317,20 @@ pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
 fn validate_groups(
     suite: &Suite,
     groups: &[Vec<String>],
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if groups.len() == 1 {
-        bail_at!(at, "a partition needs at least two groups");
+        bail_at!(path, "a partition needs at least two groups");
     }
     let mut seen = BTreeSet::new();
-    for (number, group) in groups.iter().enumerate() {
-        let at = [at, &[number.into()]].concat();
+    for (index, group) in groups.iter().enumerate() {
+        let path = [path, &[index.into()]].concat();
         if group.is_empty() {
-            bail_at!(&at, "names no node");
+            bail_at!(&path, "names no node");
         }
-        known_nodes(suite, group, &at)?;
+        known_nodes(suite, group, &path)?;
         if let Some(duplicate) = group.iter().find(|node| !seen.insert(node.as_str())) {
-            bail_at!(&at, "node `{duplicate}` appears in the groups twice");
+            bail_at!(&path, "node `{duplicate}` appears in the groups twice");
         }
     }
     Ok(())

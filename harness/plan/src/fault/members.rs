@@ -1,12 +1,10 @@
-//! The members of a running cluster, from which membership changes choose their nodes.
+//! A snapshot of a running cluster's members, from which membership faults (join, leave, replace) choose their nodes.
 //!
-//! A plan cannot know the members at the time of such a fault, because a change takes as long as it
-//! has to move data, and waits for nodes that other faults hold. So an act lists its candidates
-//! in an order drawn from the seed, and when the fault begins, the first of them is chosen for which
-//! the change is possible (`Act::chosen`). If there is none, the fault waits, and is cancelled at
-//! its planned end.
+//! A plan cannot predict the membership, because a change takes as long as its data transfer. So a planned change lists
+//! candidate nodes in a random order, and the first eligible one is chosen when the fault begins. If none is eligible,
+//! the fault waits, and is cancelled at its planned end. Other faults may kill or pause any node meanwhile.
 //!
-//! These faults hold no process: others may kill, pause or partition any node during a change.
+//! A *spare* is a node that has not joined. A member's *weight* is its share of the hash ring; at 0 it holds no keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +16,9 @@ use crate::schedule::PlannedFault;
 pub struct MembershipSnapshot {
     /// The weight of each member.
     pub weights: Weights,
-    /// Nodes that are no members, and the weight with which each would join.
+    /// The spare nodes, each with the weight that it would join with.
     pub spares: Weights,
-    /// Members that are not running, or that other faults hold.
+    /// Members that are not running, or whose process another fault controls.
     pub busy: BTreeSet<String>,
     /// The largest number of replicas that any keyspace has in each data centre.
     pub replicas: usize,
@@ -39,7 +37,7 @@ impl MembershipSnapshot {
             || self.has_enough_replicas_with(lost, 0) && self.has_enough_replicas_with(spare, 0)
     }
 
-    /// Whether enough members in the data centre of `node` hold keys if it has this weight.
+    /// Whether the data centre of `node` still has enough key-holding members for all replicas if `node` gets `weight`.
     pub fn has_enough_replicas_with(&self, node: &str, weight: u32) -> bool {
         let weights =
             self.weights.iter().filter(|(other, _)| self.centre(other) == self.centre(node));
@@ -52,7 +50,7 @@ impl MembershipSnapshot {
         nodes.iter().filter(|node| self.weights.contains_key(*node) && !self.busy.contains(*node))
     }
 
-    /// Returns the first of `nodes` without which enough members hold keys.
+    /// Returns the first free member among `nodes` whose removal leaves enough members for all replicas.
     pub fn first_removable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
         self.free_members(nodes).find(|node| self.has_enough_replicas_with(node, 0))
     }
@@ -65,35 +63,34 @@ impl MembershipSnapshot {
 }
 
 impl PlannedFault {
-    /// Returns this fault with members in the place of spare nodes, on which it would have no effect.
-    /// A spare node may still be on one side of a partition.
-    ///
-    /// A member that another of the `planned` faults will hold meanwhile is not taken: that fault would
-    /// restart it before this one has ended.
+    /// Returns this fault with a member in place of each targeted spare, on which it would have no effect. Members that
+    /// an overlapping `planned` fault reserves are avoided, because that fault would restart them too early.
     #[must_use]
     pub fn with_spares_replaced(
         &self,
-        now: &MembershipSnapshot,
+        snapshot: &MembershipSnapshot,
         planned: &[PlannedFault],
     ) -> PlannedFault {
         let is_reserved = |node: &String| {
-            let mut holders = planned.iter().filter(|other| other.may_reserve(node));
+            let mut reservers = planned.iter().filter(|other| other.may_reserve(node));
             !self.act.reserved_nodes().is_empty()
-                && holders.any(|other| other.may_overlap(self.at..self.end()))
+                && reservers.any(|other| other.may_overlap(self.at..self.end()))
         };
         let members: Vec<&String> =
-            now.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
+            snapshot.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
         let mut act = self.act.clone();
-        for spare in now.spares.keys() {
+        for spare in snapshot.spares.keys() {
             let targeted =
                 if act.changes_members() { act.subjects.clone() } else { act.nodes.clone() };
             let links = act.links.as_ref();
-            let is_member = |node: &str| !now.spares.contains_key(node);
+            let is_member = |node: &str| !snapshot.spares.contains_key(node);
             let has_no_effect =
                 links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_free = |node: &&&String| {
                 links.is_some()
-                    || !targeted.contains(node) && !now.busy.contains(**node) && !is_reserved(node)
+                    || !targeted.contains(node)
+                        && !snapshot.busy.contains(**node)
+                        && !is_reserved(node)
             };
             let free: Vec<&&String> = members.iter().filter(is_free).collect();
             if targeted.contains(spare) && has_no_effect && !free.is_empty() {
@@ -104,15 +101,15 @@ impl PlannedFault {
     }
 }
 
-/// Checks that the `members` who are not `lost` can still decide on a change.
+/// Checks that a majority of `members` remains without the `lost` ones, as a membership change requires.
 pub fn keeps_majority<'a>(
     members: impl ExactSizeIterator<Item = &'a String>,
     lost: &[String],
 ) -> Result<(), String> {
-    let all = members.len();
-    let left = members.filter(|node| !lost.contains(node)).count();
-    if left * 2 > all {
+    let total = members.len();
+    let remaining = members.filter(|node| !lost.contains(node)).count();
+    if remaining * 2 > total {
         return Ok(());
     }
-    Err(format!("{left} of {all} members would be left, which is not more than half"))
+    Err(format!("{remaining} of {total} members would be left, which is not more than half"))
 }

@@ -1,11 +1,11 @@
-//! What all faults share in planning: their schedule, and the choice of nodes and links.
+//! The planning code that all faults share: their timing, and the random choice ("drawing") of nodes and links.
 //!
 //! ```text
 //! FaultSpec (suite) -draw(seed)-> Act (plan) -> Nemesis (run)
 //! ```
 //!
-//! An [`Act`] is plain data that is written to the plan. Each kind of fault implements [`Fault`], and
-//! the registry knows it by its name.
+//! An [`Act`] is one concrete injection, such as "kill n2", as stored in the plan. Each kind of fault implements
+//! [`Fault`], and is looked up by name in the registry.
 
 mod act;
 mod affected;
@@ -49,11 +49,11 @@ pub use crate::{affects, fault_options};
 pub struct DrawContext<'a> {
     /// The suite that is being planned.
     pub suite: &'a Suite,
-    /// Faults planned before.
+    /// The faults that are already planned, whose reserved nodes this one must avoid.
     pub planned: &'a [PlannedFault],
     /// The window of time for which the fault is drawn.
     pub window: FaultPeriod,
-    /// Whether the nodes depend on who leads, so that they may turn out to be any.
+    /// Whether the fault's nodes depend on which node is the leader, so that it may hit any node at run time.
     pub follows_leader: bool,
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{FaultInfo, FaultKind, FaultSpec, NodeSelection};
 use crate::registry;
 
-/// A fault has exactly one of these keys.
+/// The keys that say when a fault begins. Every entry has exactly one of them.
 pub const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
 
 impl JsonSchema for FaultSpec {

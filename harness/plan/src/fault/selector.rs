@@ -1,6 +1,6 @@
-//! Node selectors, such as `n1`, `role:router` and `leader`, for every fault and scenario step.
-//!
-//! Selectors other than names and roles stand for positions in an order of the members that begins with the leader.
+//! Resolves node selectors, such as `n1`, `role:router` and `leader`, to node names. A *role* is a named node group,
+//! and a *scenario* is a scripted sequence of faults. State selectors such as `leader` and `follower` are positions in
+//! [`Bindings::order`], a list of nodes with the leader first. `path` is always the YAML path for errors.
 
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
@@ -9,7 +9,7 @@ use super::FaultSpec;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at, missing_capability_message};
 use crate::targets::Capability;
 
-/// One word in a list of nodes.
+/// One entry in a fault's list of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Selector<'a> {
     /// A node by its name.
@@ -22,7 +22,7 @@ pub enum Selector<'a> {
     State(NodeState, Option<&'a str>),
 }
 
-/// Nodes that are known only during the run.
+/// A selector whose nodes are known only at run time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeState {
     /// The current leader.
@@ -37,15 +37,15 @@ pub enum NodeState {
     First,
     /// The second node in that order.
     Second,
-    /// The node that won the last `await: new-leader`.
+    /// The node that became the leader in a scenario's last `await: new-leader` step.
     NewLeader,
 }
 
 impl<'a> Selector<'a> {
-    /// Parses `word`. Any word that is not a keyword is a node's name.
-    pub fn parse(word: &'a str) -> Selector<'a> {
+    /// Parses `text`. Anything that is not a keyword is a node's name.
+    pub fn parse(text: &'a str) -> Selector<'a> {
         let (head, role) =
-            word.split_once(':').map_or((word, None), |(head, role)| (head, Some(role)));
+            text.split_once(':').map_or((text, None), |(head, role)| (head, Some(role)));
         let state = match (head, role) {
             ("role", Some(role)) => return Selector::Role(role),
             ("all", None) => return Selector::All,
@@ -56,7 +56,7 @@ impl<'a> Selector<'a> {
             ("first", None) => NodeState::First,
             ("second", None) => NodeState::Second,
             ("new-leader", None) => NodeState::NewLeader,
-            _ => return Selector::Node(word),
+            _ => return Selector::Node(text),
         };
         Selector::State(state, role)
     }
@@ -66,28 +66,28 @@ impl<'a> Selector<'a> {
     }
 }
 
-/// Whether the nodes of `word` depend on who leads.
-pub(crate) fn refers_to_leader(word: &str) -> bool {
+/// Whether the nodes of `selector` depend on which node is the leader.
+pub(crate) fn refers_to_leader(selector: &str) -> bool {
     matches!(
-        Selector::parse(word).state(),
+        Selector::parse(selector).state(),
         Some(NodeState::Leader | NodeState::Follower | NodeState::Followers)
     )
 }
 
-/// Returns the first role that `words` name as in `leader:ROLE`.
-pub(crate) fn leader_role(words: &[String]) -> Option<&str> {
-    words.iter().find_map(|word| match Selector::parse(word) {
+/// Returns the role of the first selector that has the form `leader:ROLE`, `follower:ROLE` and so on.
+pub(crate) fn leader_role(selectors: &[String]) -> Option<&str> {
+    selectors.iter().find_map(|selector| match Selector::parse(selector) {
         Selector::State(_, role) => role,
         _ => None,
     })
 }
 
 /// Checks that the servers of `suite` have a leader.
-pub fn require_leader(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
     }
-    Err(ValidationError::at(at, missing_capability_message(suite, Capability::Leader))
+    Err(ValidationError::at(path, missing_capability_message(suite, Capability::Leader))
         .help("a target of your own needs `leader: { command: [PROGRAM, …] }`, or http, or tcp"))
 }
 
@@ -96,9 +96,9 @@ pub fn require_leader(suite: &Suite, at: &[PathSegment]) -> Result<(), Validatio
 pub struct Bindings {
     /// The nodes that `all` selects.
     pub all: Vec<String>,
-    /// The nodes that states select from. If any selector refers to the leader, that is the first.
+    /// The nodes that state selectors index into. If any selector refers to the leader, the leader is first.
     pub order: Vec<String>,
-    /// How many nodes at the end of `order` are in roles that have another leader.
+    /// How many nodes at the end of `order` belong to roles with another leader, and so are not `followers`.
     pub led_by_others: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
@@ -107,10 +107,10 @@ pub struct Bindings {
 }
 
 impl Bindings {
-    /// Returns the bindings for `words` among `all` nodes, with the first node as the leader.
-    pub fn new(all: Vec<String>, words: &[String], suite: &Suite) -> Bindings {
+    /// Returns bindings in which the first node is the leader. If `selectors` name a role, only its nodes are ordered.
+    pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> Bindings {
         // An unknown role is reported when its selector is resolved.
-        let role = leader_role(words).and_then(|it| suite.nodes_of_role(it, &[]).ok());
+        let role = leader_role(selectors).and_then(|it| suite.nodes_of_role(it, &[]).ok());
         let order = all.iter().filter(|node| role.as_ref().is_none_or(|it| it.contains(node)));
         Bindings { order: order.cloned().collect(), all, ..Bindings::default() }
     }
@@ -124,47 +124,47 @@ impl Bindings {
         self.followers().iter().filter(|it| !self.leaders.contains(it)).cloned().collect()
     }
 
-    /// Returns the nodes that `words` select, each once.
+    /// Returns the nodes that `selectors` select, without duplicates.
     pub(crate) fn select(
         &self,
-        words: &[String],
+        selectors: &[String],
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
         let mut nodes = Vec::new();
-        for (index, word) in words.iter().enumerate() {
-            let at = &[at, &[index.into()]].concat();
-            if words[..index].contains(word) {
-                bail_at!(at, "node `{word}` is named twice");
+        for (index, selector) in selectors.iter().enumerate() {
+            let path = &[path, &[index.into()]].concat();
+            if selectors[..index].contains(selector) {
+                bail_at!(path, "node `{selector}` is named twice");
             }
-            nodes.extend(self.resolve(word, suite, at)?);
+            nodes.extend(self.resolve(selector, suite, path)?);
         }
         Ok(nodes.into_iter().unique().collect())
     }
 
-    /// Returns `spec` with names of nodes in place of all selectors. `at` is the path of its keys.
+    /// Returns `spec` with node names in place of all selectors.
     pub fn bind(
         &self,
         spec: &FaultSpec,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<FaultSpec, ValidationError> {
         let mut bound = spec.clone();
-        for (index, (key, words)) in bound.selectors().into_iter().enumerate() {
-            let mut at = [at, &[key.into()]].concat();
-            at.extend((key == "groups").then(|| PathSegment::from(index - 1)));
-            *words = self.select(words, suite, &at)?;
+        for (index, (key, selectors)) in bound.selectors().into_iter().enumerate() {
+            let mut path = [path, &[key.into()]].concat();
+            path.extend((key == "groups").then(|| PathSegment::from(index - 1)));
+            *selectors = self.select(selectors, suite, &path)?;
         }
         Ok(bound)
     }
 
     fn resolve(
         &self,
-        word: &str,
+        selector: &str,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
-        let (state, role) = match Selector::parse(word) {
+        let (state, role) = match Selector::parse(selector) {
             Selector::Node(name) if suite.node_names().iter().any(|it| it == name) => {
                 return Ok(vec![name.to_owned()]);
             }
@@ -173,18 +173,19 @@ impl Bindings {
                 let help =
                     format!("use {nodes}, role:NAME, leader, follower, followers, others or all");
                 return Err(
-                    ValidationError::at(at, format!("there is no node `{name}`")).help(help)
+                    ValidationError::at(path, format!("there is no node `{name}`")).help(help)
                 );
             }
-            Selector::Role(role) => return suite.nodes_of_role(role, at),
+            Selector::Role(role) => return suite.nodes_of_role(role, path),
             Selector::All => return Ok(self.all.clone()),
             Selector::State(state, role) => (state, role),
         };
-        if let Some(nodes) = role.map(|it| suite.nodes_of_role(it, at)).transpose()?
+        if let Some(nodes) = role.map(|it| suite.nodes_of_role(it, path)).transpose()?
             && !self.order.iter().all(|it| nodes.contains(it))
         {
-            let message = format!("`{word}` is in another role than the entry's other selectors");
-            return Err(ValidationError::at(at, message).help("use one entry for each role"));
+            let message =
+                format!("`{selector}` is in another role than the entry's other selectors");
+            return Err(ValidationError::at(path, message).help("use one entry for each role"));
         }
         let nodes = match state {
             NodeState::Leader | NodeState::First => self.order.get(..1),
@@ -193,20 +194,27 @@ impl Bindings {
             NodeState::Others => self.order.get(2..),
             NodeState::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             NodeState::NewLeader => {
-                bail_at!(at, "`new-leader` needs an earlier `await: new-leader`");
+                bail_at!(path, "`new-leader` needs an earlier `await: new-leader`");
             }
         };
         let too_few = || {
-            ValidationError::at(at, format!("`{word}` needs more than {} nodes", self.order.len()))
+            ValidationError::at(
+                path,
+                format!("`{selector}` needs more than {} nodes", self.order.len()),
+            )
         };
         nodes.filter(|it| !it.is_empty()).map(<[_]>::to_vec).ok_or_else(too_few)
     }
 }
 
 impl FaultSpec {
-    /// Returns the selectors in all its keys.
+    /// Returns the selectors of all options that select nodes, such as `nodes` and `groups`.
     pub fn selector_words(&self) -> Vec<String> {
-        self.clone().selectors().into_iter().flat_map(|(_, words)| std::mem::take(words)).collect()
+        self.clone()
+            .selectors()
+            .into_iter()
+            .flat_map(|(_, selectors)| std::mem::take(selectors))
+            .collect()
     }
 }
 
@@ -220,8 +228,8 @@ enum OneOrMany {
 impl OneOrMany {
     fn into_list(self) -> Vec<String> {
         match self {
-            OneOrMany::One(word) => vec![word],
-            OneOrMany::Many(words) => words,
+            OneOrMany::One(selector) => vec![selector],
+            OneOrMany::Many(selectors) => selectors,
         }
     }
 }

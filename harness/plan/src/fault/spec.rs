@@ -1,4 +1,4 @@
-//! An entry of a suite's faults, of any kind.
+//! A type-erased entry in a suite's list `faults`. Planning draws *acts* (concrete injections) from it.
 
 use std::any::Any;
 use std::fmt;
@@ -19,12 +19,12 @@ pub struct FaultSpec(Box<dyn ErasedOptions>);
 impl FaultSpec {
     /// Returns an entry of the kind `F`.
     pub fn new<F: Fault>(options: F::Options) -> FaultSpec {
-        FaultSpec(Box::new(OptionsOf::<F>(options)))
+        FaultSpec(Box::new(TypedOptions::<F>(options)))
     }
 
     /// Returns the options, if this is an entry of the kind `F`.
     pub fn options<F: Fault>(&self) -> Option<&F::Options> {
-        (&*self.0 as &dyn Any).downcast_ref::<OptionsOf<F>>().map(|it| &it.0)
+        (&*self.0 as &dyn Any).downcast_ref::<TypedOptions<F>>().map(|it| &it.0)
     }
 
     /// Returns the name used in suites, histories and reports.
@@ -32,7 +32,7 @@ impl FaultSpec {
         self.0.info().name
     }
 
-    /// Returns the facts that follow from its options.
+    /// Returns the metadata that depends on the entry's options.
     pub fn describe(&self) -> OptionsInfo {
         self.0.describe()
     }
@@ -41,7 +41,7 @@ impl FaultSpec {
     pub(crate) fn tags(&self) -> Vec<FaultTag> {
         let OptionsInfo { mut tags, affects_client_links, .. } = self.describe();
         tags.extend(self.0.info().tags);
-        tags.extend(FaultTag::OF_CLIENT_LINKS.iter().filter(|_| affects_client_links));
+        tags.extend(FaultTag::CLIENT_LINK_TAGS.iter().filter(|_| affects_client_links));
         tags
     }
 
@@ -55,25 +55,25 @@ impl FaultSpec {
         self.has(FaultTag::ChangesMembers)
     }
 
-    /// Checks the entry whose path in its file is `at`.
-    pub fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    /// Validates the entry. `path` is its YAML path, for errors.
+    pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
         if self.is_skipped(suite) {
             return Ok(());
         }
         let info = self.0.info();
-        info.check_support(suite, at)?;
-        let at = &[at, &[info.name.into()]].concat();
-        info.selects.validate(&self.common(), at)?;
-        ResolvedSpec::new(self, suite, None, at)?.spec.0.validate(suite, at)?;
-        self.timing().validate(suite, at)
+        info.check_support(suite, path)?;
+        let path = &[path, &[info.name.into()]].concat();
+        info.selects.validate(&self.common(), path)?;
+        ResolvedSpec::new(self, suite, None, path)?.spec.0.validate(suite, path)?;
+        self.timing().validate(suite, path)
     }
 
-    /// Whether it has a condition that the target does not meet, so that the parser drops it.
+    /// Whether the entry is conditional on a capability that the target lacks, so that the parser drops it.
     pub fn is_skipped(&self, suite: &Suite) -> bool {
         self.describe().condition.is_some_and(|it| !suite.cluster.supports(it))
     }
 
-    /// Returns the keys that every fault has.
+    /// Returns the options that every fault has: its nodes and its timing.
     pub fn common(&self) -> CommonOptions {
         self.0.keys().common()
     }
@@ -83,25 +83,25 @@ impl FaultSpec {
         self.0.keys().timing()
     }
 
-    /// Sets the times, and keeps `after-operations`.
+    /// Sets `every`, `at` and `lasting`, but leaves `after-operations` unchanged.
     pub fn set_timing(&mut self, timing: FaultTiming) {
         self.0.keys_mut().set_timing(timing);
     }
 
-    /// Returns each list of selectors with its key, `nodes` first.
+    /// Returns each list of node selectors (such as `n1` or `leader`) with its YAML key, `nodes` first.
     pub fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
         self.0.keys_mut().selectors()
     }
 
-    /// The opposite of [`OptionsInfo::leader_is_sole_target`].
+    /// Whether the fault may hit other nodes along with the leader; see [`OptionsInfo::leader_is_sole_target`].
     pub(crate) fn may_add_nodes_to_leader(&self) -> bool {
         !self.changes_members() && !self.describe().leader_is_sole_target
     }
 
-    /// Whether the seed chooses the nodes, so that a member may replace a spare one.
+    /// Whether the nodes are chosen at random, so that the run may use a member in place of a node that has not joined.
     pub fn targets_random_nodes(&self) -> bool {
         let selects_none = || {
-            self.clone().selectors().iter().all(|(key, words)| *key == "peers" || words.is_empty())
+            self.clone().selectors().iter().all(|(key, list)| *key == "peers" || list.is_empty())
         };
         !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(selects_none)
     }
@@ -111,7 +111,7 @@ impl FaultSpec {
         self.0.draw(cx, rng)
     }
 
-    /// Returns this fault for the first of `nodes`. Faults of all nodes or of random links stay as they are.
+    /// Returns this fault aimed at the first of `nodes`, in the way that its [`Targeting`] specifies.
     #[must_use]
     pub fn with_target_node(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);
@@ -166,9 +166,9 @@ impl<'de> Deserialize<'de> for FaultSpec {
     }
 }
 
-struct OptionsOf<F: Fault>(F::Options);
+struct TypedOptions<F: Fault>(F::Options);
 
-/// [`OptionsOf`] as a trait object.
+/// The object-safe interface of [`TypedOptions`], which forwards to the [`Fault`] implementation.
 trait ErasedOptions: Any + Send + Sync {
     fn info(&self) -> FaultInfo;
     fn keys(&self) -> &dyn FaultOptions;
@@ -177,11 +177,11 @@ trait ErasedOptions: Any + Send + Sync {
     fn to_spec(&self) -> FaultSpec;
     fn equals(&self, other: &FaultSpec) -> bool;
     fn describe(&self) -> OptionsInfo;
-    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError>;
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError>;
     fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 }
 
-impl<F: Fault> ErasedOptions for OptionsOf<F> {
+impl<F: Fault> ErasedOptions for TypedOptions<F> {
     fn info(&self) -> FaultInfo {
         F::INFO
     }
@@ -210,8 +210,8 @@ impl<F: Fault> ErasedOptions for OptionsOf<F> {
         F::describe_options(&self.0)
     }
 
-    fn validate(&self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        F::validate(&self.0, suite, at)
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+        F::validate(&self.0, suite, path)
     }
 
     fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {

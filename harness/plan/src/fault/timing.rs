@@ -1,9 +1,8 @@
-//! When a fault begins, and how long it lasts.
+//! When a fault begins and how long it lasts, and the macro that adds these options to every fault.
 //!
-//! A fault has one of three keys. With `every` it comes repeatedly, at times drawn from the seed.
-//! With `at` it comes once, at a fixed time of the faults phase. With `after-operations` it comes
-//! once clients have begun a number of operations, which is the same point of the workload on fast
-//! and slow machines. Several faults with fixed times form a script.
+//! A fault has one of three keys. With `every` it repeats at random times. With `at` it occurs once, at a fixed offset
+//! into the faults phase. With `after-operations` it occurs once, when clients have invoked that many operations, which
+//! is the same point of the workload on fast and slow machines.
 
 use std::time::Duration;
 
@@ -14,13 +13,13 @@ use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError, ba
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const FAULT_MIN: Duration = Duration::from_millis(1);
-/// The shortest mean time from the begin of one fault to the begin of the next.
+/// The shortest mean time from the start of one fault to the start of the next.
 const PERIOD_MIN: Duration = Duration::from_millis(10);
 
-/// Declares the options of a fault: its own keys, and those that select its nodes and times.
+/// Declares a fault's options struct: the given fields, plus the common options for its nodes and timing.
 ///
-/// If one of its own keys selects nodes, name it after the struct: `selector: peers` for a list, or
-/// `selectors: groups` for a list of lists. With `flatten` of serde, errors would lose their line and column.
+/// If a given field holds node selectors, name it after the struct: `selector: peers` for a list, or `selectors:
+/// groups` for a list of lists. This is a macro because `#[serde(flatten)]` would lose the positions of errors.
 #[macro_export]
 macro_rules! fault_options {
     ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* } $($selectors:tt)*) => {
@@ -93,29 +92,27 @@ macro_rules! fault_options {
     };
 }
 
-/// The keys that every fault has.
+/// Access to the options that every fault has.
 pub trait FaultOptions: std::fmt::Debug {
-    /// Returns the times.
+    /// Returns when the fault begins, and how long it lasts.
     fn timing(&self) -> FaultTiming;
 
-    /// Sets the times, and keeps `after-operations`.
+    /// Sets `every`, `at` and `lasting`, but leaves `after-operations` unchanged.
     fn set_timing(&mut self, timing: FaultTiming);
 
-    /// Returns each list of selectors with its key, `nodes` first.
+    /// Returns each list of node selectors (such as `n1` or `leader`) with its YAML key, `nodes` first.
     fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;
 
-    /// Returns only these keys.
+    /// Returns a copy of the common options.
     fn common(&self) -> super::CommonOptions;
 }
 
-/// When a fault begins, and how long it lasts. *Invariant*: exactly one of the first three fields
-/// is set.
+/// When a fault begins, and how long it lasts. *Invariant*: exactly one of the first three fields is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultTiming {
-    /// Mean time from the end of one fault to the begin of the next. Each time is drawn between
-    /// half and one and a half times the mean.
+    /// Mean time from the end of one fault to the start of the next. Each gap is 0.5 to 1.5 times the mean.
     pub every: Option<Duration>,
-    /// Begin of the fault, since the beginning of the faults phase.
+    /// The start time, relative to the start of the faults phase.
     pub at: Option<Duration>,
     /// Number of operations that clients must have begun before the fault begins.
     pub after_operations: Option<u64>,
@@ -126,7 +123,7 @@ pub struct FaultTiming {
 /// A period in which a fault is active.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultPeriod {
-    /// Begin, since the start of the run. With `after_operations`, the latest begin.
+    /// The start time, relative to the start of the run. With `after_operations`, the latest possible start.
     pub at: Duration,
     /// The length of the period.
     pub lasting: Duration,
@@ -135,8 +132,7 @@ pub struct FaultPeriod {
 }
 
 impl FaultTiming {
-    /// Returns the windows of one entry of a suite. With `every` they fill the faults phase. All
-    /// end within it.
+    /// Draws the periods in which one fault entry is active. All of them end within the faults phase.
     pub(crate) fn windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
         let FaultTiming { every, at, after_operations, lasting } = self;
@@ -158,42 +154,45 @@ impl FaultTiming {
         }
     }
 
-    /// Returns this pace `times` as fast, if the fault comes repeatedly.
+    /// Divides the interval and the duration of a repeating fault by `factor`. Other faults are unchanged.
     #[must_use]
-    pub fn sped_up(self, times: f64) -> FaultTiming {
+    pub fn sped_up(self, factor: f64) -> FaultTiming {
         let Some(every) = self.every else { return self };
-        let lasting = self.lasting.div_f64(times).max(FAULT_MIN);
-        FaultTiming { every: Some(every.div_f64(times)), lasting, ..self }
+        let lasting = self.lasting.div_f64(factor).max(FAULT_MIN);
+        FaultTiming { every: Some(every.div_f64(factor)), lasting, ..self }
     }
 
-    /// Refuses times that do not fit the faults phase, because such a fault would never be
-    /// injected.
-    pub(crate) fn validate(self, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+    /// Rejects timing that does not fit the faults phase, because such a fault would never be injected.
+    pub(crate) fn validate(
+        self,
+        suite: &Suite,
+        path: &[PathSegment],
+    ) -> Result<(), ValidationError> {
+        let path_of = |name: &str| [path, &[name.into()]].concat();
         let keys = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
         if keys.into_iter().filter(|&is_set| is_set).count() != 1 {
             let message = "needs exactly one of `every`, `at` and `after-operations`";
-            return Err(ValidationError::at(at, message).help(
+            return Err(ValidationError::at(path, message).help(
                 "every: 2s repeats the fault; at: 2s injects it once, 2 s into the faults phase",
             ));
         }
         if self.lasting < FAULT_MIN {
-            bail_at!(&below("lasting"), "is too short to have an effect: at least {FAULT_MIN:?}");
+            bail_at!(&path_of("lasting"), "is too short to have an effect: at least {FAULT_MIN:?}");
         }
         if self.every.is_some_and(|every| every + self.lasting < PERIOD_MIN) {
-            bail_at!(&below("every"), "repeats more often than every {PERIOD_MIN:?}");
+            bail_at!(&path_of("every"), "repeats more often than every {PERIOD_MIN:?}");
         }
         let begin = self.every.or(self.at);
         for (name, duration) in
             [("every", self.every), ("at", self.at), ("lasting", Some(self.lasting))]
         {
             if duration.is_some_and(|duration| duration > DURATION_MAX) {
-                bail_at!(&below(name), "is longer than any run ({DURATION_MAX:?})");
+                bail_at!(&path_of(name), "is longer than any run ({DURATION_MAX:?})");
             }
         }
         let phase = suite.phases.faults;
         let total = begin.unwrap_or_default() + self.lasting;
-        // Times and durations of repeated faults are drawn up to half as long again as their means.
+        // The intervals and durations of repeating faults are drawn up to 1.5 times their means.
         let (label, needed) = match self.every {
             Some(_) => ("1.5 × (every + lasting)", total.mul_f64(1.5)),
             None => ("its end", total),
@@ -201,7 +200,7 @@ impl FaultTiming {
         if needed > phase {
             let message =
                 format!("{label} is {needed:?}: longer than the faults phase ({phase:?})");
-            return Err(ValidationError::at(at, message)
+            return Err(ValidationError::at(path, message)
                 .help("raise phases.faults, or lower every or lasting"));
         }
         Ok(())

@@ -1,7 +1,6 @@
-//! Selects the nodes that a fault of processes affects, and how many at once.
-//!
-//! Two faults of processes never hold the same node at the same time, because their effects would
-//! conflict: a killed node cannot be paused or continued. Partitions may affect any node.
+//! Selects the nodes that a process fault (such as kill or pause) affects, and builds its *acts*, the planned
+//! injections. A process fault *reserves* its nodes: no other one may use them at the same time, because a killed node
+//! cannot be paused or resumed. Network faults ignore reservations.
 
 use std::time::Duration;
 
@@ -53,21 +52,21 @@ impl AtOnce {
 }
 
 impl CommonOptions {
-    /// Returns the options of a fault with this schedule. Empty `nodes` select any node.
+    /// Returns the options of a fault with this timing. If `nodes` is empty, any node may be chosen.
     pub fn at(timing: FaultTiming, nodes: Vec<String>, at_once: AtOnce) -> CommonOptions {
         let FaultTiming { every, at, after_operations, lasting } = timing;
         CommonOptions { nodes, at_once, every, at, after_operations, lasting }
     }
 
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
-    pub fn validate_disk_loss(suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    pub fn validate_disk_loss(suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
-            bail_at!(at, "a single node has no replica from which to recover its data");
+            bail_at!(path, "a single node has no replica from which to recover its data");
         }
         Ok(())
     }
 
-    /// Draws an act on several nodes at once.
+    /// Chooses nodes, and returns one act that affects all of them, or no act if too few nodes are free.
     pub fn draw_group<A>(
         &self,
         context: &DrawContext<'_>,
@@ -78,7 +77,7 @@ impl CommonOptions {
         if victims.is_empty() { Vec::new() } else { vec![context.for_whole_period(act(victims))] }
     }
 
-    /// Draws an act for each chosen node.
+    /// Chooses nodes, and returns a separate act for each. Such an act is only the node's name.
     pub fn draw_each(
         &self,
         context: &DrawContext<'_>,
@@ -90,21 +89,20 @@ impl CommonOptions {
             .collect()
     }
 
-    /// Returns as many random nodes as are asked for that no other fault of processes holds during
-    /// the window, or none if fewer are free.
+    /// Returns as many random nodes as `at-once` asks for, or none if too few are unreserved during the time window.
     pub fn choose_nodes(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
-        let is_held = |node: &String| {
-            let meets = |other: &PlannedFault| other.may_reserve(node) && context.meets(other);
-            context.planned.iter().any(meets)
+        let is_reserved = |node: &String| {
+            let reserves = |other: &PlannedFault| other.may_reserve(node) && context.meets(other);
+            context.planned.iter().any(reserves)
         };
-        if context.follows_leader && all.iter().any(is_held) {
-            // The leader may be one of them.
+        if context.follows_leader && all.iter().any(is_reserved) {
+            // The leader is not known yet, and may turn out to be a reserved node.
             return Vec::new();
         }
-        let free = shuffled(candidates, rng).into_iter().filter(|node| !is_held(node));
+        let free = shuffled(candidates, rng).into_iter().filter(|node| !is_reserved(node));
         let mut victims: Vec<String> = free.take(wanted).collect();
         victims.sort_unstable();
         if victims.len() < wanted { Vec::new() } else { victims }
@@ -112,7 +110,7 @@ impl CommonOptions {
 }
 
 impl DrawContext<'_> {
-    /// Returns this context for a fault that may affect nodes which other faults hold.
+    /// Returns this context without the planned faults, for a fault that ignores their reservations.
     pub fn unreserved(&self) -> DrawContext<'_> {
         DrawContext { planned: &[], ..*self }
     }
@@ -122,8 +120,7 @@ impl DrawContext<'_> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
 
-    /// Returns whether `other` may be active during this window. Always true if either waits for
-    /// operations, because its time is not known in advance.
+    /// Whether `other` may overlap this window. Always true if either has `after-operations`, whose start is unknown.
     pub fn meets(&self, other: &PlannedFault) -> bool {
         let FaultPeriod { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)

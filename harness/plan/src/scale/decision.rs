@@ -1,4 +1,4 @@
-//! Decides whether a cluster grows, shrinks or stays as it is.
+//! The autoscaler's decision whether to add a member to a cluster, remove one, or do nothing.
 //!
 //! Members are changed one at a time, and only if
 //!
@@ -17,11 +17,11 @@ use serde::Serialize;
 use super::load::{ClusterLoad, Observation, ScalingObstacle};
 use super::policy::{Gauge, Policy};
 
-/// A change of the number of members.
+/// The autoscaler's choice at one poll.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ScalingAction {
-    /// Nothing.
+    /// The members stay as they are.
     Hold,
     /// One member is added.
     Grow,
@@ -54,7 +54,7 @@ impl Decision {
     }
 }
 
-/// Remembers what the decisions depend on besides the load of the moment.
+/// The autoscaler's state between polls. All times are offsets from the same arbitrary moment.
 #[derive(Clone, Debug)]
 pub struct Scaler {
     policy: Policy,
@@ -62,7 +62,7 @@ pub struct Scaler {
     high_since: Option<Duration>,
     /// Since when all metrics have been below their thresholds for shrinking.
     low_since: Option<Duration>,
-    /// When a change was last decided, or seen under way.
+    /// When a membership change was last decided or seen in progress. The cooldown (`pause`) counts from then.
     last_change: Option<Duration>,
 }
 
@@ -73,40 +73,40 @@ impl Scaler {
     }
 
     /// Decides on an observation. *Requires* that observations arrive in the order of their times.
-    pub fn decide(&mut self, now: &Observation) -> Decision {
-        let decision = match &now.load {
-            Ok(load) => self.evaluate(now.at, load),
+    pub fn decide(&mut self, observation: &Observation) -> Decision {
+        let decision = match &observation.load {
+            Ok(load) => self.evaluate(observation.at, load),
             Err(obstacle) => {
                 (self.high_since, self.low_since) = (None, None);
                 if let ScalingObstacle::Changing(_) = obstacle {
-                    self.last_change = Some(now.at);
+                    self.last_change = Some(observation.at);
                 }
                 Decision::hold(obstacle.to_string())
             }
         };
         if decision.action != ScalingAction::Hold {
             (self.high_since, self.low_since) = (None, None);
-            self.last_change = Some(now.at);
+            self.last_change = Some(observation.at);
         }
         decision
     }
 
-    fn evaluate(&mut self, at: Duration, load: &ClusterLoad) -> Decision {
+    fn evaluate(&mut self, now: Duration, load: &ClusterLoad) -> Decision {
         let gauges = self.policy.gauges(load);
         let is_high = gauges.iter().any(|it| it.value > it.thresholds.grow);
         let is_low = gauges.iter().all(|it| it.value < it.thresholds.shrink);
-        let since = |since: Option<Duration>, holds: bool| holds.then(|| since.unwrap_or(at));
+        let since = |since: Option<Duration>, is_met: bool| is_met.then(|| since.unwrap_or(now));
         self.high_since = since(self.high_since, is_high);
         self.low_since = since(self.low_since, is_low);
-        if let Some(left) = self.pause_left(at) {
+        if let Some(left) = self.cooldown_left(now) {
             let left = left.as_secs_f64().ceil();
             return Decision::hold(format!("the pause after the last change lasts {left} s more"));
         }
-        self.choose(at, load, &gauges)
+        self.choose(now, load, &gauges)
     }
 
-    /// Decides what follows from the load, now that members may change.
-    fn choose(&self, at: Duration, load: &ClusterLoad, gauges: &[Gauge]) -> Decision {
+    /// Applies the size limits and the thresholds, once the cooldown is over.
+    fn choose(&self, now: Duration, load: &ClusterLoad, gauges: &[Gauge]) -> Decision {
         let Policy { min, max, .. } = self.policy;
         let members = load.members;
         if members < min {
@@ -134,7 +134,7 @@ impl Scaler {
                 ));
             }
         };
-        if let Some(elapsed) = self.describe_wait(at, since) {
+        if let Some(elapsed) = self.describe_wait(now, since) {
             return Decision::hold(format!("{reason}{elapsed}"));
         }
         if members == limit {
@@ -144,32 +144,31 @@ impl Scaler {
         if high.is_some() { grow(load, reason) } else { shrink(load, gauges, reason) }
     }
 
-    /// Returns how much of the pause after the last change is left.
-    fn pause_left(&self, at: Duration) -> Option<Duration> {
-        let left = (self.last_change? + self.policy.pause).checked_sub(at)?;
+    fn cooldown_left(&self, now: Duration) -> Option<Duration> {
+        let left = (self.last_change? + self.policy.pause).checked_sub(now)?;
         (!left.is_zero()).then_some(left)
     }
 
-    /// Describes how long a threshold has been crossed, if that is not long enough.
-    fn describe_wait(&self, at: Duration, since: Duration) -> Option<String> {
-        let (elapsed, required) = (at.saturating_sub(since), self.policy.lasting);
+    /// Returns a message suffix if the threshold has not yet been crossed for as long as the policy requires.
+    fn describe_wait(&self, now: Duration, since: Duration) -> Option<String> {
+        let (elapsed, required) = (now.saturating_sub(since), self.policy.lasting);
         let (seconds, required_seconds) = (elapsed.as_secs_f64().floor(), required.as_secs_f64());
         (elapsed < required).then(|| format!(", for {seconds} s of {required_seconds} s"))
     }
 }
 
-/// Decides to remove a member, unless the others could not do without it.
+/// Decides to remove a member, unless the remaining ones would be too few for the replicas, or overloaded.
 fn shrink(load: &ClusterLoad, gauges: &[Gauge], reason: String) -> Decision {
-    let left = load.members - 1;
-    if left < load.largest_n {
+    let remaining = load.members - 1;
+    if remaining < load.largest_n {
         let n = load.largest_n;
         return Decision::hold(format!("{reason}, but a keyspace has {n} replicas of each key"));
     }
-    if let Some(overloaded) = gauges.iter().find(|it| it.with_one_less > it.thresholds.grow) {
-        let projected = overloaded.metric.describe(overloaded.with_one_less);
+    if let Some(overloaded) = gauges.iter().find(|it| it.after_shrink > it.thresholds.grow) {
+        let projected = overloaded.metric.describe(overloaded.after_shrink);
         let threshold = overloaded.metric.threshold(overloaded.thresholds.grow);
         return Decision::hold(format!(
-            "{reason}, but {left} members would have {projected}, above {threshold}"
+            "{reason}, but {remaining} members would have {projected}, above {threshold}"
         ));
     }
     if load.removable == 0 {
@@ -178,7 +177,6 @@ fn shrink(load: &ClusterLoad, gauges: &[Gauge], reason: String) -> Decision {
     Decision { action: ScalingAction::Shrink, reason }
 }
 
-/// Decides to add a member, if there is a node for it.
 fn grow(load: &ClusterLoad, reason: String) -> Decision {
     if load.joinable == 0 {
         return Decision::hold(format!("{reason}, but no node is left that could join"));

@@ -1,4 +1,4 @@
-//! The load of a cluster between two polls, computed from the counters of its members.
+//! Computes a cluster's load (request rate, latency, disk use) for the autoscaler, from two polls of its members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,16 +7,16 @@ use serde::Serialize;
 
 use super::report::{Histogram, LoadReport};
 
-/// What the members reported at one time, by name. `Err` says why a report is missing.
+/// The result of polling all members once.
 #[derive(Clone, Debug, Default)]
 pub struct LoadSurvey {
-    /// The report of each member.
+    /// Each member's report by name, or the reason why it is missing.
     pub members: BTreeMap<String, Result<LoadReport, String>>,
-    /// The membership change in progress.
+    /// A description of the membership change in progress, if there is one.
     pub change: Option<String>,
 }
 
-/// The load of a cluster in which all members work.
+/// The load of a cluster whose members are all healthy.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ClusterLoad {
     pub(crate) members: usize,
@@ -27,7 +27,7 @@ pub struct ClusterLoad {
     pub(crate) p99: Option<Duration>,
     /// Bytes of the member that stores most.
     pub(crate) fullest_bytes: u64,
-    /// The largest `n` of all keyspaces. Fewer members cannot hold the data.
+    /// The largest replication factor of all keyspaces. Fewer members cannot hold the data.
     pub(crate) largest_n: usize,
     /// The number of nodes that could join.
     #[serde(skip)]
@@ -48,40 +48,40 @@ fn millis<S: serde::Serializer>(time: &Option<Duration>, to: S) -> Result<S::Ok,
 pub enum ScalingObstacle {
     /// A membership change is not complete.
     Changing(String),
-    /// Members are down or silent, or have not been watched long enough.
+    /// The load is unknown: members are down or do not answer, or have been polled only once.
     Unknown(String),
 }
 
 /// The load at one time.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Observation {
-    /// Time since any fixed moment.
+    /// The time of the poll, as an offset from an arbitrary fixed moment.
     pub(crate) at: Duration,
     /// The load, or why it is unknown.
     pub load: Result<ClusterLoad, ScalingObstacle>,
 }
 
-/// Turns counters into rates: remembers those of the last poll.
+/// Turns cumulative counters into rates. `last_poll` has the previous poll's time and each member's latencies.
 #[derive(Debug)]
 pub struct Meter {
     /// The nodes that may be added and removed.
     nodes: BTreeSet<String>,
-    last: Option<(Duration, BTreeMap<String, Histogram>)>,
+    last_poll: Option<(Duration, BTreeMap<String, Histogram>)>,
 }
 
 impl Meter {
     /// Returns a meter for a cluster to which `nodes` may be added, and from which they may be removed.
     pub fn new(nodes: impl IntoIterator<Item = String>) -> Meter {
-        Meter { nodes: nodes.into_iter().collect(), last: None }
+        Meter { nodes: nodes.into_iter().collect(), last_poll: None }
     }
 
-    /// Returns the load since the last call.
+    /// Records the poll `survey`, taken at the time `at`, and returns the load since the previous poll.
     pub fn add(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
         let answered = survey.members.iter();
         let answered = answered.filter_map(|(node, report)| {
             Some((node.clone(), report.as_ref().ok()?.latencies.clone()))
         });
-        let before = self.last.replace((at, answered.collect()));
+        let before = self.last_poll.replace((at, answered.collect()));
         let load = obstacle(survey).map_or_else(|| self.load(at, survey, before), Err);
         Observation { at, load }
     }
@@ -100,11 +100,11 @@ impl Meter {
         let (mut latencies, mut fullest_bytes, mut largest_n) = (Histogram::default(), 0, 0);
         for (node, report) in &survey.members {
             let Ok(report) = report else { continue };
-            let Some(since) = before.get(node).and_then(|before| report.latencies.since(before))
+            let Some(delta) = before.get(node).and_then(|before| report.latencies.since(before))
             else {
                 return unknown(format!("{node} has just started, and shows no rates yet"));
             };
-            latencies.add(&since);
+            latencies.add(&delta);
             fullest_bytes = report.disk_bytes.max(fullest_bytes);
             largest_n = report.largest_n.max(largest_n);
         }
@@ -123,7 +123,6 @@ impl Meter {
     }
 }
 
-/// Returns why nothing can be decided now.
 fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
     if let Some(change) = &survey.change {
         return Some(ScalingObstacle::Changing(change.clone()));
@@ -131,7 +130,7 @@ fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
     if survey.members.is_empty() {
         return Some(ScalingObstacle::Unknown("no member answers".to_owned()));
     }
-    let (mut unsettled, mut unknown) = (None, None);
+    let (mut rebalancing, mut unknown) = (None, None);
     for (node, report) in &survey.members {
         match report {
             Err(why) => {
@@ -140,13 +139,14 @@ fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
             Ok(LoadReport { down, .. }) if !down.is_empty() => {
                 unknown = unknown.or_else(|| Some(format!("{} is down", down.join(", "))));
             }
-            Ok(LoadReport { unsettled: true, .. }) => {
-                unsettled = unsettled.or_else(|| Some(format!("{node} has yet to move its keys")));
+            Ok(LoadReport { is_rebalancing: true, .. }) => {
+                rebalancing =
+                    rebalancing.or_else(|| Some(format!("{node} has yet to move its keys")));
             }
             Ok(_) => {}
         }
     }
-    unknown.map(ScalingObstacle::Unknown).or(unsettled.map(ScalingObstacle::Changing))
+    unknown.map(ScalingObstacle::Unknown).or(rebalancing.map(ScalingObstacle::Changing))
 }
 
 #[cfg(test)]
@@ -198,7 +198,7 @@ mod tests {
         let down = LoadReport { down: vec!["n2".to_owned()], ..report(1) };
         let why = "n2 is down".to_owned();
         assert_eq!(next(&survey(&[("n1", Ok(down))]), 2), Err(ScalingObstacle::Unknown(why)));
-        let moving = LoadReport { unsettled: true, ..report(1) };
+        let moving = LoadReport { is_rebalancing: true, ..report(1) };
         let why = "n1 has yet to move its keys".to_owned();
         assert_eq!(next(&survey(&[("n1", Ok(moving))]), 3), Err(ScalingObstacle::Changing(why)));
         let change = Some("n4 joins".to_owned());

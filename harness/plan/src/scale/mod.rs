@@ -4,8 +4,8 @@
 //! INFO of each member -parse-> LoadReport -Meter::add-> Observation -Scaler::decide-> Decision
 //! ```
 //!
-//! These are plain values without clock and I/O. `schism scale` and runs of a suite use the same ones:
-//! both ask the members, pass on the time, and carry out what is decided.
+//! This module has no clock and does no I/O. Its callers, `schism scale` and runs of a suite, poll each member with the
+//! command `INFO`, pass in the current time, and carry out the decision.
 
 mod decision;
 mod load;

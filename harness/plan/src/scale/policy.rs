@@ -87,12 +87,11 @@ fn seconds<const N: u64>() -> Duration {
 pub(super) struct Gauge {
     pub(super) metric: ScalingMetric,
     pub(super) value: f64,
-    /// The value that is expected with one member less.
-    pub(super) with_one_less: f64,
+    /// The projected value after one member is removed.
+    pub(super) after_shrink: f64,
     pub(super) thresholds: Thresholds,
 }
 
-/// A metric that a policy can watch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ScalingMetric {
     Operations,
@@ -123,30 +122,30 @@ impl ScalingMetric {
 }
 
 impl Policy {
-    /// Returns each metric that this policy watches.
+    /// Returns the current value and the thresholds of each metric that this policy watches.
     pub(super) fn gauges(&self, load: &ClusterLoad) -> Vec<Gauge> {
         let members = load.members as f64;
         // The factor by which each member's share of the load rises if one member leaves.
         let rise = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
-        let shared = |metric, value: f64, thresholds: Option<Thresholds>| {
-            let with_one_less = if value > 0.0 { value * rise } else { 0.0 };
-            thresholds.map(|thresholds| Gauge { metric, value, with_one_less, thresholds })
+        let proportional = |metric, value: f64, thresholds: Option<Thresholds>| {
+            let after_shrink = if value > 0.0 { value * rise } else { 0.0 };
+            thresholds.map(|thresholds| Gauge { metric, value, after_shrink, thresholds })
         };
         let p99 = self.p99.map(LatencyThresholds::in_seconds).map(|thresholds| {
             let value = load.p99.unwrap_or_default().as_secs_f64();
             // How latency depends on the number of members is unknown.
-            Gauge { metric: ScalingMetric::P99, value, with_one_less: value, thresholds }
+            Gauge { metric: ScalingMetric::P99, value, after_shrink: value, thresholds }
         });
         let operations = load.operations_per_second / members;
         let all = [
-            shared(ScalingMetric::Operations, operations, self.operations),
+            proportional(ScalingMetric::Operations, operations, self.operations),
             p99,
-            shared(ScalingMetric::DiskBytes, load.fullest_bytes as f64, self.disk_bytes),
+            proportional(ScalingMetric::DiskBytes, load.fullest_bytes as f64, self.disk_bytes),
         ];
         all.into_iter().flatten().collect()
     }
 
-    /// Returns the first contradiction in this policy, with its path from the policy on.
+    /// Returns the first invalid setting as an error, whose YAML path is relative to the policy.
     pub fn validate(&self) -> Result<(), ValidationError> {
         if self.min == 0 {
             bail_at!(steps!["min"], "a cluster has at least 1 member, not 0");

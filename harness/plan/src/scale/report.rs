@@ -1,4 +1,4 @@
-//! The fields of a member's `INFO` reply that scaling depends on.
+//! Parses the load metrics that the autoscaler needs from a bundled-store node's reply to the Redis command `INFO`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,13 +8,13 @@ use std::time::Duration;
 pub struct LoadReport {
     /// The latencies of its requests since its start.
     pub(super) latencies: Histogram,
-    /// Bytes of its tables, and of the writes that are only in its log.
+    /// The size of its SSTables and memtable.
     pub(super) disk_bytes: u64,
-    /// Whether it has yet to fetch or hand over keys.
-    pub(super) unsettled: bool,
+    /// Whether it must still fetch keys from other members, or hand keys over to them.
+    pub(super) is_rebalancing: bool,
     /// The members that it has marked down.
     pub(super) down: Vec<String>,
-    /// The largest `n` of all keyspaces.
+    /// The largest replication factor of all keyspaces.
     pub(super) largest_n: usize,
 }
 
@@ -35,14 +35,14 @@ impl LoadReport {
         Ok(LoadReport {
             latencies: Histogram::parse(text("latency_histogram_usec")?)?,
             disk_bytes: number("engine_table_bytes")? + number("engine_memtable_bytes")?,
-            unsettled: number("catching_up")? > 0 || number("misplaced_records")? > 0,
+            is_rebalancing: number("catching_up")? > 0 || number("misplaced_records")? > 0,
             down: names.map(str::to_owned).collect(),
             largest_n: number("largest_n")? as usize,
         })
     }
 }
 
-/// Numbers of requests by latency: for each bound in microseconds, how many took at most so long.
+/// A cumulative latency histogram: each pair is a bound in microseconds, and how many requests took at most that long.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Histogram(Vec<(f64, u64)>);
 
@@ -57,7 +57,7 @@ impl Histogram {
         buckets.ok_or_else(|| format!("latency_histogram_usec is not a histogram: {text}"))
     }
 
-    /// Returns the requests since `before`, or `None` if the counters began anew.
+    /// Returns the requests since `before`, or `None` if a restart has reset the counters.
     pub(super) fn since(&self, before: &Histogram) -> Option<Histogram> {
         if self.0.len() != before.0.len() {
             return None;
@@ -77,19 +77,17 @@ impl Histogram {
         self.0.iter_mut().zip(&other.0).for_each(|((_, count), (_, more))| *count += more);
     }
 
-    /// Returns the number of requests.
     pub(super) fn count(&self) -> u64 {
         self.0.last().map_or(0, |(_, count)| *count)
     }
 
-    /// Returns the latency that this fraction of the requests did not exceed, as far as the buckets tell: as
-    /// `histogram_quantile` of Prometheus does, it takes them to be spread evenly within each bucket.
+    /// Estimates a latency quantile by linear interpolation within its bucket, like Prometheus's `histogram_quantile`.
     pub(super) fn quantile(&self, fraction: f64) -> Option<Duration> {
         let rank = fraction * self.count() as f64;
-        let above = self.0.iter().position(|(_, count)| *count > 0 && *count as f64 >= rank)?;
-        let (low, below) = if above == 0 { (0.0, 0) } else { self.0[above - 1] };
-        let (high, count) = self.0[above];
-        let within = (rank - below as f64) / (count - below) as f64;
+        let bucket = self.0.iter().position(|(_, count)| *count > 0 && *count as f64 >= rank)?;
+        let (low, count_below) = if bucket == 0 { (0.0, 0) } else { self.0[bucket - 1] };
+        let (high, count) = self.0[bucket];
+        let within = (rank - count_below as f64) / (count - count_below) as f64;
         // The last bucket has no upper bound.
         let micros = if high.is_finite() { low + (high - low) * within } else { low };
         Some(Duration::from_secs_f64(micros / 1e6))
@@ -130,7 +128,7 @@ mod tests {
         let info = "latency_histogram_usec:50=0,inf=0\r\nengine_table_bytes:1\r\nengine_memtable_bytes:1\r\n\
                     catching_up:0\r\nmisplaced_records:2\r\nnodes_down_list:n2,n4\r\nlargest_n:3\r\n";
         let report = LoadReport::parse(info).expect("a report");
-        assert!(report.unsettled && report.down == ["n2", "n4"] && report.disk_bytes == 2);
+        assert!(report.is_rebalancing && report.down == ["n2", "n4"] && report.disk_bytes == 2);
         for line in info.lines() {
             let name = line.split(':').next().expect("a name");
             let why = LoadReport::parse(&info.replace(line, "")).expect_err("a field is missing");

@@ -1,11 +1,11 @@
-//! Describes the steps of a scenario in words, for the message of a round that did not finish.
+//! Describes a step of a scenario (a scripted sequence of faults), to tell the user where the scenario got stuck.
 
 use itertools::Itertools as _;
 
 use super::{ScenarioStep, Selection, Trigger};
 
 impl ScenarioStep {
-    /// Returns the words that complete "while it …".
+    /// Returns a past-tense phrase that completes the message "… while it", such as "waited for a leader".
     pub fn describe(&self) -> String {
         match self {
             ScenarioStep::Start(fault) => {
@@ -52,7 +52,7 @@ impl Selection {
         self.0.iter().map(|it| format!("`{it}`")).join(", ")
     }
 
-    /// Returns nothing for all nodes.
+    /// Returns " on NODES", or an empty string if all nodes are selected.
     fn describe_location(&self) -> String {
         if *self == Selection::default() { String::new() } else { format!(" on {}", self.list()) }
     }

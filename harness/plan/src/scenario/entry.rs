@@ -1,4 +1,5 @@
-//! The entry of a scenario in suites and plans. The nemesis runs its steps itself.
+//! Implements the fault `scenario`: a script of steps that start and stop other faults, and wait for events. A *round*
+//! is one pass through the steps. Planning turns the suite's options into an *act*, the scenario's entry in the plan.
 
 use std::time::Duration;
 
@@ -46,7 +47,7 @@ fault_options! {
 }
 
 impl ScenarioSpec {
-    /// Returns its own steps, or else those in the library.
+    /// Returns the steps written in the suite, or else those of the built-in scenario `name`.
     pub fn steps(&self) -> &[ScenarioStep] {
         let named = self.name.as_ref().and_then(|name| LIBRARY.get(name));
         named.filter(|_| self.steps.is_empty()).unwrap_or(&self.steps)
@@ -92,33 +93,33 @@ impl Fault for Scenario {
     fn validate(
         spec: &ScenarioSpec,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
         if spec.steps().is_empty() {
             return Err(ValidationError::at(
-                at,
+                path,
                 "needs `steps`, or the `name` of a built-in scenario",
             )
             .help(format!("there are: {}", LIBRARY.keys().join(", "))));
         }
-        let result = Self::validate_act(&spec.act(suite, 0), suite, at);
-        result.map_err(|error| if spec.steps.is_empty() { error.up_to(at) } else { error })
+        let result = Self::validate_act(&spec.act(suite, 0), suite, path);
+        result.map_err(|error| if spec.steps.is_empty() { error.up_to(path) } else { error })
     }
 
     fn validate_act(
         act: &ScenarioAct,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        require_distinct_nodes(suite, &act.nodes, &[at, &["nodes".into()]].concat())?;
+        require_distinct_nodes(suite, &act.nodes, &[path, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
-            bail_at!(at, "cannot be combined with `cluster.scale`");
+            bail_at!(path, "cannot be combined with `cluster.scale`");
         }
         if act.steps.iter().all(|step| step.fault().is_none()) {
-            bail_at!(at, "starts no fault");
+            bail_at!(path, "starts no fault");
         }
         super::validate(&act.steps, act.nodes.clone(), suite)
-            .map_err(|it| ValidationError { path: [at, &it.path].concat(), ..it })
+            .map_err(|it| ValidationError { path: [path, &it.path].concat(), ..it })
     }
 
     fn draw(

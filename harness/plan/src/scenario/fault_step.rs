@@ -1,4 +1,5 @@
-//! A fault in a scenario: an ordinary entry of a suite, without a start time.
+//! The step `start` of a scenario (a scripted sequence of faults): an ordinary fault entry without a start time. In
+//! each *round* (pass through the script), `Bindings` map its node selectors, such as `leader`, to node names.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use crate::seed::Seed;
 use crate::suite::{Suite, ValidationError, bail_at};
 use crate::through_yaml::parse_entry;
 
-/// The duration for which a fault without `lasting` is drawn. It really lasts until it is stopped.
+/// The placeholder duration of a fault without `lasting`. Such a fault really lasts until a step stops it.
 const NOMINAL_DURATION: &str = "2m";
 
 /// A step as it is written: the name of a fault, and its keys.
@@ -30,11 +31,11 @@ pub struct FaultStep {
     pub spec: Box<FaultSpec>,
     /// The name by which a later step stops the fault.
     pub label: String,
-    /// Whether it need not take effect in every round.
+    /// Whether the fault may have no effect in some rounds.
     pub is_optional: bool,
     /// Whether the step has `lasting`. Otherwise the fault lasts until it is stopped.
     pub has_duration: bool,
-    /// Plans repeat the step as the user wrote it.
+    /// The step as the user wrote it, which is the form that is serialized.
     raw: RawStep,
 }
 
@@ -85,17 +86,16 @@ impl FaultStep {
         raw.try_into()
     }
 
-    /// Replaces the selectors with their nodes if other bindings could put a node on both sides of a link, as in
-    /// `groups: [leader, n1]`. Such a step may be valid now, but not in a saved suite. A corruption that a node
-    /// keeps needs fixed nodes for the same reason.
+    /// Replaces the selectors with node names if a replay could put one node on both sides of a link, as `groups:
+    /// [leader, n1]` does once n1 leads. A fault that leaves permanent corruption also gets fixed nodes.
     pub fn resolve_overlapping_selectors(
         &mut self,
         bindings: &Bindings,
         suite: &Suite,
     ) -> Result<(), ValidationError> {
-        // Names, `new-leader` and the positions in the order of the members vary independently of each other.
+        // There are three independent families: fixed nodes, `new-leader`, and positions such as `leader` or `others`.
         let selector_family =
-            |word: &String| Selector::parse(word).state().map(|it| it == NodeState::NewLeader);
+            |text: &String| Selector::parse(text).state().map(|it| it == NodeState::NewLeader);
         let mut bound = self.bind(bindings, suite)?;
         let mut sides = bound.selectors();
         sides.retain(|(_, nodes)| !nodes.is_empty());
@@ -116,11 +116,11 @@ impl FaultStep {
 
     /// Whether the step names its nodes, so that they are the same in every round.
     pub fn has_fixed_nodes(&self) -> bool {
-        let words = self.spec.selector_words();
-        !words.is_empty() && words.iter().all(|it| Selector::parse(it).state().is_none())
+        let selectors = self.spec.selector_words();
+        !selectors.is_empty() && selectors.iter().all(|it| Selector::parse(it).state().is_none())
     }
 
-    /// Returns the step's change of configuration, which depends on neither the round nor the seed.
+    /// Returns the step's change of quorums or weights, if any. It depends on neither the round nor the seed.
     pub(crate) fn reconfiguration(&self, suite: &Suite) -> Option<Reconfiguration> {
         if !self.spec.has(FaultTag::ChangesPlacement) {
             return None;
@@ -129,7 +129,7 @@ impl FaultStep {
         acts.first()?.act.reconfiguration.clone()
     }
 
-    /// Draws the acts with the nodes of one round.
+    /// Draws the acts (concrete injections) for the nodes that `bindings` select.
     pub fn draw(
         &self,
         bindings: &Bindings,
@@ -149,7 +149,7 @@ impl FaultStep {
         spec.draw(&DrawContext { suite, planned: &[], window, follows_leader }, rng)
     }
 
-    /// Returns the validated fault with the nodes of one round.
+    /// Returns the fault with node names in place of selectors, validated without a limit on its duration.
     pub(crate) fn bind(
         &self,
         bindings: &Bindings,

@@ -1,4 +1,5 @@
-//! The plan of a scenario whose steps arrive during the run, and the suite that repeats them.
+//! Supports `schism up`, where the user injects faults interactively. The session runs as a *scenario* (a scripted
+//! sequence of faults) whose steps arrive one by one, and it can be saved as a suite that repeats them.
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use crate::fault::selector::Bindings;
 use crate::suite::{DURATION_MAX, Suite, ValidationError};
 use crate::through_yaml::parse_entry;
 
-/// The steps that a session has taken.
+/// The steps that an interactive session has run so far.
 #[derive(Default)]
 pub struct LiveRecording {
     /// The steps in the order in which they arrived.
@@ -30,7 +31,7 @@ impl LiveRecording {
         suite
     }
 
-    /// Leaves room for slower elections and restarts than those of the session.
+    /// Returns the saved scenario's duration, with a margin for slower elections and restarts than in the session.
     fn time_limit(&self) -> Duration {
         const MARGIN: Duration = Duration::from_secs(5);
         let times = self.steps.iter().map(|step| match step {
@@ -67,8 +68,8 @@ fn with_scenario(suite: &Suite, steps: &[ScenarioStep], lasting: Duration) -> Su
 }
 
 impl Plan {
-    /// Returns a plan whose nodes are prepared for faults with these `tags`. Its timeline stands still at its only
-    /// fault, an empty scenario, which gets the same seed as that of [`LiveRecording::to_suite`].
+    /// Returns the plan of an interactive session, with nodes prepared for faults with these `tags`. Its only fault is
+    /// an empty scenario, at which the schedule pauses. That gets the same seed as in [`LiveRecording::to_suite`].
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
         plan.faults[0].act.edit::<Scenario>(|it| it.live_tags = Some(tags));

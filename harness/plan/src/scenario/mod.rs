@@ -1,7 +1,7 @@
-//! The steps of a scenario: faults that start and stop relative to each other, and to events.
+//! A *scenario* is a script whose steps start and stop faults, and wait for events. A *round* is one pass through it.
 //!
-//! Steps name nodes by their state, such as `leader`. A plan keeps these names, and a seed for all choices.
-//! The run binds the names to nodes at the start of each round.
+//! Steps select nodes by their state, such as `leader`. A plan stores these selectors and a seed. At the start of each
+//! round, the run creates `Bindings`, which map the selectors to node names.
 
 mod description;
 mod entry;
@@ -27,9 +27,9 @@ use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
 use crate::suite::{Suite, ValidationError, bail_at};
 
-/// The name of the evidence that holds the round in which a scenario started a fault.
+/// The key, in a fault's recorded evidence, of the round in which a scenario started that fault.
 pub const ROUND: &str = "scenario round";
-/// The name of the evidence that counts a scenario's complete rounds.
+/// The key, in a scenario's recorded evidence, of the number of complete rounds.
 pub const ROUNDS_COMPLETED: &str = "rounds completed";
 
 /// The built-in scenarios by name.
@@ -44,7 +44,7 @@ pub static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::ne
 pub struct ScenarioAct {
     /// The name in histories and reports.
     pub name: String,
-    /// The nodes that it reserves, which are all, because any step may target any node.
+    /// The nodes that other process faults must avoid. This is every node, because a step may target any.
     pub reserved: Vec<String>,
     /// The nodes that its selectors choose from.
     pub nodes: Vec<String>,
@@ -59,12 +59,12 @@ pub struct ScenarioAct {
     /// How long the schedule waits for a first complete round after the planned end.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     pub overtime: Option<Duration>,
-    /// Every round repeats the random choices of the round with this number.
+    /// If set, every round repeats the random choices of the round with this number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub round: Option<usize>,
     /// The steps of one round.
     pub steps: Vec<ScenarioStep>,
-    /// If the steps arrive during the run: the tags of the faults for which the cluster is prepared.
+    /// Set in an interactive session (`schism up`): the tags of the faults that the cluster is prepared for.
     #[serde(skip)]
     pub live_tags: Option<Vec<FaultTag>>,
 }
@@ -167,7 +167,7 @@ impl Selection {
 }
 
 impl Trigger {
-    /// Returns the nodes that end a wait for a leader when they lead.
+    /// For a step that awaits a leader, returns the nodes whose election ends the wait.
     pub fn candidates(
         &self,
         bindings: &Bindings,
@@ -211,8 +211,8 @@ impl ScenarioStep {
     }
 
     pub(crate) fn selector_words(&self) -> Vec<String> {
-        let of_fault = self.fault().map(|it| it.spec.selector_words());
-        of_fault.or_else(|| Some(self.selection()?.0.clone())).unwrap_or_default()
+        let fault_selectors = self.fault().map(|it| it.spec.selector_words());
+        fault_selectors.or_else(|| Some(self.selection()?.0.clone())).unwrap_or_default()
     }
 
     /// Whether a round can only begin once the leader is known.
@@ -245,15 +245,15 @@ impl ScenarioStep {
     }
 }
 
-/// Returns the bindings of `steps` among `nodes`, with the first possible node as the leader. They hold until the
-/// next `await: leader`.
+/// Returns the bindings for `steps` up to the next `await: leader`, assuming that the first eligible node leads.
 pub fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
     let steps = steps.iter().take_while(|it| **it != ScenarioStep::Await(Trigger::Leader));
-    let words: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
-    let mut bindings = Bindings::new(nodes, &words, suite);
-    // After `kill: { nodes: n4 }`, `await: new-leader` means the target of that node.
-    if let Some(Selector::Node(node)) = words.first().map(|it| Selector::parse(it))
-        && words.iter().all(|it| Selector::parse(it).state().is_none())
+    let selectors: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
+    let mut bindings = Bindings::new(nodes, &selectors, suite);
+    // If the steps begin with a named node of a role that runs a built-in target, as in `kill: { nodes: n4 }`, put that
+    // role's nodes first, so that `await: new-leader` refers to them.
+    if let Some(Selector::Node(node)) = selectors.first().map(|it| Selector::parse(it))
+        && selectors.iter().all(|it| Selector::parse(it).state().is_none())
         && let Some(role) = suite.roles().iter().find(|it| it.contains(node))
         && role.ready_made.is_some()
     {

@@ -1,4 +1,5 @@
-//! Validates the steps of a scenario by walking through one round.
+//! Validates a scenario (a scripted sequence of faults) by simulating one pass through its steps. It tracks the active
+//! faults, and the `Bindings` that map selectors such as `leader` to nodes.
 
 use regex_lite::Regex;
 
@@ -8,7 +9,7 @@ use crate::fault::selector::{Bindings, require_leader};
 use crate::suite::{DURATION_MAX, Suite, ValidationError, bail_at, steps};
 use crate::targets::Capability;
 
-/// Checks `steps` for a round among `nodes`. The path of an error begins at the key `steps`.
+/// Checks `steps`, whose selectors choose among `nodes`. The YAML path of an error begins at the key `steps`.
 pub fn validate(
     steps: &[ScenarioStep],
     nodes: Vec<String>,
@@ -16,9 +17,9 @@ pub fn validate(
 ) -> Result<(), ValidationError> {
     let (mut bindings, mut active) = (super::bindings(steps, nodes, suite), Vec::new());
     for (index, step) in steps.iter().enumerate() {
-        let at = steps!["steps", index];
+        let path = steps!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)
-            .map_err(|it| ValidationError { path: [&at[..], &it.path].concat(), ..it })?;
+            .map_err(|it| ValidationError { path: [&path[..], &it.path].concat(), ..it })?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
             let fresh = super::bindings(&steps[index + 1..], bindings.all, suite);
             bindings = Bindings { new_leader: bindings.new_leader, ..fresh };
@@ -30,7 +31,7 @@ pub fn validate(
             let stop = ScenarioStep::Stop(fault.label.clone());
             if !steps[index..].iter().take_while(|it| **it != stop).any(ScenarioStep::is_wait) {
                 bail_at!(
-                    at,
+                    path,
                     "would be healed at once; add `lasting`, or a later `sleep` or `await`"
                 );
             }
@@ -39,7 +40,7 @@ pub fn validate(
     Ok(())
 }
 
-/// Checks one step. `active` has the labels of the faults that it may stop.
+/// Checks one step, and applies it to `bindings` and to `active`, the labels of the faults that are not yet stopped.
 pub fn validate_step<'s>(
     step: &'s ScenarioStep,
     bindings: &mut Bindings,

@@ -1,5 +1,4 @@
-//! Where the nodes of a cluster are: data centres, the racks in them, and the links between data
-//! centres.
+//! The data centres and racks of a cluster's nodes, and the permanent network delay or loss between them.
 //!
 //! ```yaml
 //! cluster:
@@ -36,21 +35,20 @@ impl Suite {
         self.node_names().iter().map(|node| (node.clone(), self.site(node))).collect()
     }
 
-    /// Returns the nodes that clients with this placement may use.
+    /// Returns the nodes that a workload's clients may connect to, given its key `placement`.
     pub fn nodes_of(&self, placement: &Placement) -> Vec<String> {
         match placement {
             Placement::Any | Placement::PerNode => self.client_nodes(),
             Placement::Role(name) => self.nodes_of_role(name, &[]).unwrap_or_default(),
             Placement::Nodes(nodes) => nodes.clone(),
             Placement::Datacentre(name) => {
-                let (nodes, serving) = (self.cluster.datacentres.get(name), self.client_nodes());
-                nodes.into_iter().flatten().filter(|it| serving.contains(it)).cloned().collect()
+                let (nodes, allowed) = (self.cluster.datacentres.get(name), self.client_nodes());
+                nodes.into_iter().flatten().filter(|it| allowed.contains(it)).cloned().collect()
             }
         }
     }
 
-    /// Returns the links between nodes of different data centres, with their impairment. `None` if
-    /// they are as good as those within one.
+    /// Returns the links between data centres with their impairment, if the suite sets `wan`.
     pub fn wan(&self) -> Option<Impaired> {
         let centres: Vec<Vec<String>> = self.cluster.datacentres.values().cloned().collect();
         Some(Impaired { links: Grudge::split(&centres), how: self.cluster.wan? })
@@ -63,7 +61,7 @@ impl Suite {
 }
 
 impl ClusterSpec {
-    /// Returns the impairments that last for the whole run, with their keys.
+    /// Returns the impairments that last for the whole run, each with its YAML key.
     pub fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
         let all = [("wan", self.wan), ("lan", self.lan)];
         all.into_iter().filter_map(|(key, how)| Some((key, how?)))
@@ -118,27 +116,27 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
         .try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
 }
 
-/// Refuses names that no node accepts, and nodes that do not exist or are in two places.
+/// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
 fn validate_places(
     suite: &Suite,
     places: &Places,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
         if !is_plain || !(1..=64).contains(&name.len()) {
-            bail_at!(at, "a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
+            bail_at!(path, "a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
         }
-        let at = [at, &[name.as_str().into()]].concat();
+        let path = [path, &[name.as_str().into()]].concat();
         if nodes.is_empty() {
-            bail_at!(&at, "names no node");
+            bail_at!(&path, "names no node");
         }
-        known_nodes(suite, nodes, &at)?;
+        known_nodes(suite, nodes, &path)?;
         for (index, node) in nodes.iter().enumerate() {
             if let Some(other) = place_of.insert(node, name) {
                 let message = format!("node `{node}` is in `{other}` already");
-                return Err(ValidationError::at(&[&at[..], &[index.into()]].concat(), message));
+                return Err(ValidationError::at(&[&path[..], &[index.into()]].concat(), message));
             }
         }
     }
@@ -149,7 +147,7 @@ fn validate_places(
 pub fn require_datacentre(
     suite: &Suite,
     name: &str,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let centres = &suite.cluster.datacentres;
     if centres.contains_key(name) {
@@ -161,5 +159,5 @@ pub fn require_datacentre(
     } else {
         format!("there are: {}", known.join(", "))
     };
-    Err(ValidationError::at(at, format!("there is no data centre `{name}`")).help(help))
+    Err(ValidationError::at(path, format!("there is no data centre `{name}`")).help(help))
 }

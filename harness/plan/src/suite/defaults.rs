@@ -1,7 +1,5 @@
-//! Removes the keys of a parsed suite that only state their default.
-//!
-//! Other code asks whether an optional key is set, for example to require that tombstones were removed. After this
-//! step, it cannot tell a written default from an absent key.
+//! Normalizes a parsed suite by unsetting the optional keys whose value equals their default. Some checks are enabled
+//! by a key being set, such as that tombstones were removed, and spelling out a default must not enable them.
 
 use std::time::Duration;
 
@@ -20,7 +18,7 @@ impl Suite {
         self.timeouts.unset_defaults(self.phases.quiesce);
         self.cluster.unset_store_defaults();
         self.cluster.target.take_if(|it| *it == TargetSpec::Named(store_options::TARGET.into()));
-        // Otherwise the port may replace an inherited one.
+        // Keep the port if the target inherits one, because then the default value overrides that.
         if let Some(TargetSpec::Described(target)) = &mut self.cluster.target
             && target.like.is_none()
             && target.compose.is_none()

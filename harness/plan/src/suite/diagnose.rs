@@ -1,4 +1,4 @@
-//! Errors in a suite or an edited plan, shown with the line, a caret and what was expected.
+//! Formats errors in a suite or plan file as a compiler does: with the source line, a caret and a hint.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use results::UPGRADE_HELP;
 use super::locate::{PathSegment, locate};
 use super::{ValidationError, parser_error, store_options};
 
-/// A longer line is named, but not quoted.
+/// For a longer source line, an error gives only the line number.
 const QUOTED_BYTES_MAX: usize = 2_000;
 
 /// Why a suite or a plan was refused.
@@ -38,9 +38,9 @@ impl SuiteError {
         SuiteError { file: file.to_owned(), text: text.to_owned(), line, column, message, help }
     }
 
-    /// Returns the error for well-formed YAML that asks for something invalid.
+    /// Returns a semantic error: the YAML is well-formed, but `error` rejects one of its values.
     pub fn meaning(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
-        error.path = store_options::as_written(text, &error.path).unwrap_or(error.path);
+        error.path = store_options::path_as_written(text, &error.path).unwrap_or(error.path);
         let (line, column) = nearest_position(text, &error.path);
         let (message, help) = (error.to_string(), error.help);
         SuiteError { file: file.to_owned(), text: text.to_owned(), line, column, message, help }
@@ -73,7 +73,7 @@ fn indented_by_tab(text: &str, line: usize) -> bool {
     line[..line.len() - line.trim_start().len()].contains('\t')
 }
 
-/// Replaces Rust terms in messages of the parser by terms of YAML, and its long message on durations by a short one.
+/// Rewrites a message of serde for users: YAML terms replace Rust types, and errors in durations get shorter.
 fn simplify_message(message: &str) -> String {
     const REPLACEMENTS: [(&str, &str); 7] = [
         ("expected usize", "expected a whole number"),
@@ -106,7 +106,7 @@ fn offset(text: &str, line: usize, column: usize) -> usize {
     let rest = text.get(start..).unwrap_or_default();
     let line_text = rest.lines().next().unwrap_or_default();
     let column_offset =
-        line_text.char_indices().nth(column - 1).map_or(line_text.len(), |(at, _)| at);
+        line_text.char_indices().nth(column - 1).map_or(line_text.len(), |(position, _)| position);
     start + column_offset
 }
 
@@ -119,8 +119,9 @@ impl fmt::Display for SuiteError {
             return self.help.iter().try_for_each(|help| write!(f, "\n  = help: {help}"));
         }
         let start = offset(&self.text, self.line.max(1), self.column.max(1));
-        let word = self.text[start..].find([' ', ',', '\n', '}', ']', ':']).unwrap_or(1).max(1);
-        let end = self.text.ceil_char_boundary(start + word);
+        let token_length =
+            self.text[start..].find([' ', ',', '\n', '}', ']', ':']).unwrap_or(1).max(1);
+        let end = self.text.ceil_char_boundary(start + token_length);
         let snippet = Snippet::source(&self.text)
             .path(&self.file)
             .annotation(AnnotationKind::Primary.span(start..end));

@@ -1,4 +1,4 @@
-//! Suites embedded in the binary, so that the first run needs no file.
+//! Suites (YAML test definitions) that are compiled into the binary, so that users can run them by name without a file.
 
 use super::Suite;
 
@@ -123,7 +123,7 @@ pub const TARGET_SUITES: &[EmbeddedSuite] = embedded!("targets/":
 /// Benchmarks, which only `schism bench` takes.
 const BENCHMARKS: &[EmbeddedSuite] = embedded!("": "bench");
 
-/// For each planted bug, the suite of the same name that finds it.
+/// For each planted bug (a deliberate defect in the bundled store), the suite of the same name that detects it.
 pub const BUG_SUITES: &[EmbeddedSuite] = embedded!("bugs/":
     "read-before-write-back"
     "timeout-is-definite"

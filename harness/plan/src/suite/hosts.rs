@@ -1,4 +1,4 @@
-//! The machines on which the nodes of a cluster run, if they do not run on this one.
+//! The key `cluster.hosts`: the remote machines on which nodes run, and how the harness executes commands there.
 //!
 //! ```yaml
 //! cluster:
@@ -21,7 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::{PathSegment, Suite, ValidationError, bail_at, known_nodes, steps};
 use crate::schema::values::{HostName, HostOrCommand};
 
-/// The forms of a host's name, for messages.
+/// The accepted formats of a host's name, for error messages.
 const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
 
 /// A remote machine that runs one node.
@@ -47,7 +47,7 @@ pub struct Host {
     pub directory: Option<String>,
 }
 
-/// The way to a host.
+/// How the harness executes commands on a host.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Via {
     /// `ssh`, to `[USER@]HOST[:PORT]`.
@@ -56,7 +56,7 @@ pub enum Via {
     Docker(String),
     /// `kubectl exec`, in this pod.
     Kubectl(String),
-    /// A command that runs its further arguments on the host, with its own input and output.
+    /// A command prefix that runs the appended arguments on the host, and forwards stdin and stdout.
     Command(Vec<String>),
 }
 
@@ -64,17 +64,17 @@ impl FromStr for Via {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Via, String> {
-        let after = |scheme, is_valid: fn(&str) -> bool| {
+        let parse_name = |scheme, is_valid: fn(&str) -> bool| {
             text.strip_prefix(scheme).filter(|name| is_valid(name)).map(str::to_owned)
         };
-        let via = after("ssh://", is_destination).map(Via::Ssh);
-        let via = via.or_else(|| after("docker:", is_name).map(Via::Docker));
-        let via = via.or_else(|| after("kubectl:", is_name).map(Via::Kubectl));
+        let via = parse_name("ssh://", is_destination).map(Via::Ssh);
+        let via = via.or_else(|| parse_name("docker:", is_name).map(Via::Docker));
+        let via = via.or_else(|| parse_name("kubectl:", is_name).map(Via::Kubectl));
         via.ok_or_else(|| format!("`{text}` names no host; expected {FORMS}"))
     }
 }
 
-/// Whether `name` is one word that no program takes for an option or a path.
+/// Whether `name` is a single argument that cannot be mistaken for an option or a path.
 fn is_name(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(['-', '/']) && !name.contains(char::is_whitespace)
 }
@@ -93,7 +93,7 @@ impl fmt::Display for Via {
             Via::Ssh(destination) => write!(f, "ssh://{destination}"),
             Via::Docker(container) => write!(f, "docker:{container}"),
             Via::Kubectl(pod) => write!(f, "kubectl:{pod}"),
-            Via::Command(words) => f.write_str(&words.join(" ")),
+            Via::Command(argv) => f.write_str(&argv.join(" ")),
         }
     }
 }
@@ -101,7 +101,7 @@ impl fmt::Display for Via {
 impl Serialize for Via {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Via::Command(words) => words.serialize(serializer),
+            Via::Command(argv) => argv.serialize(serializer),
             named => serializer.collect_str(named),
         }
     }
@@ -121,8 +121,8 @@ impl<'de> Deserialize<'de> for Via {
                 name.parse().map_err(E::custom)
             }
 
-            fn visit_seq<A: SeqAccess<'de>>(self, words: A) -> Result<Via, A::Error> {
-                Vec::deserialize(SeqAccessDeserializer::new(words)).map(Via::Command)
+            fn visit_seq<A: SeqAccess<'de>>(self, argv: A) -> Result<Via, A::Error> {
+                Vec::deserialize(SeqAccessDeserializer::new(argv)).map(Via::Command)
             }
         }
         deserializer.deserialize_any(NameOrCommand)
@@ -135,7 +135,7 @@ impl Serialize for Host {
     }
 }
 
-/// Lets the schema of a host accept its name alone, as the parser does.
+/// Makes the JSON schema accept a host's name in place of the map, as the parser does.
 fn or_name(map: &mut schemars::Schema) {
     let name = HostName::json_schema(&mut schemars::SchemaGenerator::default());
     *map = schemars::json_schema!({ "anyOf": [name, map] });
@@ -164,19 +164,19 @@ impl<'de> Deserialize<'de> for Host {
     }
 }
 
-/// Requires a host of its own for each node or for none.
+/// Checks that either no node has a host, or every node has a different one.
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
         return Ok(());
     }
     for (node, host) in hosts {
-        let at = steps!["cluster", "hosts", node.as_str()];
-        known_nodes(suite, std::slice::from_ref(node), at).map_err(|it| it.up_to(at))?;
-        validate_host(host, at)?;
+        let path = steps!["cluster", "hosts", node.as_str()];
+        known_nodes(suite, std::slice::from_ref(node), path).map_err(|it| it.up_to(path))?;
+        validate_host(host, path)?;
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
         if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {
-            let error = ValidationError::at(at, format!("is the host of {other} already"));
+            let error = ValidationError::at(path, format!("is the host of {other} already"));
             return Err(error.help(
                 "each node needs a host of its own, because partitions separate whole hosts",
             ));
@@ -193,18 +193,18 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn validate_host(host: &Host, at: &[PathSegment]) -> Result<(), ValidationError> {
-    let below = |key: &str| [at, &[key.into()]].concat();
-    if let Via::Command(words) = &host.via {
-        if words.is_empty() {
-            bail_at!(&below("via"), "names no command");
+fn validate_host(host: &Host, path: &[PathSegment]) -> Result<(), ValidationError> {
+    let path_of = |key: &str| [path, &[key.into()]].concat();
+    if let Via::Command(argv) = &host.via {
+        if argv.is_empty() {
+            bail_at!(&path_of("via"), "names no command");
         }
         if !host.options.is_empty() {
-            bail_at!(&below("options"), "belong in the command of `via`");
+            bail_at!(&path_of("options"), "belong in the command of `via`");
         }
     }
     if host.directory.as_ref().is_some_and(|it| !it.starts_with('/') || it.contains('\n')) {
-        bail_at!(&below("directory"), "must be an absolute path on one line");
+        bail_at!(&path_of("directory"), "must be an absolute path on one line");
     }
     Ok(())
 }

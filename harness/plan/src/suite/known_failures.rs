@@ -1,6 +1,5 @@
-//! Validates `known-failures` against the suite as the user wrote it.
-//!
-//! Plans are exempt, because a shrunk or explored one may lack the workload that an entry names.
+//! Validates `known-failures`, a suite's list of expected violations that do not fail a CI job. Only suites are
+//! checked, not plans, because a plan from `shrink` or `explore` may lack the workload that an entry names.
 
 use std::collections::BTreeSet;
 
@@ -11,14 +10,14 @@ use workloads::WorkloadSpec;
 
 use super::{Suite, ValidationError, steps};
 
-/// The checkers that no workload selects, and that can be unknown.
+/// The checks that the harness runs for any workload. `allow-unknown` may name them, since they can be inconclusive.
 const HARNESS_CHECKERS: [&str; 7] =
     ["activity", "evidence", "faults", "quiescence", "reaping", "recovery", "scaling"];
 
-/// `schism up` puts this before the keyspaces of workloads, and so before those of the entries that it suggests.
+/// The prefix that `schism up` adds to workload keyspaces. It thus appears in the entries that `schism up` suggests.
 pub const KEYSPACE_PREFIX: &str = "workload-";
 
-/// Gives such entries the names that the suite has for its keyspaces.
+/// Strips [`KEYSPACE_PREFIX`] from an entry's keyspace if the suite has that keyspace only without the prefix.
 pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
     let exists = |name: &str| suite.workloads.iter().any(|it| it.workload.keyspace() == name);
     for name in suite.known_failures.iter_mut().filter_map(|it| it.keyspace.as_mut()) {
@@ -58,7 +57,7 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-/// Validates the entries of a crash test that consists of commands.
+/// Validates the entries of a `crash-points` test that runs plain commands, and so has no history with anomalies.
 pub fn validate_without_server(entries: &[KnownFailure]) -> Result<(), ValidationError> {
     for (index, entry) in entries.iter().enumerate() {
         let error_at = |key: &str, message: &str| {

@@ -1,11 +1,12 @@
-//! Refuses a suite that names `convergence` for a client that is known to have no local reads.
+//! Rejects a suite that checks `convergence` with the S3 client. That check needs *local reads*, which return one
+//! node's own copy of a key. With S3, they are possible only by partitioning the node off (`isolated-reads`).
 
 use checker::Reason;
 use workloads::Protocol;
 
 use super::{Suite, ValidationError, steps};
 
-/// Whether a subprocess client has local reads shows only in the run.
+/// Passes if the suite waives the missing check. A subprocess client's support is known only at run time.
 pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.target();
     let can_compare = !matches!(target.info.protocol, Some(Protocol::S3))

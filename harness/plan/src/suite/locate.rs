@@ -1,9 +1,7 @@
 //! Finds the line and column of a path in a YAML document, for errors found after parsing.
 //!
-//! The parser knows the position of every scalar, but reveals it only in its own errors. So we walk
-//! the document along the path, and at its end use a visitor that accepts no value: the
-//! resulting error has the position. For a path that ends at a map or list, it is that of its first
-//! entry.
+//! The parser reveals positions only in its errors. So this walks the document along the path, and then provokes an
+//! error with a visitor that accepts no value. A map or list has the position of its first entry.
 
 use std::fmt;
 
@@ -93,7 +91,6 @@ impl<'de> Visitor<'de> for Walk<'_> {
     }
 }
 
-/// A visitor that accepts no value.
 struct RejectAny;
 
 impl Visitor<'_> for RejectAny {

@@ -1,8 +1,7 @@
 //! A suite: the cluster, the operations of its clients, and the faults injected meanwhile.
 //!
-//! A suite is a YAML file without random choices: which node is partitioned at what time is decided by
-//! the [`Plan`](crate::Plan) from a seed. Every error is reported with file, line, column
-//! and what was expected. Unknown keys are errors.
+//! A suite is a YAML file without random choices: a [`Plan`](crate::Plan) decides from a seed which node is partitioned
+//! when. Every error, including an unknown key, is reported with its file, line and column.
 //!
 //! ```yaml
 //! suite: example
@@ -355,8 +354,7 @@ fn half_a_second() -> Duration {
 }
 
 impl Suite {
-    /// Returns the suite without its planted bug. If it had one, no checker may report a violation
-    /// then.
+    /// Returns the suite for a control run: without its planted (deliberate) bug, and the failures expected from it.
     #[must_use]
     pub fn healthy(self) -> Suite {
         let found_by = self.found_by.filter(|_| self.bug.is_none());
@@ -369,7 +367,7 @@ impl Suite {
         self.cluster.node_names(self.cluster.nodes)
     }
 
-    /// Returns the names of the nodes that are members at first, in order.
+    /// Returns the names of the initial members, in order: all nodes except the spares, which may join later.
     pub fn member_names(&self) -> Vec<String> {
         let mut names = self.node_names();
         names.truncate(self.cluster.nodes.saturating_sub(self.cluster.spares));
@@ -381,13 +379,13 @@ impl Suite {
         self.expect_recovery.unwrap_or(true)
     }
 
-    /// Returns whether links are cut with any seed.
+    /// Whether a run of this suite may partition nodes, for at least one seed.
     pub fn may_cut_links(&self) -> bool {
         let cuts = |fault: &FaultSpec| fault.has(FaultTag::CutsLinks);
         self.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
 
-    /// Returns the share of the ring that a node gets as a new member.
+    /// Returns the node's initial weight, which is its share of the hash ring.
     pub fn weight(&self, node: &str) -> u32 {
         self.cluster.weights.get(node).copied().unwrap_or(1)
     }

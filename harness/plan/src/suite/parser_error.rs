@@ -1,7 +1,5 @@
-//! The message and position of an error of the YAML parser.
-//!
-//! The options of a fault are parsed through a trait object, which passes errors on as text. The parser then adds the
-//! path and position of each enclosing value, and only the innermost ones are of use.
+//! Extracts the message and position from an error of the YAML parser. Fault options are parsed through a trait object
+//! that passes errors on as text, so the parser adds a path and position at each level. Only the innermost are kept.
 
 /// Returns the message with its path but without a position, and the line and column if it has them.
 pub(crate) fn split(error: &serde_yaml::Error) -> (String, Option<(usize, usize)>) {

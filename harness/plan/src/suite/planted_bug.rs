@@ -1,4 +1,4 @@
-//! The key `bug`: the name of a bug that a target can plant in its servers.
+//! The suite key `bug`, which switches on a deliberate defect in the servers to test that the checkers detect it.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::registry;
 
-/// A bug of the registry.
+/// A deliberate defect that a target has registered. It serializes as its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct PlantedBug {

@@ -1,26 +1,26 @@
-//! Checks the quorums that a workload sets for its requests.
+//! Validates a workload's per-request read and write quorums (`r` and `w`) against the database under test.
 
 use super::{Suite, ValidationError, steps};
 
-/// Refuses `r` and `w` of a workload, unless the target's client applies them.
+/// Rejects `r` and `w` if the target's client cannot set them per request, or does not support their values.
 pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
-    for (index, load) in suite.workloads.iter().enumerate() {
-        let workload = load.workload.build();
+    for (index, entry) in suite.workloads.iter().enumerate() {
+        let workload = entry.workload.build();
         let options = workload.describe().client_options;
         for (key, level) in [("r", options.r), ("w", options.w)] {
             let Some(level) = level else { continue };
-            let at = steps!["workloads", index, "workload", workload.describe().name, key];
+            let path = steps!["workloads", index, "workload", workload.describe().name, key];
             let target = suite.cluster.target();
             let quorums = &target.info.quorums;
             if !quorums.per_request {
                 let message = "needs a target with `quorums.per-request`";
-                return Err(ValidationError::at(at, message)
+                return Err(ValidationError::at(path, message)
                     .help("the bundled store has its quorums in `keyspaces`"));
             }
             let replicas = target.replica_count(suite, workload.describe().keyspace);
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
             if let Some(why) = quorums.refuse(level, replicas) {
-                return Err(ValidationError::at(at, why));
+                return Err(ValidationError::at(path, why));
             }
         }
     }

@@ -1,11 +1,11 @@
-//! How many operations a second a group of clients begins: always the same, or rising and falling.
+//! The request rate of a workload's clients, in operations per second: a constant, or a ramp over time.
 //!
 //! ```yaml
 //! rate: 200
 //! rate: { 0s: 60, 20s: 600, 50s: 600, 70s: 60 }
 //! ```
 //!
-//! Between two times the rate changes evenly. Before the first and after the last it stays.
+//! A ramp is linear between its points, and constant before the first and after the last.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -53,7 +53,7 @@ pub enum ArrivalProcess {
 }
 
 impl Load {
-    /// Returns when the next operation of these clients begins.
+    /// Returns how operations are scheduled: the key `arrivals`, or else an open loop if there is a rate.
     pub fn arrival_process(&self) -> ArrivalProcess {
         self.arrivals.unwrap_or(match &self.rate {
             Some(rate) if rate.highest() <= OPEN_LOOP_RATE_MAX => ArrivalProcess::Constant,
@@ -64,7 +64,7 @@ impl Load {
 }
 
 impl Rate {
-    /// Returns why these rates are impossible.
+    /// Returns an error message if a ramp is empty, or if any rate is too low or not finite.
     pub(super) fn validation_message(&self) -> Option<String> {
         let rates = match self {
             Rate::Constant(rate) => vec![*rate],
@@ -77,7 +77,7 @@ impl Rate {
         Some(format!("must be at least {RATE_MIN} operations per second, not {invalid}"))
     }
 
-    /// Returns the lowest rate of all times.
+    /// Returns the minimum rate over the whole run.
     pub fn lowest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
@@ -85,7 +85,7 @@ impl Rate {
         }
     }
 
-    /// Returns the highest rate of all times.
+    /// Returns the maximum rate over the whole run.
     pub fn highest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
@@ -101,24 +101,22 @@ impl Rate {
             .fold(self.at(start), f64::max)
     }
 
-    /// Returns when the rate since `last` adds up to this number of operations, which may be a fraction.
-    ///
-    /// *Requires* a valid rate.
-    pub fn after(&self, last: Duration, operations: f64) -> Duration {
-        let (mut now, mut left) = (last, operations);
-        for end in self.ramp_times().filter(|end| *end > last) {
+    /// Returns the time at which the integral of the rate since `start` reaches `operations`. *Requires* a valid rate.
+    pub fn after(&self, start: Duration, operations: f64) -> Duration {
+        let (mut now, mut remaining) = (start, operations);
+        for end in self.ramp_times().filter(|end| *end > start) {
             let (rate, end_rate) = (self.at(now), self.at(end));
             let seconds = end.saturating_sub(now).as_secs_f64();
             let operations = f64::midpoint(rate, end_rate) * seconds;
-            if operations >= left {
+            if operations >= remaining {
                 // Solves `rate * x + slope / 2 * x * x = left` in a form that allows a slope of zero.
                 let slope = (end_rate - rate) / seconds;
-                let root = (rate * rate + 2.0 * slope * left).max(0.0).sqrt();
-                return now + Duration::from_secs_f64(2.0 * left / (rate + root));
+                let root = (rate * rate + 2.0 * slope * remaining).max(0.0).sqrt();
+                return now + Duration::from_secs_f64(2.0 * remaining / (rate + root));
             }
-            (now, left) = (end, left - operations);
+            (now, remaining) = (end, remaining - operations);
         }
-        now + Duration::from_secs_f64(left / self.at(now))
+        now + Duration::from_secs_f64(remaining / self.at(now))
     }
 
     /// Returns the times at which the slope of the rate changes.
@@ -127,7 +125,6 @@ impl Rate {
         ramp.into_iter().flat_map(|ramp| ramp.keys().map(|Moment(time)| *time))
     }
 
-    /// Returns the rate at this time.
     fn at(&self, time: Duration) -> f64 {
         let ramp = match self {
             Rate::Constant(rate) => return *rate,
@@ -136,9 +133,9 @@ impl Rate {
         let before = ramp.range(..=Moment(time)).next_back();
         let after = ramp.range(Moment(time)..).next();
         match (before, after) {
-            (Some((Moment(begin), low)), Some((Moment(end), high))) if begin < end => {
+            (Some((Moment(begin), begin_rate)), Some((Moment(end), end_rate))) if begin < end => {
                 let since = |time: Duration| time.saturating_sub(*begin).as_secs_f64();
-                low + (high - low) * since(time) / since(*end)
+                begin_rate + (end_rate - begin_rate) * since(time) / since(*end)
             }
             (Some((_, rate)), _) | (None, Some((_, rate))) => *rate,
             (None, None) => unreachable!("a valid ramp has rates"),

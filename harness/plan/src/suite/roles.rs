@@ -1,4 +1,5 @@
-//! The roles of a suite's nodes, and their validation.
+//! Looks up and validates *roles*: named groups of nodes that run the same server, such as routers or one shard.
+//! *Support* nodes and one-off *jobs* are in groups that get no faults. `path` is always the YAML path for errors.
 
 use itertools::Itertools as _;
 
@@ -9,7 +10,7 @@ use super::{
 use crate::targets::NodeGroup;
 
 impl Suite {
-    /// Returns the groups that get faults.
+    /// Returns the node groups under test, which are those that faults may affect.
     pub fn groups(&self) -> Vec<NodeGroup> {
         self.all_groups().into_iter().filter(NodeGroup::receives_faults).collect()
     }
@@ -20,12 +21,12 @@ impl Suite {
         groups.flat_map(|it| it.nodes).collect()
     }
 
-    /// Returns the target's groups of nodes, each with its port.
+    /// Returns all node groups, including support nodes and jobs.
     pub fn all_groups(&self) -> Vec<NodeGroup> {
         self.cluster.target().info.groups.clone()
     }
 
-    /// Returns the named groups. Most targets have none.
+    /// Returns the groups under test that have a name. Most targets have only one unnamed group.
     pub fn roles(&self) -> Vec<NodeGroup> {
         self.groups().into_iter().filter(|it| !it.name.is_empty()).collect()
     }
@@ -42,12 +43,12 @@ impl Suite {
     pub(crate) fn nodes_of_role(
         &self,
         name: &str,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<Vec<String>, ValidationError> {
         let roles = self.roles();
         roles.iter().find(|it| it.name == name).map(|it| it.nodes.clone()).ok_or_else(|| {
             let known = roles.iter().map(|it| &it.name).join(", ");
-            ValidationError::at(at, format!("there is no role `{name}`"))
+            ValidationError::at(path, format!("there is no role `{name}`"))
                 .help(format!("cluster.target.roles has [{known}]"))
         })
     }
@@ -58,38 +59,38 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
     roles.iter().try_for_each(|it| validate_image(it, suite))?;
-    let at = steps!["cluster", "target", "roles"];
+    let path = steps!["cluster", "target", "roles"];
     for (index, role @ NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
-        let below = |key: &str| [&at[..], steps![index, key]].concat();
+        let path_of = |key: &str| [&path[..], steps![index, key]].concat();
         if name.is_empty() && role.receives_faults() && suite.groups().len() > 1
             || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
         {
-            bail_at!(&below("name"), "must consist of letters, digits, `-` and `_`");
+            bail_at!(&path_of("name"), "must consist of letters, digits, `-` and `_`");
         }
         if !name.is_empty() && roles[..index].iter().any(|it| it.name == *name) {
-            bail_at!(&below("name"), "two roles are named `{name}`");
+            bail_at!(&path_of("name"), "two roles are named `{name}`");
         }
         if nodes.is_empty() {
-            bail_at!(&below("nodes"), "names no node");
+            bail_at!(&path_of("nodes"), "names no node");
         }
         if !role.receives_faults() {
-            validate_support_nodes(suite, nodes, &below("nodes"))?;
+            validate_support_nodes(suite, nodes, &path_of("nodes"))?;
             continue;
         }
-        require_distinct_nodes(suite, nodes, &below("nodes"))?;
+        require_distinct_nodes(suite, nodes, &path_of("nodes"))?;
         if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
-            bail_at!(&below("nodes"), "{node} already has a role");
+            bail_at!(&path_of("nodes"), "{node} already has a role");
         }
         if !suite.member_names().iter().any(|it| nodes.contains(it)) {
-            bail_at!(&below("nodes"), "has only spare nodes, which have no members to join");
+            bail_at!(&path_of("nodes"), "has only spare nodes, which have no members to join");
         }
         unassigned.retain(|it| !nodes.contains(it));
     }
     if let Some(node) = unassigned.first() {
-        bail_at!(at, "{node} has no role");
+        bail_at!(path, "{node} has no role");
     }
     if !roles.iter().any(|it| it.serves_clients) {
-        bail_at!(at, "no role serves clients");
+        bail_at!(path, "no role serves clients");
     }
     Ok(())
 }
@@ -97,48 +98,48 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 fn validate_support_nodes(
     suite: &Suite,
     nodes: &[String],
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if !suite.cluster.hosts.is_empty() || !suite.cluster.target().info.needs_sandbox {
-        bail_at!(at, "a role without faults needs network namespaces on this machine");
+        bail_at!(path, "a role without faults needs network namespaces on this machine");
     }
     let all = [suite.node_names(), suite.support_names()].concat();
     if all.len() > NODES_MAX {
-        bail_at!(at, "there are more than {NODES_MAX} nodes in all");
+        bail_at!(path, "there are more than {NODES_MAX} nodes in all");
     }
     for node in nodes {
         if node.trim_matches('.').is_empty()
             || !node.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
         {
-            bail_at!(at, "`{node}` cannot name a directory");
+            bail_at!(path, "`{node}` cannot name a directory");
         }
         if all.iter().filter(|it| *it == node).count() > 1 {
-            return Err(ValidationError::at(at, format!("there is another node {node}"))
+            return Err(ValidationError::at(path, format!("there is another node {node}"))
                 .help("`cluster.nodes` counts only the nodes that get faults; lower it, or use another name"));
         }
     }
     Ok(())
 }
 
-/// Checks that clients with this placement use only nodes that serve them.
+/// Checks that a workload's `placement` selects only nodes that serve clients.
 pub(super) fn validate_placement(
     suite: &Suite,
     placement: &Placement,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     if let Placement::Role(name) = placement {
-        suite.nodes_of_role(name, at)?;
+        suite.nodes_of_role(name, path)?;
     }
-    require_client_nodes(&suite.client_nodes(), &suite.nodes_of(placement), at)
+    require_client_nodes(&suite.client_nodes(), &suite.nodes_of(placement), path)
 }
 
-/// Refuses `nodes` unless there are some, and all are among the `serving` ones.
+/// Checks that `nodes` is a non-empty subset of `client_nodes`. `at` is the YAML path for errors.
 pub(crate) fn require_client_nodes(
-    serving: &[String],
+    client_nodes: &[String],
     nodes: &[String],
     at: &[PathSegment],
 ) -> Result<(), ValidationError> {
-    match nodes.iter().find(|it| !serving.contains(it)) {
+    match nodes.iter().find(|it| !client_nodes.contains(it)) {
         Some(node) => {
             Err(ValidationError::at(at, format!("{node} has a role with `clients: false`")))
         }
@@ -155,7 +156,7 @@ fn validate_image(group: &NodeGroup, suite: &Suite) -> Result<(), ValidationErro
         (Some(_), _) if !suite.cluster.hosts.is_empty() => {
             refuse("image", "runs only on this machine, not on `cluster.hosts`")
         }
-        (_, Some(path)) if !path.starts_with('/') || path.trim_matches('/').is_empty() => {
+        (_, Some(volume)) if !volume.starts_with('/') || volume.trim_matches('/').is_empty() => {
             refuse("volume", "must be an absolute path below the root, such as /var/lib/mysql")
         }
         _ => Ok(()),

@@ -1,6 +1,5 @@
-//! The bundled store's options in a suite: `cluster.target.schism.KEY`, or its alias `cluster.KEY`.
-//!
-//! Both spellings end up in the public fields of [`ClusterSpec`], which plans record.
+//! The suite options of the bundled store (schism's own Dynamo-style database). Each is written as
+//! `cluster.target.schism.KEY` or as `cluster.KEY`. Both forms end up in the fields of [`ClusterSpec`].
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -34,7 +33,7 @@ macro_rules! store_options {
         const FIELDS: &[&str] = &[$(stringify!($field)),*];
 
         impl StoreOptions {
-            /// Copies the options into `cluster`. The error is a field that has a value already.
+            /// Moves the options into `cluster`. The error names a field that `cluster` also sets.
             fn move_into(self, cluster: &mut ClusterSpec) -> Result<(), &'static str> {
                 $(if let Some(value) = self.$field
                     && std::mem::replace(&mut cluster.$field, value.into()) != $default
@@ -115,7 +114,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
     })
 }
 
-/// Refuses a `cluster.KEY` in `text` that has no effect. `cluster` is its parsed form.
+/// Rejects a store option `cluster.KEY` in the suite `text` if it has no effect. `cluster` is parsed from `text`.
 pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), ValidationError> {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
@@ -124,7 +123,7 @@ pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), Validatio
         locate(text, path)?;
         let needed = if key == "spares" { Capability::Membership } else { Capability::Placement };
         let reason = if target.supports(needed) {
-            as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
+            path_as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
         } else {
             format!("it is an option of the bundled store, not of {}", target.info.name)
         };
@@ -136,7 +135,7 @@ pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), Validatio
     error.map_or(Ok(()), Err)
 }
 
-/// Returns a suite as YAML, without the defaults of store options that [`refuse_ignored`] would refuse.
+/// Returns a suite as YAML. For other targets it omits the store's defaults, which [`refuse_ignored`] would reject.
 pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     let text = references::to_yaml(suite)?;
     if suite.cluster.supports(Capability::Placement) {
@@ -149,12 +148,12 @@ pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     serde_yaml::to_string(&document)
 }
 
-/// Returns the `path` of a store option with `target.schism` in it, if `text` spells it so.
-pub(super) fn as_written(text: &str, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
-    let key = path.iter().position(|step| *step == "cluster".into())? + 1;
+/// Converts the YAML path `cluster.KEY…` to `cluster.target.schism.KEY…`, if `text` uses that form.
+pub(super) fn path_as_written(text: &str, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
+    let key = path.iter().position(|segment| *segment == "cluster".into())? + 1;
     FIELDS.iter().find(|field| path.get(key) == Some(&field.replace('_', "-").as_str().into()))?;
-    let moved = [&path[..key], steps!["target", TARGET], &path[key..]].concat();
-    // A path that goes on below a scalar has the position of that scalar.
-    let position = locate(text, moved.get(..key + 3)?)?;
-    (Some(position) != locate(text, &moved[..=key])).then_some(moved)
+    let nested = [&path[..key], steps!["target", TARGET], &path[key..]].concat();
+    // If `target` is a scalar, `locate` returns its position for any path below it, so compare the two.
+    let position = locate(text, nested.get(..key + 3)?)?;
+    (Some(position) != locate(text, &nested[..=key])).then_some(nested)
 }

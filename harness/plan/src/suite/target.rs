@@ -1,4 +1,4 @@
-//! What a cluster's target is and can do.
+//! Queries about a suite's *target* (the database under test): its name, nodes, capabilities and settings.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,12 +13,12 @@ impl ClusterSpec {
         self.try_target().expect("a valid suite has a valid target")
     }
 
-    /// Returns the target of a suite that may be invalid, also in its number of nodes.
+    /// Returns the target of a suite that is not validated yet. An invalid node count is clamped.
     pub fn try_target(&self) -> Result<Arc<ResolvedTarget>, ValidationError> {
         self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
     }
 
-    /// Returns the names of `count` nodes in order, unless the target names its nodes itself.
+    /// Returns `n1` to `n{count}`, or the names from the Compose file if the target has one.
     pub(super) fn node_names(&self, count: usize) -> Vec<String> {
         let numbered = || (1..=count).map(|number| format!("n{number}")).collect();
         let Some(project) = self.project() else { return numbered() };
@@ -35,7 +35,7 @@ impl ClusterSpec {
         self.target.as_ref().map_or_default(TargetSpec::description)
     }
 
-    /// Returns the containers of a target that names its nodes itself, and may have others beside them.
+    /// Returns the Docker Compose project, if the target is defined by a Compose file.
     pub fn project(&self) -> Option<&compose::Project> {
         let Some(TargetSpec::Described(description)) = &self.target else { return None };
         Some(description.compose.as_ref()?.project())
@@ -62,7 +62,7 @@ impl ClusterSpec {
         description.program.as_deref()
     }
 
-    /// Whether the harness partitions nodes for its own purposes.
+    /// Whether the harness needs partitions even without faults: to fence a primary, or to read a replica in isolation.
     pub(crate) fn needs_partitions(&self) -> bool {
         let target = self.target();
         let mut roles = target.info.groups.iter().filter_map(|it| it.ready_made);
@@ -71,7 +71,7 @@ impl ClusterSpec {
             || target.info.isolated_reads.is_some()
     }
 
-    /// Whether the files of the first start become durable when the cluster is ready.
+    /// Whether the files written during the first start are made durable, so that a power loss cannot destroy them.
     pub fn settles(&self) -> bool {
         self.settle.unwrap_or(true) && self.supports(Capability::FileOperations)
     }
@@ -83,19 +83,19 @@ impl ClusterSpec {
 }
 
 impl Suite {
-    /// Returns each set of nodes whose primary the harness appoints.
+    /// Returns each replica set that elects no leader, so that the harness must promote its primary.
     pub fn failover_sets(&self) -> Vec<Vec<String>> {
-        let own = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
+        let main_set = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
         let mut roles = self.groups();
         roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote));
-        own.into_iter().chain(roles.into_iter().map(|it| it.nodes)).collect()
+        main_set.into_iter().chain(roles.into_iter().map(|it| it.nodes)).collect()
     }
 }
 
 impl Plan {
-    /// Returns the settings that the head of a report shows.
+    /// Returns the settings that a report's header shows.
     pub fn settings(&self) -> BTreeMap<String, String> {
-        /// A target may be named after the first word of its command, and these say nothing about it.
+        /// A target's name defaults to the first word of its command. These names are too generic to show.
         const LAUNCHERS: [&str; 9] =
             ["sh", "bash", "env", "python", "python3", "perl", "ruby", "node", "java"];
         let target = self.suite.cluster.target();

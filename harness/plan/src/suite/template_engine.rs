@@ -1,6 +1,5 @@
-//! The engine for the templates of suites and targets, with limits on its time and its output.
-//!
-//! Booleans print as `true` and `false`, as a suite spells them. The engine itself follows Python.
+//! Configures `minijinja` for the templates in suites and targets, with limits on run time and output size. The engine
+//! prints Booleans as Python does (`True`), so this module converts them to YAML's `true` and `false`.
 
 use std::borrow::Cow;
 use std::io;
@@ -32,7 +31,7 @@ pub(crate) fn render(
     template: &Template<'_, '_>,
     values: impl Into<Value>,
 ) -> Result<String, Error> {
-    let (mut output, values) = (Output(Vec::new()), values.into());
+    let (mut output, values) = (LimitedBuffer(Vec::new()), values.into());
     template.render_captured_to(values.clone(), &mut output).map_err(|error| {
         if error.kind() != ErrorKind::WriteFailure {
             return error;
@@ -41,7 +40,8 @@ pub(crate) fn render(
         Error::new(ErrorKind::WriteFailure, format!("the result exceeds the limit of {limit} MiB"))
     })?;
     let mut text = String::from_utf8_lossy(&output.0).into_owned();
-    // `~` and filters such as `join` bypass the formatter. A word that no input has can only be their Boolean.
+    // `~` and filters such as `join` bypass the formatter. If neither the template nor its values contain `True` or
+    // `False`, that word in the output must come from a Boolean.
     let source = template.source();
     let changes_case = ["title", "capitalize"].iter().any(|it| source.contains(it));
     for word in ["True", "False"] {
@@ -65,12 +65,12 @@ fn has_text(values: &Value, word: &str) -> bool {
     serde_json::to_string(values).ok().is_none_or(|it| it.contains(word))
 }
 
-/// Whether `error` comes from a limit, and so would occur with any other values too.
+/// Whether `error` means that the instruction limit or the output limit was exceeded.
 pub(crate) fn is_beyond_limits(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::OutOfFuel | ErrorKind::WriteFailure)
 }
 
-/// Returns `text` as one word for a shell.
+/// Quotes `text` as a single shell argument.
 #[expect(clippy::needless_pass_by_value, reason = "the engine converts numbers only for this type")]
 fn quote(text: Cow<'_, str>) -> Result<String, Error> {
     let to_error =
@@ -78,9 +78,9 @@ fn quote(text: Cow<'_, str>) -> Result<String, Error> {
     shlex::try_quote(&text).map(String::from).map_err(to_error)
 }
 
-struct Output(Vec<u8>);
+struct LimitedBuffer(Vec<u8>);
 
-impl io::Write for Output {
+impl io::Write for LimitedBuffer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.0.len() + bytes.len() > OUTPUT_BYTES_MAX {
             return Err(io::ErrorKind::FileTooLarge.into());

@@ -1,4 +1,4 @@
-//! How long the harness waits for servers outside of the workloads' operations.
+//! The suite key `timeouts`: how long the harness waits for start-up, admin commands, recovery and final reads.
 
 use std::time::Duration;
 
@@ -55,16 +55,16 @@ pub struct Timeouts {
 impl Suite {
     /// Returns the timeout of the clients that the harness opens for itself.
     pub fn connect_timeout(&self) -> Duration {
-        let workload_timeouts = self.workloads.iter().map(|load| load.timeout);
+        let workload_timeouts = self.workloads.iter().map(|it| it.timeout);
         self.timeouts.connect.unwrap_or_else(|| workload_timeouts.fold(one_second(), Duration::max))
     }
 
-    /// Returns `must-elect-within`, if a run can observe its leaders.
+    /// Returns the deadline for electing a leader (`must-elect-within`), if the run can observe leaders.
     pub fn election_deadline(&self) -> Option<Duration> {
         self.must_elect_within.filter(|_| self.why_elections_are_unobservable().is_none())
     }
 
-    /// Refuses a deadline for elections that no run could check.
+    /// Rejects `must-elect-within` if no run could check it.
     pub(super) fn validate_election_deadline(&self) -> Result<(), ValidationError> {
         let why = self.must_elect_within.and(self.why_elections_are_unobservable());
         let Some(why) = why else { return Ok(()) };
@@ -83,14 +83,16 @@ impl Suite {
         }
     }
 
-    /// Returns how long a node may leave the final reads unanswered, unless its clients are slow.
+    /// Returns how long a node may take to answer the final reads. The run extends this for slow clients.
     pub fn final_reads_timeout(&self) -> Duration {
         self.timeouts.final_reads.unwrap_or(self.phases.quiesce.min(Duration::from_secs(15)))
     }
 
-    /// Returns how long the cluster may take to serve again after the faults.
+    /// Returns how long the cluster may take to become available again after the faults.
     pub fn recovery_timeout(&self) -> Duration {
-        self.timeouts.recovery.unwrap_or(self.timeouts.serving_timeout().max(self.phases.quiesce))
+        self.timeouts
+            .recovery
+            .unwrap_or(self.timeouts.availability_timeout().max(self.phases.quiesce))
     }
 }
 
@@ -110,17 +112,17 @@ impl Timeouts {
         self.command.unwrap_or(Duration::from_secs(5))
     }
 
-    /// Returns by how much the warm-up may be extended.
+    /// Returns how long the warm-up phase may be extended while no update has been acknowledged.
     pub fn warm_up(&self) -> Duration {
-        self.warm_up.unwrap_or(self.serving_timeout())
+        self.warm_up.unwrap_or(self.availability_timeout())
     }
 
-    /// Returns how long a server that looks ready may refuse requests by default.
-    fn serving_timeout(&self) -> Duration {
+    /// Returns the default for how long a server that has passed its readiness check may still reject requests.
+    fn availability_timeout(&self) -> Duration {
         self.startup().max(Duration::from_mins(1))
     }
 
-    /// Returns the longer of each timeout that both set, and the others as they are set.
+    /// Merges two sets of timeouts. Where both set a timeout, the longer one wins.
     #[must_use]
     pub fn longest(self, other: Timeouts) -> Timeouts {
         Timeouts {
@@ -136,11 +138,11 @@ impl Timeouts {
 
     /// Unsets each timeout that has its default. `quiesce` is the length of that phase.
     pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
-        let (default, serving_timeout) = (Timeouts::default(), self.serving_timeout());
+        let (default, availability_timeout) = (Timeouts::default(), self.availability_timeout());
         self.setup.take_if(|it| *it == default.setup());
         self.command.take_if(|it| *it == default.command());
-        self.warm_up.take_if(|it| *it == serving_timeout);
-        self.recovery.take_if(|it| *it == serving_timeout.max(quiesce));
+        self.warm_up.take_if(|it| *it == availability_timeout);
+        self.recovery.take_if(|it| *it == availability_timeout.max(quiesce));
     }
 
     pub(super) fn is_default(&self) -> bool {

@@ -1,4 +1,4 @@
-//! Validates a suite beyond the types of its values.
+//! Semantic validation of a parsed suite (a test definition). `steps!` builds the YAML path that an error points at.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,10 +14,9 @@ use super::{
 use crate::suite_checkers;
 use crate::targets::{Capability, fatal_patterns};
 
-/// The largest number of clients. Each has a connection, and a machine limits the open files of a
-/// process.
+/// The most clients of one workload. Each has a connection, and a process has a limit on open files.
 pub(super) const CLIENTS_MAX: u32 = 10_000;
-/// The capability of a target that accepts the key `bug`.
+/// The capability of a target that accepts the key `bug`, which switches on a deliberate defect.
 pub const PLANTED_BUGS: Capability = Capability::Custom("planted bugs");
 const ALL_CLIENTS_MAX: u64 = 100_000;
 /// The longest duration of any part of a run. A longer one is most likely a typing error.
@@ -32,7 +31,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     validate_with_optional_workloads(suite)
 }
 
-/// Validates the suite of a plan or of `schism up`. A run without a workload is never valid.
+/// Validates a suite that may have no workloads, as in a plan or in the interactive `schism up`.
 pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
     let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
@@ -60,9 +59,9 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationE
     validate_found_by(suite)
 }
 
-/// Checks a valid suite whose faults or phases have changed.
+/// Revalidates a valid suite after its faults or phases have changed.
 pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
-    // Only a target of another crate may refuse faults here. The templates of the others take long to check.
+    // Skip the slow `Target::validate` for targets with a built-in client protocol: they never reject faults.
     if suite.cluster.target().info.protocol.is_none() {
         validate_nodes(suite)?;
     }
@@ -72,8 +71,8 @@ pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 fn validate_explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
-    suite.explore_workloads.iter().enumerate().try_for_each(|(index, load)| {
-        let (workloads, explore_workloads) = (vec![load.clone()], Vec::new());
+    suite.explore_workloads.iter().enumerate().try_for_each(|(index, entry)| {
+        let (workloads, explore_workloads) = (vec![entry.clone()], Vec::new());
         let result =
             validate(&Suite { workloads, explore_workloads, found_by: None, ..suite.clone() });
         result.map_err(|it| ValidationError {
@@ -102,7 +101,6 @@ fn validate_name(name: &str) -> Result<(), ValidationError> {
     Ok(())
 }
 
-/// Checks the target, and that it supports the rest of the suite.
 fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.try_target()?;
     fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
@@ -117,8 +115,9 @@ fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     {
         bail_at!(path, "needs a target with {}, not {name}", needed.description());
     }
-    for (index, load) in suite.workloads.iter().enumerate() {
-        if let Err(error) = workloads::connector(&*load.workload.build(), &*target.info.driver, &[])
+    for (index, entry) in suite.workloads.iter().enumerate() {
+        if let Err(error) =
+            workloads::connector(&*entry.workload.build(), &*target.info.driver, &[])
         {
             let error = ValidationError::at(
                 steps!["workloads", index, "workload"],
@@ -169,64 +168,68 @@ fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
 
 fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
     let mut used_keyspaces = BTreeSet::new();
-    for (index, load) in suite.workloads.iter().enumerate() {
-        let spec = &load.workload;
+    for (index, entry) in suite.workloads.iter().enumerate() {
+        let spec = &entry.workload;
         let keyspace = spec.keyspace();
         let name = spec.build().describe().name;
-        let at = steps!["workloads", index, "workload", name];
+        let path = steps!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.supports(Capability::Placement) {
-            require_keyspace(suite, keyspace, at)?;
+            require_keyspace(suite, keyspace, path)?;
         }
         if !used_keyspaces.insert(keyspace) {
             let message = format!("keyspace `{keyspace}` already has a workload");
             return Err(
-                ValidationError::at(at, message).help("give each workload a keyspace of its own")
+                ValidationError::at(path, message).help("give each workload a keyspace of its own")
             );
         }
-        spec.validate().map_err(|error| ValidationError::at(at, error.to_string()))?;
+        spec.validate().map_err(|error| ValidationError::at(path, error.to_string()))?;
         if matches!(spec.without_command(), WorkloadSpec::TestTemplate(it) if it.is_in_containers())
             && (spec != spec.without_command()
                 || suite.all_groups().iter().all(|it| it.image.is_none()))
         {
-            bail_at!(at, "needs `directory`, or else nodes in images and no `check-command`");
+            bail_at!(path, "needs `directory`, or else nodes in images and no `check-command`");
         }
-        if load.clients == 0 || load.clients > CLIENTS_MAX {
-            let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", load.clients);
+        if entry.clients == 0 || entry.clients > CLIENTS_MAX {
+            let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", entry.clients);
             return Err(ValidationError::at(steps!["workloads", index, "clients"], message));
         }
-        if let Some(message) = load.abandon.and_then(|share| abandon_error(spec, share)) {
+        if let Some(message) = entry.abandon.and_then(|share| abandon_error(spec, share)) {
             return Err(ValidationError::at(steps!["workloads", index, "abandon"], message));
         }
-        if load.timeout.is_zero() {
+        if entry.timeout.is_zero() {
             bail_at!(steps!["workloads", index, "timeout"], "must be greater than zero");
         }
-        if let Some(message) = load.rate.as_ref().and_then(Rate::validation_message) {
+        if let Some(message) = entry.rate.as_ref().and_then(Rate::validation_message) {
             return Err(ValidationError::at(steps!["workloads", index, "rate"], message));
         }
-        if load.arrival_process() != ArrivalProcess::ClosedLoop {
-            let at = steps!["workloads", index, "arrivals"];
-            let Some(rate) = &load.rate else {
-                bail_at!(at, "needs a `rate` to schedule operations");
+        if entry.arrival_process() != ArrivalProcess::ClosedLoop {
+            let path = steps!["workloads", index, "arrivals"];
+            let Some(rate) = &entry.rate else {
+                bail_at!(path, "needs a `rate` to schedule operations");
             };
             if rate.highest() > OPEN_LOOP_RATE_MAX {
                 bail_at!(
-                    at,
+                    path,
                     "needs a `rate` of at most {OPEN_LOOP_RATE_MAX} operations per second"
                 );
             }
         }
-        if let Placement::Nodes(nodes) = &load.placement {
-            let at = steps!["workloads", index, "placement", "nodes"];
+        if let Placement::Nodes(nodes) = &entry.placement {
+            let path = steps!["workloads", index, "placement", "nodes"];
             if nodes.is_empty() {
-                bail_at!(at, "names no node");
+                bail_at!(path, "names no node");
             }
-            known_nodes(suite, nodes, at)?;
+            known_nodes(suite, nodes, path)?;
         }
-        if let Placement::Datacentre(name) = &load.placement {
+        if let Placement::Datacentre(name) = &entry.placement {
             require_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
         }
-        roles::validate_placement(suite, &load.placement, steps!["workloads", index, "placement"])?;
+        roles::validate_placement(
+            suite,
+            &entry.placement,
+            steps!["workloads", index, "placement"],
+        )?;
     }
     Ok(())
 }
@@ -256,7 +259,6 @@ fn validate_phases(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-/// Checks that the policy of scaling is one that this cluster can follow.
 fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
     let Some(policy) = &suite.cluster.scale else { return Ok(()) };
     policy.validate().map_err(|error| error.below("scale").below("cluster"))?;
@@ -285,7 +287,7 @@ fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
     faults.try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
 }
 
-/// Checks that the expected checker applies to this suite.
+/// Checks that `found-by`, the checker that is expected to fail, is one of the suite's checkers.
 fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
     let checkers = suite_checkers(suite, &Budget::default());
     let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
@@ -303,27 +305,26 @@ fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
 pub fn known_nodes(
     suite: &Suite,
     nodes: &[String],
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let known = suite.node_names();
     let Some(index) = nodes.iter().position(|it| !known.contains(it)) else { return Ok(()) };
     let message = format!("there is no node `{}`", nodes[index]);
-    Err(ValidationError::at(&[at, &[index.into()]].concat(), message)
+    Err(ValidationError::at(&[path, &[index.into()]].concat(), message)
         .help(format!("the cluster's nodes are {}", known.join(", "))))
 }
 
-/// Refuses the first of `nodes` that the cluster does not have, or that is named twice, which a
-/// fault would count as two nodes.
+/// Rejects unknown nodes, and duplicates, which a fault would count as two nodes.
 pub fn require_distinct_nodes(
     suite: &Suite,
     nodes: &[String],
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
-    known_nodes(suite, nodes, at)?;
+    known_nodes(suite, nodes, path)?;
     let mut named = BTreeSet::new();
     if let Some(index) = nodes.iter().position(|node| !named.insert(node)) {
-        let at = [at, &[index.into()]].concat();
-        bail_at!(&at, "node `{}` is named twice", nodes[index]);
+        let path = [path, &[index.into()]].concat();
+        bail_at!(&path, "node `{}` is named twice", nodes[index]);
     }
     Ok(())
 }
@@ -332,12 +333,12 @@ pub fn require_distinct_nodes(
 pub fn require_keyspace(
     suite: &Suite,
     name: &str,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let keyspaces = &suite.cluster.keyspaces;
     if keyspaces.contains_key(name) {
         return Ok(());
     }
-    Err(ValidationError::at(at, format!("keyspace `{name}` is not in cluster.keyspaces"))
+    Err(ValidationError::at(path, format!("keyspace `{name}` is not in cluster.keyspaces"))
         .help(format!("there are: {}", keyspaces.keys().join(", "))))
 }

@@ -2,7 +2,7 @@
 
 use super::locate::{PathSegment, display};
 
-/// A value that a suite may not have, with its path.
+/// An invalid value in a suite or plan, with its YAML path.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {message}", display(.path))]
 pub struct ValidationError {
@@ -25,14 +25,14 @@ impl ValidationError {
         ValidationError { path: path.to_vec(), message: message.into(), help: None }
     }
 
-    /// Returns the error for a document that has this one under `key`.
+    /// Prepends `key` to the error's path.
     #[must_use]
     pub fn below(mut self, key: &str) -> ValidationError {
         self.path.insert(0, key.into());
         self
     }
 
-    /// Returns the error with a path no longer than `path`.
+    /// Truncates the error's path to the length of `path`, so that it points at an enclosing value.
     #[must_use]
     pub fn up_to(mut self, path: &[PathSegment]) -> ValidationError {
         self.path.truncate(path.len());

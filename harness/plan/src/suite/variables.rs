@@ -1,10 +1,10 @@
 //! The variables of a suite, which are replaced before it is parsed. Plans therefore contain only their values.
 //!
-//! A reference is `{{name}}`, or `{{name|quote}}` for one word of a shell. References are replaced within parsed
-//! YAML values, so a value cannot change the document's structure, and a comment is no use of a variable.
+//! A reference is `{{name}}`, or `{{name|quote}}` for a shell argument. References are replaced within parsed YAML
+//! values, so a value cannot change the document's structure, and references in comments are ignored.
 //!
-//! A template whose expressions use only variables is rendered here, so it works in any value. One that also needs
-//! a node's values is left to the target, and begins with a `set` statement for each variable that it uses.
+//! A Jinja template that uses only suite variables is rendered here. One that also needs per-node values, such as
+//! `{{ip}}`, is rendered when the node starts, so it gets a `{% set %}` prefix for each suite variable that it uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,16 +19,16 @@ use super::{SuiteError, ValidationError, steps};
 /// Values by the names of their variables.
 pub type VariableValues = BTreeMap<String, String>;
 
-/// The names that the templates of every target define.
+/// The per-node template values that every target defines. Suite variables may not use these names.
 pub(crate) const TEMPLATE_NAMES: &[&str] = &[
     "ip", "port", "node", "number", "home", "data", "program", "members", "spares", "role",
     "roles", "clients", "exec",
 ];
 
-/// What a template would not take as plain text.
+/// The sequences that a variable's value may not contain: template delimiters and NUL.
 const MARKUP: [&str; 4] = ["{{", "{%", "{#", "\0"];
 
-/// Bounds the memory that the references in one YAML value can take.
+/// The size limit of a variable's value, which bounds the memory that expansion can take.
 const VALUE_BYTES_MAX: usize = 1024;
 
 #[derive(Deserialize)]
@@ -71,7 +71,7 @@ pub(super) fn expand(
         let local_names: BTreeSet<&str> =
             definitions.flat_map(|it| it.as_str().split(',')).map(str::trim).collect();
         let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
-            // A text beyond the limit is refused, so it need not grow further.
+            // Stop expanding at the size limit, because the parser will reject the text anyway.
             let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
             let Some(value) = value else { return found[0].to_owned() };
             added_bytes += value.len();
@@ -110,10 +110,10 @@ pub(super) fn expand(
     Err(SuiteError::meaning(file, text, error))
 }
 
-/// A value of the suite with expressions that use variables.
+/// A YAML value whose template expressions use suite variables. `needs_node` is set if they also use other names.
 struct Template<'a> {
     compiled: minijinja::Template<'a, 'a>,
-    /// Numbers and Booleans have these types, so that `r + w > n` and `{% if hints %}` mean what they say.
+    /// The variables used. Numbers and Booleans are typed, so that `r + w > n` and `{% if hints %}` work as expected.
     variables: BTreeMap<&'a str, serde_json::Value>,
     needs_node: bool,
 }
@@ -132,7 +132,7 @@ impl<'a> Template<'a> {
         (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
     }
 
-    /// Returns a text that no longer depends on the variables. The target reports any error other than a limit.
+    /// Renders the template, or else prefixes it with `set` statements. Most rendering errors are left for the target.
     fn bind(&self, values: &VariableValues) -> Result<String, String> {
         if let Some(name) = self.variables.keys().find(|it| is_ambiguous(&values[**it])) {
             return Err(format!(
@@ -185,8 +185,7 @@ fn validate(name: &str, value: &str) -> Result<(), ValidationError> {
     Err(ValidationError::at(steps!["variables", name], message))
 }
 
-/// Returns `text` as a YAML scalar on one line. Numbers and Booleans get no quotes, so that they fit keys of these
-/// types.
+/// Returns `text` as a one-line YAML scalar. Numbers and Booleans stay unquoted, so that they keep their type.
 fn to_scalar(text: &str) -> String {
     if !typed(text).is_string() {
         return text.to_owned();

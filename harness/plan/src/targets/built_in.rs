@@ -1,11 +1,11 @@
-//! A ready-made target: a YAML description that is compiled into schism.
+//! A *ready-made* target: the YAML description of a database under test, such as etcd, that is compiled into schism.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use crate::targets::Description;
 
-/// A description that is part of schism.
+/// A built-in target description, with its installation hints.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ReadyMadeTarget {
     /// The name in suites.
@@ -36,7 +36,7 @@ impl ReadyMadeTarget {
 
     /// Returns the parsed YAML.
     pub fn description(&self) -> Description {
-        // Sweeps and explorations parse many suites.
+        // Cached, because `sweep` and `explore` parse many suites.
         static PARSED: Mutex<BTreeMap<&str, Description>> = Mutex::new(BTreeMap::new());
         let parse =
             || serde_yaml::from_str(self.text).expect("a test parses every built-in target");

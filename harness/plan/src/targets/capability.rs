@@ -1,4 +1,4 @@
-//! What a target can do besides starting nodes and serving clients.
+//! The optional features of a *target* (a database under test), which faults and suite keys can require.
 
 /// Something that faults and suite keys may need of a target.
 ///
@@ -27,12 +27,12 @@ pub enum Capability {
     /// [`Replicas::state`](super::Replicas::state) tells whether replicas have converged. Otherwise the harness
     /// compares them by reading every key.
     Digests,
-    /// Equal digests on nodes that are not `busy` prove that no acknowledged write is still on its way. A
-    /// final read that misses one is then a violation without waiting for `quiesce`. Requires `Digests`.
+    /// Nodes report pending background work, so equal digests on idle nodes prove that replication is complete. A final
+    /// read that misses an acknowledged write is then a violation at once. Requires `Digests`.
     BackgroundWork,
     /// A node can restart with another build of its program.
     Upgrade,
-    /// Something that only a target and its own faults know, in words that complete "needs a target with …".
+    /// A capability that only one target and its own faults use. The text completes "needs a target with …".
     Custom(&'static str),
 }
 
@@ -51,7 +51,7 @@ impl Capability {
             Capability::Digests => "digests of replicas",
             Capability::BackgroundWork => "reports of background work",
             Capability::Upgrade => "rolling upgrades",
-            Capability::Custom(words) => words,
+            Capability::Custom(text) => text,
         }
     }
 }

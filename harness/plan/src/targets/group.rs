@@ -1,4 +1,4 @@
-//! A group of nodes that run the same server. Suites call a named group a *role*.
+//! A group of nodes that run the same server within a *target* (the system under test). A named group is a *role*.
 
 /// Nodes that run the same server, such as the routers or one shard of a database.
 ///
@@ -21,28 +21,28 @@ pub struct NodeGroup {
     pub min_members: usize,
     /// The container image in which they run: a `docker save` archive, an OCI directory or a local Docker image.
     pub image: Option<String>,
-    /// The path in the image at which the data directory also appears. `None`: it holds the image's volumes.
+    /// Where the data directory is mounted in the container. `None`: the image's volumes are stored in it.
     pub volume: Option<String>,
-    /// Whether another `program` changes what they run.
+    /// Whether the suite's key `program`, or an upgrade, can replace the executable that these nodes run.
     pub uses_program: bool,
     /// The value of `{{program}}` in templates.
     pub program: Option<String>,
-    /// Set if the group is a target of its own, which shares no data with the other groups.
+    /// Set if the role runs a built-in target (`like: etcd`) as a separate cluster with its own data.
     pub ready_made: Option<ReadyMadeRole>,
 }
 
-/// What the harness must know of a ready-made target in a role.
+/// The properties of a built-in ("ready-made") target that runs as a role of a larger system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadyMadeRole {
-    /// Whether its built-in client reports the leader and the progress of each replica.
+    /// Whether its built-in client can query a node's leadership and replication position.
     pub has_standing: bool,
-    /// Whether the harness manages its failover.
+    /// Whether it has a `promote` command, with which the harness performs its failover.
     pub has_promote: bool,
 }
 
-/// The part that a group has in a test.
+/// Whether a group is under test, supports the test, or is a one-off job.
 ///
-/// `cluster.nodes` counts only tested nodes. Other groups name their nodes freely, and serve no clients.
+/// `cluster.nodes` counts only tested nodes. The nodes of other groups can have any names, and serve no clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeKind {
     /// Its nodes get faults.
@@ -77,12 +77,12 @@ impl NodeGroup {
         self.kind == NodeKind::Tested
     }
 
-    /// Whether this is a ready-made target that the workloads reach only through other nodes, if at all.
+    /// Whether this role runs a built-in target that clients do not connect to, such as a metadata store.
     pub fn is_dependency(&self) -> bool {
         self.ready_made.is_some() && !self.serves_clients
     }
 
-    /// Whether both groups belong to one target. All roles without `like` do.
+    /// Whether both groups are part of the same cluster. All roles that do not run a built-in target form one cluster.
     pub fn shares_target_with(&self, other: &NodeGroup) -> bool {
         self.name == other.name || self.ready_made.is_none() && other.ready_made.is_none()
     }

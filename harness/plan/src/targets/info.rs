@@ -1,4 +1,4 @@
-//! The facts about a target.
+//! Static metadata of a *target* (a database under test): its clients, ports, node groups and capabilities.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub struct TargetInfo {
     pub environment: Option<Arc<dyn ClientEnvironment>>,
     /// The ports on which a node listens, the client port first.
     pub ports: Vec<u16>,
-    /// The client port under `schism up`, if stock tools expect another one.
+    /// The client port in an interactive session (`schism up`), if the database's usual tools expect another one.
     pub interactive_port: Option<u16>,
     /// The roles of all nodes, in the order in which they start. Empty: the nodes are one unnamed group.
     pub groups: Vec<NodeGroup>,
@@ -32,43 +32,43 @@ pub struct TargetInfo {
     /// Admin commands by name, for the fault `command`. Each must be safe on any node at any time. Their
     /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
     pub actions: BTreeMap<String, Vec<String>>,
-    /// The coverage marks to look for in logs and metrics, by name.
+    /// Coverage marks by name: the log patterns or metrics which show that the server ran a code path of interest.
     pub marks: BTreeMap<String, MarkSource>,
     /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
     /// replaces the first word of the command, unless [`Launch::program`](super::Launch::program) is set.
     pub uses_program: bool,
-    /// Whether `launch` uses [`NodeContext::program`]. Otherwise an upgrade replaces the first word of the command.
+    /// Whether an upgrade calls `launch` again with [`NodeContext::program`]. Otherwise it replaces the executable.
     pub relaunches: bool,
-    /// Whether the server runs in its own namespaces, where clock and disk faults reach it from outside. Otherwise
-    /// it must accept the options `--clock` and `--disk-faults`, and dial its peers at [`Peer::link`](super::Peer).
+    /// Whether the server is unmodified, and runs in Linux namespaces where clock and disk faults are injected. If not,
+    /// it must accept `--clock` and `--disk-faults`, and connect to its peers at [`Peer::link`](super::Peer).
     pub needs_sandbox: bool,
     /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
     /// and explorations then use shorter times and higher rates.
     pub is_lightweight: bool,
-    /// Whether the server is a command of the harness's own program, so that another build must make the whole run.
+    /// Whether the server is a subcommand of `schism`, so that another build must be tested by its own harness.
     pub is_own_program: bool,
-    /// Whether a node exits with code 254 or 255 on a data directory that it must not use.
+    /// Whether a node exits with code 254 or 255 if it rejects its data directory, such as that of another node.
     pub refuses_foreign_data: bool,
-    /// Whether [`Status::catching_up`](super::Status::catching_up) is always 0.
+    /// Whether nodes never report that they are catching up: [`Status::catching_up`](super::Status::catching_up) is 0.
     pub is_always_caught_up: bool,
     /// How many nodes hold each key, if the user has said so.
     pub declared_replicas: Option<usize>,
-    /// How a node's own copy is read. `None`: local reads need no partition.
+    /// The request that reads a node's own copy while it is partitioned off. `None`: such reads need no partition.
     pub isolated_reads: Option<IsolatedRead>,
     /// How R and W are set, and what they guarantee.
     pub quorums: Quorums,
     /// The network interfaces of the nodes. `None`: they get consecutive addresses.
     pub interfaces: Option<Vec<Interface>>,
-    /// What no run of this target checks.
+    /// Limitations that every report on this target lists as "not checked".
     pub not_checked: Vec<String>,
-    /// If the test begins only after a node has reported `setup_complete`: how to turn that off.
+    /// Set if the test waits for a node to report `setup_complete`. The text tells the user how to disable that.
     pub await_setup_hint: Option<&'static str>,
-    /// How to declare a job.
+    /// Advice for the error about a node that exits at start-up: how to declare it as a one-off job.
     pub job_hint: &'static str,
 }
 
 impl TargetInfo {
-    /// Returns the facts about a target whose nodes are all alike, and serve clients on port 7000.
+    /// Returns the defaults for a target whose nodes are all alike, and serve clients on port 7000.
     pub fn new(name: &str, driver: Arc<dyn Driver>) -> TargetInfo {
         TargetInfo {
             name: name.to_owned(),

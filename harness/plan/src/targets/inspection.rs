@@ -1,4 +1,4 @@
-//! The interface of a target that can show its replicas and its failure detector.
+//! Optional debugging queries of a database under test: the copies of one key, and a node's failure detector.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,9 +11,9 @@ use workloads::BoxFuture;
 
 use super::NodeContext;
 
-/// Looks into running nodes without changing them.
+/// Read-only queries of running nodes.
 pub trait Inspector: Send + Sync {
-    /// Asks all `nodes` at once what they hold of `key`. Fails only if none of them answers within `timeout`.
+    /// Asks all `nodes` at once for their copy of `key`. Fails only if none of them answers within `timeout`.
     fn show_key<'a>(
         &'a self,
         nodes: &'a [NodeContext],
@@ -28,15 +28,15 @@ pub trait Inspector: Send + Sync {
         timeout: Duration,
     ) -> BoxFuture<'a, Result<PeerView>>;
 
-    /// Returns the variables that make `node` record events, and request traces if it runs on this machine.
+    /// Returns the environment variables that make `node` log its events and, if `is_local`, trace its requests.
     fn recording_environment(&self, node: &NodeContext, is_local: bool)
     -> BTreeMap<String, String>;
 
-    /// Parses the coverage marks that the nodes have recorded in their files `marks`.
+    /// Parses the nodes' `marks` files, which record the instrumented code paths (coverage marks) that they reached.
     fn recorded_marks(&self, text: &str) -> Marks;
 }
 
-/// What the nodes hold of one key. It prints as escaped text, and serializes as the target's own JSON.
+/// Each node's copy of one key. It prints as escaped text, and serializes as the target's own JSON.
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
 pub struct KeyReport {
@@ -60,7 +60,7 @@ pub struct PeerView {
     pub down: Vec<String>,
     /// The nodes whose heartbeats it misses, while too few others confirm that.
     pub suspected: Vec<String>,
-    /// The number of hints that it holds for others.
+    /// The number of writes that it stores for hinted handoff.
     pub hints: u64,
 }
 

@@ -1,6 +1,6 @@
 //! The interface between the harness and a database under test, like Jepsen's `DB`.
 //!
-//! Facts are data in a [`TargetInfo`]. Abilities are optional traits, which the target returns if it has them.
+//! Static metadata is in a [`TargetInfo`]. Optional features are separate traits, which a target may return.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::suite::{Suite, ValidationError};
 /// or partitioned.
 #[async_trait]
 pub trait Target: Send + Sync {
-    /// Returns the facts about a cluster of these `nodes`, of which there is at least one.
+    /// Returns the metadata for a cluster of these `nodes`, of which there is at least one.
     fn describe(&self, nodes: &[String]) -> TargetInfo;
 
     /// Returns the command and the files of a node. Every restart uses the same command.
@@ -43,18 +43,17 @@ pub trait Target: Send + Sync {
         stream.map(drop).with_context(|| format!("failed to connect to {}", node.address))
     }
 
-    /// Returns the means to find the leader, if the nodes have one.
+    /// Returns the interface for finding the leader, if the nodes have one.
     fn leader(&self) -> Option<&dyn Leader> {
         None
     }
 
-    /// Returns the means to compare replicas. Without them, every node holds every key.
+    /// Returns the interface for comparing replicas. Without it, the harness assumes that every node holds every key.
     fn replicas(&self) -> Option<&dyn Replicas> {
         None
     }
 
-    /// Returns the commands that change the members of a running cluster, if there are any. The nodes
-    /// that the suite counts as `spares` are started only when they join.
+    /// Returns the interface for membership changes, if any. A suite's `spares` are started only when they join.
     fn membership(&self) -> Option<&dyn MembershipApi> {
         None
     }
@@ -69,7 +68,7 @@ pub enum SetupScope {
     Cluster,
 }
 
-/// The ability of a target with a leader.
+/// Leader detection and promotion, for a target that has a leader.
 #[async_trait]
 pub trait Leader: Send + Sync {
     /// Returns whether the node leads, and its position in the replicated log.

@@ -1,4 +1,5 @@
-//! The interface of a target whose keys are placed by the suite's `keyspaces` and `weights`.
+//! The interface of a Dynamo-style database whose data placement the suite configures: with `keyspaces` (key prefixes
+//! with their own N, R and W) and `weights` (each node's share of the hash ring). The bundled store implements it.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -16,9 +17,9 @@ use crate::suite::Suite;
 /// The configuration file of such a node, in its directory.
 pub const CONFIG_FILE: &str = "node.yaml";
 
-/// The ability of a target whose keys are placed by the suite's `keyspaces` and `weights`.
+/// Queries and edits the placement configuration of a target's nodes.
 pub trait Keyspaces: Sync {
-    /// Returns the settings of each keyspace for the head of a report.
+    /// Returns the settings of each keyspace, for a report's header.
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String>;
 
     /// Returns the replicas of `key` in the order of the preference list.
@@ -30,7 +31,7 @@ pub trait Keyspaces: Sync {
     /// Returns the text of the node's [`CONFIG_FILE`] after `edit`.
     fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String>;
 
-    /// Asks the nodes at these addresses for their load. The result is empty if none answers.
+    /// Polls the nodes at these addresses for the load metrics of the autoscaler. The result is empty if none answers.
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey>;
 }
 
@@ -42,6 +43,6 @@ pub enum ConfigEdit<'a> {
     Apply(&'a Configuration),
     /// Makes the node join, possibly in place of a dead member.
     Join { replaces: Option<&'a str> },
-    /// Lists the current members, by which the node finds its cluster after a lost disk.
+    /// Writes the current members into the file, so that the node can find its cluster after it has lost its disk.
     Members(&'a View, &'a Suite),
 }

@@ -1,4 +1,5 @@
-//! When a node starts, and whether it starts again after an exit.
+//! Start-up dependencies and restart policies of nodes, like `depends_on` and `restart` in Docker Compose. A *role* is
+//! a named group of nodes, and a *job* is a node that runs once and exits.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -59,10 +60,10 @@ impl MayExit {
     }
 }
 
-/// Conditions by the name of a node or role.
+/// The condition to wait for in each node or role, by its name.
 pub type Dependencies = BTreeMap<String, StartCondition>;
 
-/// Returns the nodes that each node waits for. One that has `declared` nothing waits for all earlier groups.
+/// Returns each node's dependencies. If `declared` returns `None` for a node, it waits for all earlier groups.
 pub fn resolve_dependencies(
     groups: &[NodeGroup],
     declared: &dyn Fn(&str) -> Option<Dependencies>,
@@ -71,8 +72,8 @@ pub fn resolve_dependencies(
     let mut earlier = Dependencies::new();
     for group in groups {
         for node in &group.nodes {
-            let own = declared(node).map_or(Ok(earlier.clone()), |it| expand_roles(groups, it));
-            resolved.insert(node.clone(), own.map_err(|why| format!("{node} depends on {why}"))?);
+            let waits = declared(node).map_or(Ok(earlier.clone()), |it| expand_roles(groups, it));
+            resolved.insert(node.clone(), waits.map_err(|why| format!("{node} depends on {why}"))?);
         }
         earlier.extend(group.nodes.iter().map(|it| (it.clone(), StartCondition::Ready)));
     }
@@ -82,14 +83,14 @@ pub fn resolve_dependencies(
 fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependencies, String> {
     let mut nodes = Dependencies::new();
     for (name, condition) in declared {
-        let of_node = groups.iter().find(|it| it.contains(&name));
-        let Some(group) = of_node.or(groups.iter().find(|it| it.name == name)) else {
+        let owner = groups.iter().find(|it| it.contains(&name));
+        let Some(group) = owner.or(groups.iter().find(|it| it.name == name)) else {
             return Err(format!("`{name}`, which is neither a role nor a node"));
         };
         if condition == StartCondition::Completed && group.kind != NodeKind::Job {
             return Err(format!("the completion of `{name}`, which is not a job"));
         }
-        if of_node.is_some() && condition != StartCondition::Ready {
+        if owner.is_some() && condition != StartCondition::Ready {
             nodes.insert(name, condition);
         } else {
             nodes.extend(group.nodes.iter().map(|it| (it.clone(), condition)));

@@ -1,4 +1,4 @@
-//! The key `login` of a target: the account that its clients use.
+//! The key `login` of a target (a database under test): the credentials with which clients connect.
 
 use compose::{Compose, Setting};
 use schemars::JsonSchema;
@@ -38,7 +38,7 @@ impl LoginSpec {
         self.password.is_some()
     }
 
-    /// Looks up the parts that refer to a service.
+    /// Resolves the values that refer to a Compose service's settings, or to a variable that `setup` has exported.
     pub fn resolve(&self, compose: Option<&Compose>) -> Result<Login, String> {
         let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {
             (None, _) => Ok(None),

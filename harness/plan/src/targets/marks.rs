@@ -1,4 +1,5 @@
-//! Coverage marks of an unmodified server: patterns in its log, and its counters.
+//! A *coverage mark* shows that a run reached a code path of interest, such as a snapshot transfer. For an unmodified
+//! server, it is a log pattern or a Prometheus counter. This module also compiles the log patterns that fail a run.
 
 use std::fmt;
 
@@ -29,7 +30,7 @@ impl fmt::Display for MarkSource {
 }
 
 impl Description {
-    /// Refuses marks that could never be reached.
+    /// Rejects marks with an invalid pattern or metric name, and metric marks without a `metrics` URL.
     pub fn validate_marks(&self) -> Result<(), String> {
         let url = self.metrics.as_deref().unwrap_or_default();
         let has_metrics = url.starts_with("http://") || url.starts_with("https://");
@@ -51,12 +52,12 @@ impl Description {
 /// Compiles the patterns of `fail-on-log`.
 pub fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
     let compile = |(index, pattern): (usize, &String)| {
-        let at = steps!["cluster", "target", "fail-on-log", index];
+        let path = steps!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {
             Ok(regex) if !regex.is_match("") => Ok(regex),
-            Ok(_) => Err(ValidationError::at(at, "matches even an empty line")),
+            Ok(_) => Err(ValidationError::at(path, "matches even an empty line")),
             Err(error) => {
-                Err(ValidationError::at(at, format!("is not a regular expression: {error}")))
+                Err(ValidationError::at(path, format!("is not a regular expression: {error}")))
             }
         }
     };

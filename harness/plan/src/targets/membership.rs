@@ -1,4 +1,4 @@
-//! The interface of a target whose members can change while it runs.
+//! The interface for adding and removing the members of a running database under test.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,8 +10,8 @@ use super::NodeContext;
 
 /// The admin commands behind the faults `join`, `leave`, `remove` and `replace`.
 ///
-/// The harness starts a joining node with an empty directory, and again whenever it exits with an error.
-/// It repeats a request through one member after the other until a [`View`] shows the change.
+/// The harness starts a joining node with an empty directory, and restarts it whenever it exits with an error. It sends
+/// a request to one member after another until a [`View`] shows the change.
 pub trait MembershipApi: Send + Sync {
     /// Returns the members as `node` sees them.
     fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>>;
@@ -33,13 +33,13 @@ pub trait MembershipApi: Send + Sync {
 /// The members of a cluster as one node sees them.
 #[derive(Clone, Debug, Default)]
 pub struct View {
-    /// Rises with each change or step of one. The harness trusts the view with the highest.
+    /// The version of the membership, which rises with each step of a change. The harness trusts the highest epoch.
     pub epoch: u64,
     /// All members by name, also those that are joining or leaving.
     pub members: BTreeMap<String, Member>,
     /// The name of the current step, if a change is in progress.
     pub phase: Option<String>,
-    /// What the node must still do for the last change, to follow its name: `has yet to copy 3 shards`.
+    /// The node's remaining work for the last change, as a phrase that follows its name: `has yet to copy 3 shards`.
     pub backlog: Option<String>,
     /// The bytes that the node has received from other replicas since its start.
     pub received_bytes: u64,
@@ -70,15 +70,15 @@ impl View {
 pub struct Member {
     /// Whether the change in progress removes it.
     pub is_leaving: bool,
-    /// Whether its removal was accepted, although that may wait for another change.
+    /// Whether the cluster has accepted its forced removal, which may still be queued behind another change.
     pub is_dead: bool,
-    /// Whether the failure detector has yet to mark it down. Its removal waits until then.
+    /// Whether the failure detector still considers it up. A forced removal waits until it is marked down.
     pub is_marked_up: bool,
-    /// Its weight after the change in progress, if members have weights.
+    /// Its weight (share of the hash ring) after the change in progress, if members have weights.
     pub weight: Option<u32>,
     /// The fraction of all keys of which it is the first replica, if that is known.
     pub share: Option<f64>,
-    /// The member whose place on the ring it has taken.
+    /// The name from which its ring tokens derive, if it took them over from a member that it replaced.
     pub token_seed: Option<String>,
 }
 
@@ -86,13 +86,13 @@ pub struct Member {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the variants describe their fields")]
 pub enum Change {
-    /// It was started to join, possibly as the node that `replaces` a dead member.
+    /// Adds `node`, which is already started, possibly in place of the dead member `replaces`.
     Join { node: String, replaces: Option<String> },
-    /// It is running, and can hand over its data.
+    /// Decommissions `node`, which is running and can hand over its data.
     Leave { node: String },
-    /// It is unreachable. With `accept_loss` it must go even if it has the only copies of some data.
+    /// Removes the unreachable `node` by force; with `accept_loss`, even if it has the only copy of some data.
     Remove { node: String, accept_loss: bool },
-    /// It gets another `weight`.
+    /// Sets the `weight` of `node`.
     Reweigh { node: String, weight: u32 },
 }
 
@@ -128,7 +128,7 @@ pub enum ChangeError {
     /// The request had no effect, and never will.
     #[error("{0}")]
     Refused(String),
-    /// The members may still decide on the change.
+    /// The outcome is unknown: the change may still take effect.
     #[error("{0}")]
     Indeterminate(String),
 }

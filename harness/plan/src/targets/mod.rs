@@ -1,4 +1,4 @@
-//! The database under test: its description in a suite, and the interface that it implements.
+//! A *target* is the database under test. This module defines its description in a suite, and its traits.
 //!
 //! ```text
 //! target: etcd                          a built-in or registered target
@@ -7,8 +7,7 @@
 //! target: { schism: { sync: … } }       the bundled store, with its options
 //! ```
 //!
-//! Texts are templates of `minijinja`: `{{ip}}` stands for the address of the node, and a loop over
-//! `members` lists all nodes.
+//! Commands and files are Jinja templates: `{{ip}}` is the node's address, and `members` lists all nodes.
 
 mod built_in;
 mod capability;
@@ -272,7 +271,7 @@ impl TargetSpec {
 }
 
 impl Description {
-    /// Returns the description of the target `name`, without changes.
+    /// Returns a description that inherits everything from the target `name`.
     pub fn like(name: &str) -> Description {
         Description { like: Some(name.to_owned()), ..Description::default() }
     }
@@ -282,17 +281,17 @@ impl Description {
         !self.start.is_empty() || self.image.is_some()
     }
 
-    /// Returns this description, with the fields of `base` where it has none.
+    /// Merges this description over `base`, from which it inherits the fields that it does not set.
     #[must_use]
     pub fn over(&self, base: Description) -> Description {
         let own = self.clone();
-        // A client with other options is still the same program.
+        // A client command that only appends arguments to the inherited one counts as the same client.
         let has_same_client = match (&own.client, &base.client) {
             (Some(Protocol::Command(own)), Some(Protocol::Command(base))) => own.starts_with(base),
             (own, _) => own.is_none(),
         };
         let inherits_operations = own.operations.is_empty() && has_same_client;
-        // The inherited command would report a program that does not run.
+        // Inherit `version` only if `start` still runs `{{program}}`, or it would report another program's version.
         let starts_program =
             own.start.is_empty() || own.start.iter().any(|it| it.contains("program"));
         let version =

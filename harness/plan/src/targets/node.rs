@@ -1,4 +1,4 @@
-//! One node as its target sees it: where it runs, and how it is started.
+//! The harness gives a *target* (a database under test) a [`NodeContext`] for each node, and gets back a [`Launch`].
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -26,11 +26,11 @@ pub struct NodeContext {
     pub data: PathBuf,
     /// All nodes that get faults, in the order of their numbers.
     pub nodes: Vec<Peer>,
-    /// The jobs, and the other nodes that get no faults.
+    /// The nodes that get no faults: helper services, and one-off jobs.
     pub support_nodes: Vec<Peer>,
     /// The build of the server that an upgrade starts in place of the usual one.
     pub program: Option<String>,
-    /// The counterpart of `home` in the run directory, on this machine.
+    /// The node's directory within the run's output directory. Unlike `home`, it is always on this machine.
     pub local_home: PathBuf,
     /// The `schism` program of this run.
     pub schism: PathBuf,
@@ -104,7 +104,7 @@ pub struct Peer {
     pub name: String,
     /// Where it listens for clients. Its other ports are on the same IP address.
     pub address: SocketAddr,
-    /// Where an instrumented server reaches it, which may be through a relay.
+    /// The address at which a server outside the sandbox must connect to this peer. It may be a fault-injecting relay.
     pub link: SocketAddr,
     /// Whether it starts outside the cluster.
     pub is_spare: bool,
@@ -119,12 +119,12 @@ pub struct Launch {
     pub environment: BTreeMap<String, String>,
     /// Files to write into [`NodeContext::home`] before the first start, by name.
     pub files: BTreeMap<String, String>,
-    /// The server's program, if `command` starts it through a shell. The target must then use the build
-    /// that [the suite selects](crate::suite::ClusterSpec::program) itself.
+    /// The server's executable, if `command` starts it through a shell. The harness cannot replace it there, so the
+    /// target must apply [the suite's `program`](crate::suite::ClusterSpec::program) itself.
     pub program: Option<String>,
     /// A command that prints the server's version, for reports.
     pub version: Vec<String>,
-    /// What to tell a user who lacks the program.
+    /// Installation advice, shown if the program is missing.
     pub install: Option<String>,
     /// The URL of the node's Prometheus metrics.
     pub metrics: Option<String>,
@@ -144,20 +144,20 @@ pub struct Launch {
     pub depends_on: Option<BTreeMap<String, StartCondition>>,
     /// When the node is started again after it has exited by itself.
     pub restart: RestartPolicy,
-    /// The exits that are no violation, if a restart follows.
+    /// The exit codes that do not count as a crash, provided that the node is restarted.
     pub may_exit: MayExit,
     /// A command that runs on the node's machine after each start, and is repeated until it succeeds.
     pub after_start: Vec<String>,
     /// Names by which nodes, commands and clients find this node.
     pub host_names: Vec<String>,
-    /// How often `restart` applies.
+    /// The maximum number of automatic restarts.
     pub restarts_max: u32,
     /// How long the process must have run before the test begins.
     pub min_uptime: Duration,
-    /// Whether nothing shows that the node is meant to keep running. Exit code 0 is then an error, unless the node
-    /// always restarts.
+    /// Whether the node might be an undeclared one-off job, because nothing marks it as a server. Exit code 0 is then
+    /// reported as a configuration error, unless the node always restarts.
     pub may_be_job: bool,
-    /// Whether the node tests the others.
+    /// Whether the node runs test commands against the other nodes, instead of a server.
     pub is_workload: bool,
     /// Set if the node runs its image as Docker would.
     pub container: Option<ContainerOptions>,

@@ -1,4 +1,4 @@
-//! How a Dynamo-style target takes its read and write quorums, and what they guarantee.
+//! Describes how a Dynamo-style database under test accepts read and write quorums (R and W), and what they guarantee.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub struct Quorums {
 }
 
 impl Quorums {
-    /// Returns why `level` cannot be used for keys with this many `replicas`.
+    /// Returns an error message if the consistency `level` is unsupported, or impossible with this many `replicas`.
     pub fn refuse(&self, level: Level, replicas: usize) -> Option<String> {
         let is_known = match &self.levels[..] {
             [] => matches!(level, Level::Count(_)),

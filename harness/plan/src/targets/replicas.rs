@@ -1,4 +1,4 @@
-//! The optional ability of a target to report on its replicas, and to repair them.
+//! The optional interface with which the harness checks that a database's replicas have converged, and repairs them.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use super::keyspaces::Keyspaces;
 use super::{NodeContext, Target};
 use crate::suite::Suite;
 
-/// A target that knows more of its replicas than that they answer.
+/// A target whose nodes can report the state of their replicas.
 #[async_trait]
 pub trait Replicas: Target {
-    /// Returns what the node's replicas hold. Final reads begin when all nodes agree.
+    /// Returns digests of the node's data. The final reads begin when the digests of all replicas agree.
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState>;
 
     /// Returns the node's health. The harness polls it after a restart, so it should be cheap.
@@ -21,7 +21,7 @@ pub trait Replicas: Target {
         self.ready(node, timeout).await.map(|()| Status::default())
     }
 
-    /// Returns how many nodes hold each key of `keyspace`, or 0 if only the nodes know.
+    /// Returns the replication factor of `keyspace`, or 0 if the harness cannot know it.
     fn count(&self, suite: &Suite, _keyspace: &str) -> usize {
         suite.cluster.nodes
     }
@@ -31,7 +31,7 @@ pub trait Replicas: Target {
         None
     }
 
-    /// Returns the means to show a key's copies, for `schism ctl show`.
+    /// Returns the interface that shows a key's copies, for `schism ctl show`.
     fn inspector(&self) -> Option<&dyn Inspector> {
         None
     }
@@ -45,7 +45,7 @@ pub trait Replicas: Target {
 /// The command that makes replicas converge before the final reads.
 #[async_trait]
 pub trait Repairer: Send + Sync {
-    /// Repairs the node's replicas, or starts that. It is repeated after an error.
+    /// Runs or starts a repair of the node's replicas. The harness retries it after an error.
     async fn repair(&self, node: &NodeContext, timeout: Duration) -> Result<()>;
 }
 
@@ -56,7 +56,7 @@ pub struct Status {
     pub catching_up: u64,
     /// The number of other nodes to which it is connected, if it reports that.
     pub peers: Option<usize>,
-    /// Why it has not recovered from a fault, to follow its name: `has 3 hints to hand over`.
+    /// Why it has not recovered from a fault, as a phrase that follows its name: `has 3 hints to hand over`.
     pub degraded: Option<String>,
     /// The number of tombstones that it has removed since its start, if it reports that.
     pub tombstones_reaped: Option<u64>,
@@ -65,9 +65,9 @@ pub struct Status {
 /// The data of a node, summarized for comparison with other nodes.
 #[derive(Clone, Debug, Default)]
 pub struct ReplicaState {
-    /// Why the data may still change, to follow the node's name: `waits for 2 late answers`.
+    /// Why the data may still change, as a phrase that follows the node's name: `waits for 2 late answers`.
     pub busy: Option<String>,
-    /// A hash or a log position for each shard, by name. It is equal on converged replicas.
+    /// Pairs of a shard's name and its hash or log position. They are equal on converged replicas.
     pub digests: Vec<(String, String)>,
     /// The position of the node's own data in the replicated log, if there is one.
     pub position: Option<u64>,

@@ -1,4 +1,4 @@
-//! The target that a suite selects, with its facts. It is looked up once, and again only if the suite changes.
+//! Looks up a suite's *target* (the database under test) in the registry, and caches it together with its metadata.
 
 use std::fmt;
 use std::ops::Deref;
@@ -15,13 +15,13 @@ use crate::suite::{Suite, ValidationError};
 
 /// A target with its [`TargetInfo`] for one cluster. It dereferences to the target.
 pub struct ResolvedTarget {
-    /// The facts. Every group has a port, and there is at least one group.
+    /// The target's metadata. Every node group has a port, and there is at least one group.
     pub info: TargetInfo,
     target: Arc<dyn Target>,
 }
 
 impl ResolvedTarget {
-    /// Asks `target` about a cluster of `nodes`.
+    /// Gets the metadata of `target` for a cluster of `nodes`, and fills in its defaults.
     pub fn new(target: Arc<dyn Target>, nodes: &[String]) -> ResolvedTarget {
         let mut info = target.describe(nodes);
         if info.groups.is_empty() {
@@ -47,22 +47,22 @@ impl ResolvedTarget {
         }
     }
 
-    /// Returns the means to show a key's copies, if the target has them.
+    /// Returns the interface that shows a key's copies, if the target has it.
     pub fn inspector(&self) -> Option<&dyn Inspector> {
         self.replicas()?.inspector()
     }
 
-    /// Returns the placement of keys, if the suite decides it.
+    /// Returns the interface for data placement, if the suite's `keyspaces` and `weights` control that.
     pub fn keyspaces(&self) -> Option<&dyn Keyspaces> {
         self.replicas()?.keyspaces()
     }
 
-    /// Returns [`ResolvedTarget::keyspaces`] for a fault or key that was checked to need them.
+    /// Returns [`ResolvedTarget::keyspaces`], or an error if the target has none.
     pub fn require_keyspaces(&self) -> Result<&dyn Keyspaces> {
         self.keyspaces().context("the target has no keyspaces")
     }
 
-    /// Returns how many nodes hold each key of `keyspace`, or 0 if only the nodes know.
+    /// Returns the replication factor of `keyspace`, or 0 if the harness cannot know it.
     pub fn replica_count(&self, suite: &Suite, keyspace: &str) -> usize {
         self.replicas().map_or(suite.cluster.nodes, |it| it.count(suite, keyspace))
     }
@@ -72,7 +72,7 @@ impl ResolvedTarget {
         self.info.environment.as_ref().map_or(Ok(()), |it| it.check_prerequisites())
     }
 
-    /// Returns why `restart` cannot give `nodes` another program.
+    /// Checks that the fault `restart` can upgrade `nodes` to another executable.
     pub fn validate_upgrade(&self, nodes: &[String]) -> Result<(), &'static str> {
         let groups =
             self.info.groups.iter().filter(|it| nodes.iter().any(|node| it.contains(node)));
@@ -94,7 +94,7 @@ impl Deref for ResolvedTarget {
     }
 }
 
-/// Remembers the target of a cluster. All values are equal, because it follows from the cluster's other fields.
+/// Caches a cluster's resolved target. All caches compare equal, so that they do not affect the equality of suites.
 #[derive(Default)]
 pub struct TargetCache(Mutex<Option<Arc<CacheEntry>>>);
 

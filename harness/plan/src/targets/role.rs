@@ -1,4 +1,5 @@
-//! A role: a group of nodes with their own command, such as the routers of a sharded cluster.
+//! A *role* is a group of nodes with their own command, such as the routers of a sharded cluster. It inherits settings
+//! from the enclosing target (the system under test), or from the built-in target that its key `like` names.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -141,7 +142,7 @@ impl NodeRole {
         }
     }
 
-    /// Returns a key that only roles with faults may have, if this role has it and gets none.
+    /// If this role is not under test, returns the first key that it sets although only tested roles may.
     pub fn misplaced_key(&self) -> Option<&'static str> {
         let keys = [
             ("faults", self.faults == Some(true)),
@@ -154,7 +155,7 @@ impl NodeRole {
             .map(|(key, _)| key)
     }
 
-    /// Returns the description of this role's nodes. `target` is the one that `like` names, if any.
+    /// Merges this role's settings over `target`, which is the target that `like` names, or else the enclosing one.
     pub fn over(&self, target: &Description) -> Description {
         let role = self.clone();
         let own = Description {
@@ -182,10 +183,10 @@ impl NodeRole {
             base.connection.clear();
         }
         if self.kind() != NodeKind::Tested && self.like.is_some() {
-            // Without faults, nothing replaces a leader or a member.
+            // These nodes get no faults, so they need no failover and no membership changes.
             base = Description { leader: None, promote: Vec::new(), membership: None, ..base };
         } else if self.kind() != NodeKind::Tested {
-            // These keys describe the servers under test.
+            // These keys describe the servers under test, so support nodes and jobs do not inherit them.
             base = Description {
                 port: None,
                 ready: None,

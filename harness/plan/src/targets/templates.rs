@@ -1,4 +1,5 @@
-//! Renders the templates in commands and files, with the variables of one node of any target.
+//! Renders the Jinja templates, such as `{{ip}}`, in the commands and files of a *target* (a database under test) for
+//! one node. A *role* is a named node group, and may run a built-in target as a separate cluster.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,7 +15,7 @@ use crate::suite::variables::TEMPLATE_NAMES;
 use crate::suite::{NODES_MAX, Places, Suite, ValidationError, steps};
 use crate::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
-/// The directory `{{clients}}`, below that of a node.
+/// The subdirectory of a node's directory that `{{clients}}` expands to.
 pub const CLIENTS_DIRECTORY: &str = "clients";
 
 /// The values that templates can use.
@@ -32,7 +33,7 @@ pub struct TemplateVariables {
     pub home: PathBuf,
     /// The node's data directory, below `home`.
     pub data: PathBuf,
-    /// All nodes of its target, except `spares`.
+    /// The initial members of this node's cluster.
     pub members: Vec<TemplateNode>,
     /// The nodes that start outside the cluster.
     pub spares: Vec<TemplateNode>,
@@ -51,7 +52,7 @@ pub struct TemplateNode {
     pub node: String,
     /// The node's address.
     pub ip: IpAddr,
-    /// Where clients and other nodes reach it, if it is a member of a cluster that works already.
+    /// The node's addresses, if it is a member of a bundled-store cluster that is already running.
     #[serde(flatten)]
     pub addresses: Option<Addresses>,
 }
@@ -91,14 +92,14 @@ impl From<&NodeContext> for TemplateVariables {
     }
 }
 
-/// The templates of a target, with the variables of one node. An error's path begins at `target`.
+/// A template renderer with the variables of one node. The YAML path of an error begins at the key `target`.
 pub struct Templates {
     environment: Environment<'static>,
     variables: Value,
 }
 
 impl TemplateVariables {
-    /// Adds made-up members for the nodes of `groups`, which may have names of their own.
+    /// Adds a dummy member for each node of `groups`, so that validation also accepts names other than `n1`, `n2`, ….
     #[must_use]
     pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         for node in groups.iter().flat_map(|it| &it.nodes) {
@@ -107,12 +108,12 @@ impl TemplateVariables {
         self
     }
 
-    /// Leaves only the nodes of this node's own target, and numbers it among them.
+    /// If roles run separate clusters, keeps only the nodes of this node's cluster, and renumbers it among them.
     #[must_use]
     pub fn within_target(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
-        let has_several = groups.iter().any(|it| it.ready_made.is_some());
-        let Some(own) = group_of(&self.node).filter(|_| has_several) else { return self };
+        let has_subclusters = groups.iter().any(|it| it.ready_made.is_some());
+        let Some(own) = group_of(&self.node).filter(|_| has_subclusters) else { return self };
         for nodes in [&mut self.members, &mut self.spares, &mut self.support_nodes] {
             nodes.retain(|it| group_of(&it.node).is_none_or(|group| group.shares_target_with(own)));
         }
@@ -124,7 +125,7 @@ impl TemplateVariables {
         self
     }
 
-    /// Returns made-up values for `node`, to find errors before anything is started.
+    /// Returns dummy values for `node`, to find template errors before anything is started.
     pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> TemplateVariables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
@@ -192,9 +193,13 @@ impl Templates {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
-    /// Renders each word of the command in `field`.
-    pub fn command(&self, field: &str, words: &[String]) -> Result<Vec<String>, ValidationError> {
-        words.iter().map(|word| self.text(field, word)).collect()
+    /// Renders each argument of a command. An error points at the key `field`.
+    pub fn command(
+        &self,
+        field: &str,
+        arguments: &[String],
+    ) -> Result<Vec<String>, ValidationError> {
+        arguments.iter().map(|argument| self.text(field, argument)).collect()
     }
 
     /// Renders `text`. An error points at `field`.
@@ -222,7 +227,7 @@ impl Templates {
     }
 }
 
-/// Returns what is wrong in a template, without the name that the engine gives to it.
+/// Returns a message for a template error that lists the available variables.
 fn describe_error(
     Templates { environment, variables }: &Templates,
     text: &str,
