@@ -1,10 +1,8 @@
-//! Finds out whether nodes answer and have caught up with the other replicas, by asking each of
-//! them.
+//! Polls nodes until they answer and have caught up with the other replicas, at startup and after restarts.
 //!
-//! A node that starts with an empty directory does not know whether it is new or has lost data it
-//! had acknowledged. So it refuses reads until it has compared its copies with every other replica,
-//! and reports in `INFO` with how many it has yet to do so (`catching_up:2`). At the first start of
-//! a cluster this is true for all nodes, and a run begins when all have caught up.
+//! A node of the bundled store that starts with an empty directory may have lost acknowledged data. So it refuses reads
+//! until it has synced with every other replica, and `INFO` counts the remaining ones (`catching_up:2`). A run begins
+//! when this count is zero on all nodes. After a fault, a node has *recovered* when it meets a [`RecoveryCondition`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,8 +20,7 @@ use crate::tasks::{JoinSet, join_all};
 const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// For each node, the number of replicas with which it has yet to compare its copies, or why it did
-/// not answer.
+/// For each node, the number of replicas with which it has yet to sync, or the error of the query.
 pub type CatchUpBacklog = BTreeMap<String, Result<u64, String>>;
 
 /// Returns the first node that has not caught up and why, or `None` if all have.
@@ -40,7 +37,7 @@ pub fn behind(node: &str, replicas: u64) -> String {
     format!("{node} has yet to sync with {replicas} replicas")
 }
 
-/// Asks all of `nodes` at the same time.
+/// Queries the catch-up status of all `nodes` concurrently.
 pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
     let queries = nodes.iter().map(|(name, node)| async move {
         let pending = node.status(REPLY_TIMEOUT).await.map(|it| it.catching_up);
@@ -49,8 +46,7 @@ pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
     join_all(queries).await.into_iter().collect()
 }
 
-/// Waits until all of `nodes` have caught up, for at most `limit`. An error contains the last
-/// state seen.
+/// Waits until all `nodes` have caught up, for at most `limit`. The error names a node that still lags.
 pub(crate) async fn wait(nodes: &BTreeMap<String, Probe>, limit: Duration) -> Result<(), String> {
     let deadline = Instant::now() + limit;
     loop {
@@ -64,38 +60,37 @@ pub(crate) async fn wait(nodes: &BTreeMap<String, Probe>, limit: Duration) -> Re
     }
 }
 
-/// Follows restarted nodes in background tasks until they are back, while the run goes on. Dropping
-/// it stops the tasks.
+/// Measures in background tasks how long restarted nodes take to recover. Dropping it stops the tasks.
 #[derive(Default)]
 pub struct RestartWatch {
     tasks: JoinSet<RecoveredNodes>,
     pollers: BTreeMap<String, Arc<Poller>>,
 }
 
-/// The restart of all nodes that a fault had ended, with the times it took.
+/// The recovery times of the nodes that one fault had stopped, measured from their restart.
 #[derive(Debug)]
 pub struct RecoveredNodes {
     /// Number of the fault.
     pub fault: u64,
     /// Time until the last node answered.
     pub answered: Duration,
-    /// Time until the last node had caught up. `None` if they had not lost their disks.
+    /// Time until the last node had caught up. `None` if the nodes only had to answer.
     pub caught_up: Option<Duration>,
 }
 
-/// When a restarted node counts as back.
+/// The condition under which a restarted node counts as recovered.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum RecoveryCondition {
-    /// It answers.
+    /// The node answers requests.
     Answers,
-    /// It has caught up.
+    /// The node answers, and has caught up with the other replicas.
     CaughtUp,
-    /// It has caught up after reaching all others, because only they know that its data is old.
+    /// The node has reconnected to all peers and then caught up. Only its peers can tell it that its data is stale.
     Reconnected,
 }
 
 impl RestartWatch {
-    /// Follows those of all `nodes` that were just `started`, until they are back.
+    /// Starts to measure the recovery of the `started` nodes, which `fault` has restarted. `nodes` are all members.
     pub fn follow(
         &mut self,
         fault: u64,
@@ -132,30 +127,27 @@ impl RestartWatch {
         });
     }
 
-    /// Returns a fault whose nodes have come back since the last call, if any.
+    /// Returns the recovery times of one fault whose nodes have recovered, without waiting. Each is returned once.
     pub fn seen(&mut self) -> Option<RecoveredNodes> {
         self.tasks.try_join_next()?.ok()
     }
 
-    /// Waits for the next fault whose nodes come back, for at most `limit`.
+    /// Waits until the nodes of another fault have recovered, for at most `limit`.
     pub async fn next(&mut self, limit: Duration) -> Option<RecoveredNodes> {
         timeout(limit, self.tasks.join_next()).await.ok()??.ok()
     }
 }
 
-/// Asks one node on behalf of all faults that wait for it, one request at a time.
-///
-/// After many fast kills, dozens of faults wait for the same node. If each asked by itself, a slow node
-/// would get ever more requests, and answer none in time.
+/// Polls one node on behalf of all faults that wait for it, one request at a time. After many fast kills, dozens of
+/// faults wait for the same node. With a request from each, a slow node would answer none in time.
 #[derive(Default)]
 struct Poller {
-    /// When the last request was sent and its reply, if one came. The task that asks holds the lock.
+    /// The send time of the last request and the reported backlog, or `None` if it failed. Locked during a request.
     last: Mutex<Option<(Instant, u64)>>,
 }
 
 impl Poller {
-    /// Waits until `is_enough` accepts the number of replicas that `node` has yet to compare its copies
-    /// with. Replies to requests from before `since` do not count.
+    /// Polls until `is_enough` accepts the node's backlog. Replies to requests sent before `since` are ignored.
     async fn poll_until(&self, node: &Probe, since: Instant, is_enough: impl Fn(u64) -> bool) {
         let is_satisfied = |(sent_at, replicas)| sent_at >= since && is_enough(replicas);
         loop {
@@ -173,8 +165,7 @@ impl Poller {
     }
 }
 
-/// Waits until a cluster is healthy after a restart of the node `name`: all `nodes` answer, and have what
-/// they missed. Tells `waits_for` what is missing.
+/// Waits until all `nodes` are healthy and the restarted node `name` has caught up. Reports progress to `waits_for`.
 pub async fn until_healthy(
     name: &str,
     nodes: &BTreeMap<String, Probe>,
@@ -198,8 +189,8 @@ pub async fn until_healthy(
     }
 }
 
-/// Waits until the server `name` has received all that another one had when it first answered. A
-/// server whose protocol does not tell has caught up when it answers.
+/// Waits until the server `name` reaches the highest replication position that its peers reported when it first
+/// answered. Returns at once if its client cannot report positions (`has_standing`), or if it has no peers.
 async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
     let mut nodes = nodes.clone();
     let group = server.node.group();
@@ -213,14 +204,15 @@ async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, 
     {
         return;
     }
-    let mut goal = None;
+    let mut target_position = None;
     loop {
         let roles = leadership::ask(nodes.clone()).await;
-        if let Some(own) = roles.get(name) {
-            goal = goal.or_else(|| most_received(name, &own.group, &roles));
-            if let Some(goal) = goal.filter(|goal| own.received >= *goal)
+        if let Some(own_role) = roles.get(name) {
+            target_position =
+                target_position.or_else(|| highest_position(name, &own_role.group, &roles));
+            if let Some(target_position) = target_position.filter(|it| own_role.received >= *it)
                 && let Ok(replica) = server.replica_state(server.request_timeout()).await
-                && replica.position.is_none_or(|position| position >= goal)
+                && replica.position.is_none_or(|position| position >= target_position)
             {
                 return;
             }
@@ -229,8 +221,8 @@ async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, 
     }
 }
 
-/// Returns how many changes the others of a group have received. `None` if none of them answers.
-fn most_received(name: &str, group: &str, roles: &leadership::ReportedRoles) -> Option<u64> {
+/// Returns the highest replication position of the other nodes in a replica group, or `None` if none has answered.
+fn highest_position(name: &str, group: &str, roles: &leadership::ReportedRoles) -> Option<u64> {
     let others = roles.iter().filter(|(other, it)| *other != name && it.group == group);
     others.map(|(_, role)| role.received).max()
 }
@@ -325,8 +317,8 @@ mod tests {
         let roles =
             roles.map(|(name, received, group)| (name.to_owned(), standing(received, group)));
         let roles = leadership::ReportedRoles::from(roles);
-        assert_eq!(most_received("n2", "a", &roles), Some(9));
-        assert_eq!(most_received("n4", "b", &roles), None);
+        assert_eq!(highest_position("n2", "a", &roles), Some(9));
+        assert_eq!(highest_position("n4", "b", &roles), None);
     }
 
     #[test]

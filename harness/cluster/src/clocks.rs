@@ -1,4 +1,5 @@
-//! The wall clock of a node: skews it, and measures the effect.
+//! Injects clock skew into a node, and measures whether it took effect. Several faults can skew one clock at once: each
+//! skew occupies a *slot*, and their offsets add up. A *reading* is the measured offset of the server's time.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -19,12 +20,12 @@ const READ_TIMEOUT: Duration = Duration::from_millis(250);
 /// The wall clock of one node.
 pub struct Clock<'a>(pub(crate) &'a mut Node);
 
-/// One of the skews whose errors a clock adds up.
+/// Identifies one active skew of a clock.
 #[derive(Clone, Copy)]
 pub struct SkewSlot(usize);
 
 impl Clock<'_> {
-    /// Adds a skew to the clock. Returns `None` if it already has `SKEWS_MAX`.
+    /// Adds a skew to the clock. Returns `None` if all slots are taken.
     pub fn add_skew(mut self, skew: &Skew) -> Result<Option<SkewSlot>> {
         let slot: Option<usize> = self.request(ClockRequest::Add(skew.clone()))?;
         Ok(slot.map(SkewSlot))
@@ -35,17 +36,17 @@ impl Clock<'_> {
         self.request(ClockRequest::Remove(slot.0))
     }
 
-    /// Applies the skews to new Go and static processes. Returns why that failed.
+    /// Patches the vDSO of new Go and static processes, which ignore the preloaded library. Returns any error text.
     pub fn patch(mut self) -> Result<Option<String>> {
         self.request(ClockRequest::Patch)
     }
 
-    /// Returns how often the server has read a time that this skew changed, or `None` if it must be asked for its time.
+    /// Returns how many clock reads this skew has changed. `None`: reads are not counted, so use [`Clock::read`].
     pub fn skewed_reads(mut self, slot: SkewSlot) -> Result<Option<u64>> {
         self.request(ClockRequest::SkewedReads(slot.0))
     }
 
-    /// Returns by how many microseconds the other active skews can have been ahead in the last `period`.
+    /// Returns how many microseconds the skews other than `slot` may have put the clock ahead during the last `period`.
     pub fn others_ahead_micros(mut self, slot: SkewSlot, period: Duration) -> Result<u64> {
         let ClockState { slots, true_micros } = self.request(ClockRequest::State)?;
         let period = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
@@ -67,7 +68,7 @@ impl Clock<'_> {
         }))
     }
 
-    /// Returns the part of a reading that the other skews do not explain.
+    /// Subtracts the other skews from a reading, which leaves the offset that the skew in `slot` has caused.
     pub fn attribute(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
         let after: ClockState = self.request(ClockRequest::State)?;
         let start = timed.before.true_micros;
@@ -83,11 +84,11 @@ impl Clock<'_> {
     }
 
     fn request<T: DeserializeOwned>(&mut self, request: ClockRequest) -> Result<T> {
-        self.0.runner.ask(MachineRequest::Clock(request))
+        self.0.runner.request(MachineRequest::Clock(request))
     }
 }
 
-/// The error of a server's clock, with the skews that it had when it was asked.
+/// The measured offset of a server's clock, with the skews that were active before the query, and its duration.
 pub struct TimedReading {
     reading: Reading,
     before: ClockState,

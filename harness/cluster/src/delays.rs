@@ -1,4 +1,4 @@
-//! Measures the delays that machines cause while clients work, besides waits for a CPU.
+//! Measures slow fsyncs and slow links to remote hosts, so that the resulting timeouts are not blamed on the servers.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,12 +10,12 @@ use super::hosts::{Agent, NodeCall};
 use super::sync_watch::SyncWatch;
 use crate::tasks::try_join_all;
 
-/// The longest delays of machines. `None`: not measured.
+/// The longest delays that the test machines have caused. A field is `None` if it was not measured.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MachineDelays {
     /// The slowest fsync on the disk of any node.
     pub(crate) sync: Option<Duration>,
-    /// The longest time by which a host's answer to a heartbeat was late. Clients take the same way.
+    /// The longest delay of a remote host's reply to a heartbeat. Client requests use the same network path.
     pub(crate) link: Option<Duration>,
 }
 
@@ -23,12 +23,12 @@ pub struct MachineDelays {
 pub enum DelayWatch {
     /// Times fsyncs on this machine.
     Local(SyncWatch),
-    /// Each agent times fsyncs on its host.
+    /// Times fsyncs on each remote host, through the agent that runs the node there.
     Hosts(Vec<Agent>),
 }
 
 impl Cluster {
-    /// Begins to measure delays. Nodes on this machine share the disk of the directory `run`.
+    /// Begins to measure delays. For local nodes, fsyncs are timed in the run directory `run`, whose disk they share.
     pub async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
         let agents = self.links.network.agents();
         if agents.is_empty() {

@@ -1,4 +1,7 @@
-//! The disk of a node, and the faults that change it.
+//! Injects faults into the data directory of a node: erasure, rollback, corruption, power loss and I/O errors.
+//!
+//! `Orders` configure which file operations fail, and `Hits` count those that did. A *crash point* is a step of the
+//! server's work at which it kills itself, and a *breakpoint* is a file operation at which the harness kills it.
 
 use std::sync::Arc;
 
@@ -22,8 +25,7 @@ pub struct Disk<'a> {
 }
 
 impl Disk<'_> {
-    /// Deletes all data of a killed node, and leaves the file `wiped` in its directory, so that the
-    /// command that starts it can tell this from a first start.
+    /// Deletes all data of a killed node. Leaves the file `wiped`, so its start command can tell that it ran before.
     pub fn erase(&mut self) -> Result<Erased> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
         let node = &mut *self.node;
@@ -31,7 +33,7 @@ impl Disk<'_> {
         node.has_corrupted_disk = false;
         node.keeps_corruption = false;
         node.is_rolled_back = false;
-        node.runner.ask(MachineRequest::Erase)
+        node.runner.request(MachineRequest::Erase)
     }
 
     /// Returns the node's addresses and directories.
@@ -39,29 +41,29 @@ impl Disk<'_> {
         &self.node.probe.node
     }
 
-    /// Lets the node refuse to run without that being a crash, until its disk is erased.
+    /// Allows the node to reject its data and exit, without that counting as a crash, until its disk is erased.
     pub fn allow_refusal(&mut self) {
         self.node.is_rolled_back = true;
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.
     pub fn save_copy(&mut self) -> Result<Erased> {
-        self.node.runner.ask(MachineRequest::CopyDisk)
+        self.node.runner.request(MachineRequest::CopyDisk)
     }
 
-    /// Replaces the data of a killed node with its copy, and returns how many files had changed.
-    /// Until [`Disk::end_rollback`], the node may exit without that being a crash.
+    /// Replaces the data of a killed node with the copy from [`Disk::save_copy`], and returns how many files had
+    /// changed. Until [`Disk::end_rollback`], the node may exit without that counting as a crash.
     pub fn roll_back(&mut self) -> Result<u64> {
         let node = &mut *self.node;
         node.is_rolled_back = true;
-        node.runner.ask(MachineRequest::RollBackDisk)
+        node.runner.request(MachineRequest::RollBackDisk)
     }
 
-    /// Returns how a node ended by itself on an old copy of its data. It can then be started again.
+    /// Returns the exit status if the node has rejected rolled-back or corrupted data. It can then be restarted.
     pub fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
         let node = &mut *self.node;
-        if let Some(exit) = node.ended()?
-            && node.explain_exit(exit)? == Some(ExpectedExit::BadDisk)
+        if let Some(exit) = node.poll_exit()?
+            && node.classify_exit(exit)? == Some(ExpectedExit::BadDisk)
         {
             node.is_started = false;
         }
@@ -73,8 +75,7 @@ impl Disk<'_> {
         self.node.is_rolled_back = false;
     }
 
-    /// Discards what a killed node had not synced, except for a part drawn from the run's seed. Also
-    /// returns the limits of the simulation that bear on the result.
+    /// Discards the unsynced writes of a killed node, except for a random part. Also returns caveats of the simulation.
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
         let (seed, stream) =
             (Seed(self.plan.seed), format!("power/{fault}/{}", self.node.probe.node.name));
@@ -83,55 +84,51 @@ impl Disk<'_> {
             stream,
             append_holes: self.plan.suite.cluster.append_holes,
         };
-        self.node.runner.ask(request)
+        self.node.runner.request(request)
     }
 
-    /// Leaves one of the systematic crash states on the disk of a killed node. *Requires* a recording.
+    /// Replaces a killed node's data with crash state `number` of those that `model` allows for its recorded writes.
     pub fn restore_crash_state(&mut self, model: Model, number: usize) -> Result<RestoredState> {
-        self.node.runner.ask(MachineRequest::RestoreCrashState(model, number))
+        self.node.runner.request(MachineRequest::RestoreCrashState(model, number))
     }
 
-    /// Copies the data of a killed node before it is corrupted.
+    /// Backs up the data of a killed node before it is corrupted.
     pub fn save_backup(&mut self) -> Result<()> {
-        self.node.runner.ask(MachineRequest::SaveBackup)
+        self.node.runner.request(MachineRequest::SaveBackup)
     }
 
-    /// Restores that copy, unless it was restored before. Returns whether it did.
+    /// Restores the backup from [`Disk::save_backup`]. Returns false if there is none, or it was restored before.
     pub fn restore_backup(&mut self) -> Result<bool> {
-        self.node.runner.ask(MachineRequest::RestoreBackup)
+        self.node.runner.request(MachineRequest::RestoreBackup)
     }
 
     /// Finds out whether the server keeps its data on this disk, or outside it.
     pub fn locate_data(&mut self) -> Result<DataLocation> {
-        self.node.runner.ask(MachineRequest::LocateData)
+        self.node.runner.request(MachineRequest::LocateData)
     }
 
-    /// Notes that a node is ready, and settles its disk if that is new.
+    /// Records that the node has started up. If its disk was erased, makes the files of this first start durable.
     pub fn mark_ready(&mut self) -> Result<()> {
         let node = &mut *self.node;
         if std::mem::take(&mut node.has_new_disk) && node.settles_new_disks {
-            node.runner.ask::<()>(MachineRequest::Settle)?;
+            node.runner.request::<()>(MachineRequest::Settle)?;
         }
-        node.runner.ask(MachineRequest::MarkReady)
+        node.runner.request(MachineRequest::MarkReady)
     }
 
-    /// Orders which operations of a node's disk fail from now on.
-    ///
-    /// `fault` determines the random numbers that decide which operations are affected. When this
-    /// returns, earlier orders have no further effect, and `hits` includes all operations they
-    /// affected.
+    /// Sets which file operations fail from now on; `fault` seeds the random choice. When this returns, the previous
+    /// `Orders` have no further effect, and `hits` includes all operations that they affected.
     pub fn set_faults(&mut self, fault: u64, orders: &Orders) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
-        self.node.runner.ask(MachineRequest::OrderDisk(Orders { seed, ..*orders }))
+        self.node.runner.request(MachineRequest::OrderDisk(Orders { seed, ..*orders }))
     }
 
-    /// Sets whether the node stops at its point, so that its power can be cut there. Returns whether it will.
+    /// Makes the node pause at its crash point for a power loss, instead of killing itself. Returns whether it will.
     pub fn set_stop_at_point(&mut self, stops: bool) -> Result<bool> {
-        self.node.runner.ask(MachineRequest::StopAtPoint(stops))
+        self.node.runner.request(MachineRequest::StopAtPoint(stops))
     }
 
-    /// Withdraws the order to end at a point. Returns how the node ended, if it has reached the
-    /// point.
+    /// Disarms the crash point. Returns the node's exit status if it had already reached that point.
     pub async fn cancel_crash(
         &mut self,
         fault: u64,
@@ -139,12 +136,15 @@ impl Disk<'_> {
     ) -> Result<Option<ExitEvidence>> {
         self.set_faults(fault, &Orders::default())?;
         self.node
-            .end_at_point(if cuts_power { ProcessOrder::PowerOff } else { ProcessOrder::Kill })
+            .exit_at_crash_point(if cuts_power {
+                ProcessOrder::PowerOff
+            } else {
+                ProcessOrder::Kill
+            })
             .await
     }
 
-    /// Returns how many operations of a node's disk were affected by orders since the start of the
-    /// run.
+    /// Returns how many file operations the injected faults have affected since the start of the run.
     pub fn hits(&mut self) -> Result<Hits> {
         self.node.hits()
     }
@@ -152,26 +152,26 @@ impl Disk<'_> {
     /// Returns how many matching file operations a node has begun since the first call with `pattern`.
     /// *Requires* `Capability::FileOperations`, and a fault with `Tag::InterceptsDisk` in the plan.
     pub fn count_operations(&mut self, pattern: &FilePattern) -> Result<u64> {
-        self.node.runner.ask(MachineRequest::CountFileOperations(pattern.clone()))
+        self.node.runner.request(MachineRequest::CountFileOperations(pattern.clone()))
     }
 
     /// Kills a node when it hits `breakpoint`. The node need not be running yet.
     pub fn arm(&mut self, fault: u64, breakpoint: Breakpoint, cuts_power: bool) -> Result<()> {
-        self.node.runner.ask(MachineRequest::Arm { fault, breakpoint, cuts_power })
+        self.node.runner.request(MachineRequest::Arm { fault, breakpoint, cuts_power })
     }
 
     /// Removes the breakpoint of `fault`, and returns its trace. After a hit, call `exit_at_breakpoint`.
     pub fn disarm(&mut self, fault: u64, only_if_hit: bool) -> Result<Option<Trace>> {
-        self.node.runner.ask(MachineRequest::Disarm { fault, only_if_hit })
+        self.node.runner.request(MachineRequest::Disarm { fault, only_if_hit })
     }
 
-    /// Waits for the end of a node that hit a breakpoint. Returns `None` if something else ended it first.
+    /// Waits until a node that hit a breakpoint has exited. Returns `None` if it had exited for another reason.
     pub async fn exit_at_breakpoint(&mut self) -> Result<Option<ExitEvidence>> {
-        self.node.end_at_point(ProcessOrder::Kill).await
+        self.node.exit_at_crash_point(ProcessOrder::Kill).await
     }
 
-    /// Corrupts a file of a killed node, and describes the change. Until its disk is erased, the node may then exit
-    /// without that being a crash. If it `is_kept`, the nemesis erases it after such an exit.
+    /// Corrupts a file of a killed node, and describes the change. Until its disk is erased, an exit is then no crash.
+    /// With `is_kept`, the node keeps running on the corrupted file, and its disk is erased only after such an exit.
     pub fn corrupt(
         &mut self,
         fault: u64,
@@ -181,19 +181,19 @@ impl Disk<'_> {
     ) -> Result<Option<String>> {
         let (seed, stream) = (Seed(self.plan.seed), format!("file-corruption/{fault}"));
         let change: Option<String> =
-            self.node.runner.ask(MachineRequest::Corrupt { files, mode, seed, stream })?;
+            self.node.runner.request(MachineRequest::Corrupt { files, mode, seed, stream })?;
         self.node.keeps_corruption |= change.is_some() && is_kept;
         self.node.has_corrupted_disk = change.is_some() && !is_kept;
         Ok(change)
     }
 
-    /// Notes where the server writes, before a disk fault.
+    /// Records which files the server writes, to detect data outside this disk. Call it before a disk fault.
     pub fn survey_files(&mut self) -> Result<()> {
-        self.node.runner.ask(MachineRequest::SurveyFiles)
+        self.node.runner.request(MachineRequest::SurveyFiles)
     }
 
     /// Returns the number of entries in a node's data directory.
     pub fn count_entries(&mut self) -> Result<usize> {
-        self.node.runner.ask(MachineRequest::CountOnDisk)
+        self.node.runner.request(MachineRequest::CountOnDisk)
     }
 }

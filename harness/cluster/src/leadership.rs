@@ -1,4 +1,5 @@
-//! Finds out which node leads a cluster, and appoints another.
+//! Finds the current leader by asking every node for its role, for faults that target the leader. Also records leader
+//! changes in the *journal*, the run's log of node events, and tells nodes their new primary after a failover.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -20,7 +21,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(100);
 /// The role that each node reports. Nodes that do not answer are absent.
 pub type ReportedRoles = BTreeMap<String, Leadership>;
 
-/// Asks all of `nodes` at the same time, and again with `timeouts.connect` unless a majority answers.
+/// Queries the roles of all `nodes` concurrently. Unless a majority answers, retries with `timeouts.connect`.
 pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
     let roles = ask_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
     if roles.len() > nodes.len() / 2 {
@@ -41,7 +42,7 @@ pub async fn ask_within(
     join_all(queries).await.into_iter().flatten().collect()
 }
 
-/// Asks nodes in the background which of them leads.
+/// A search for the leader that runs in the background, and that a fault polls without blocking.
 #[derive(Default)]
 pub struct LeaderQuery {
     task: JoinSet<(ReportedRoles, Instant)>,
@@ -56,7 +57,7 @@ impl LeaderQuery {
     /// An older answer is discarded, because an election may have happened since.
     const AGE_MAX: Duration = Duration::from_millis(500);
 
-    /// Returns the leader among `nodes` if a query has just found one, and otherwise keeps asking.
+    /// Returns the leader among `nodes` if a recent query found one. Otherwise returns why not, and keeps querying.
     pub fn poll(&mut self, cluster: &Cluster, nodes: &[String]) -> Result<String, &'static str> {
         if let Some(Ok((roles, time))) = self.task.try_join_next() {
             self.has_been_answered = true;
@@ -82,14 +83,15 @@ impl LeaderQuery {
 const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader; the target's `leader` check may be \
                          slow, or a `client-partition` blocks the query";
 
-/// Asks a node again and again whether it leads, for the journal. The pauses grow with the cost of a query.
+/// Polls a node's role forever; `Probe::role` records each reply in the journal. Slow queries are repeated less often.
 async fn watch_role(probe: Probe, nodes: u32) {
     const TICK: Duration = Duration::from_millis(100);
-    /// All queries together take at most one part in this many of one CPU's time.
+    /// The pauses are long enough that the queries of all nodes together take at most `1 / COST_FACTOR` of the time.
     const COST_FACTOR: u32 = 40;
-    /// After an election or a pause, a leader gets so many further queries, if they are cheap.
+    /// After an election or a pause, which change the journal's epoch, a leader is polled at this many further ticks.
     const QUICK_POLLS: u8 = 6;
-    let (mut cost, mut due, mut epoch) = (Duration::MAX, Instant::now(), probe.journal.epoch());
+    let (mut cost, mut next_poll, mut epoch) =
+        (Duration::MAX, Instant::now(), probe.journal.epoch());
     let mut quick_polls = 0_u8;
     loop {
         let (name, sent_at) = (&probe.node.name, Instant::now());
@@ -97,11 +99,11 @@ async fn watch_role(probe: Probe, nodes: u32) {
             (epoch, quick_polls) = (probe.journal.epoch(), QUICK_POLLS);
         }
         let may_be_deposed = quick_polls > 0 && cost < TICK && probe.journal.leads(name);
-        if (sent_at >= due || may_be_deposed) && probe.journal.running_since(name).is_some() {
+        if (sent_at >= next_poll || may_be_deposed) && probe.journal.running_since(name).is_some() {
             quick_polls = quick_polls.saturating_sub(1);
             if probe.role(probe.request_timeout()).await.is_ok() {
                 cost = cost.min(sent_at.elapsed());
-                due = sent_at + cost * nodes * COST_FACTOR;
+                next_poll = sent_at + cost * nodes * COST_FACTOR;
             }
         }
         sleep(TICK).await;
@@ -109,9 +111,9 @@ async fn watch_role(probe: Probe, nodes: u32) {
 }
 
 impl Cluster {
-    /// Whether the journal learns of leader changes.
+    /// Whether this run polls roles to record leader changes.
     pub fn watches_leaders(&self) -> bool {
-        // Blocked queries would count as evidence that a partition has reached clients.
+        // A partition of clients would drop these queries too, and count them as proof that it hit the workload.
         let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(FaultTag::BlocksClients));
         self.tested_nodes().count() > 1
             && !blocks_clients
@@ -133,8 +135,8 @@ impl Cluster {
         tasks
     }
 
-    /// Returns the nodes that claim to lead, the most credible one first: a partitioned node may have been deposed.
-    /// Among the leaders of several roles, the order of `nodes` decides.
+    /// Returns the nodes that claim to lead. Those that reach the most nodes come first, because a partitioned leader
+    /// may have been deposed. Ties are broken by their group's order in `nodes`, then by replication position.
     fn leaders(&self, roles: &ReportedRoles, nodes: &[String]) -> Vec<String> {
         let reachable_count = |name: &str| {
             self.tested_nodes().filter(|(it, _)| self.links.connects(name, it)).count()
@@ -149,7 +151,7 @@ impl Cluster {
         leaders
     }
 
-    /// Writes into the directory of each node of its target that `name` is the primary, for their next start.
+    /// Writes the address of `name` to the file `leader` of all nodes of its target, which read it at their next start.
     pub fn appoint_primary(&mut self, name: &str) -> Result<()> {
         let address = self.links.network.ip(name).to_string();
         let primary = self.node(name)?.probe.node.clone();

@@ -1,8 +1,8 @@
-//! The nodes under test: one child process each, in its own network namespace, behind relays, or on a
-//! host of the user.
+//! The nodes under test. Each is a child process: in a network namespace, behind TCP relays, or on a remote host.
 //!
-//! [`Cluster`] starts nodes, and injects and heals faults. The nemesis decides when and on which
-//! nodes. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
+//! [`Cluster`] starts nodes, and injects and heals faults; the nemesis decides when and where. *Tested* nodes receive
+//! faults, unlike support services and one-off jobs. A *spare* is a tested node that is stopped until it joins the
+//! cluster. Each node leaves its configuration, log and data in `nodes/<id>/` of the run directory.
 
 pub mod catch_up;
 pub mod clocks;
@@ -71,15 +71,14 @@ const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 /// How the process of each node ended. `None`: it was not running.
 pub type Exits = BTreeMap<String, Option<ExitEvidence>>;
 
-/// The nodes under test. It controls their processes, and hands out their [links](Cluster::links) and
-/// [disks](Cluster::disk).
+/// Controls the processes of all nodes, and gives access to their [links](Cluster::links) and [disks](Cluster::disk).
 pub struct Cluster {
     links: Links,
     /// All nodes, also those that get no faults.
     nodes: BTreeMap<String, Node>,
     /// The plan of this run.
     pub plan: Arc<Plan>,
-    /// The groups that get faults.
+    /// The groups of tested nodes.
     pub groups: Arc<[NodeGroup]>,
     all_groups: Arc<[NodeGroup]>,
     /// The system under test.
@@ -90,13 +89,13 @@ pub struct Cluster {
     pub timeouts: Timeouts,
     /// Whether nodes record events and request traces, if their target can.
     records_events: bool,
-    /// The nodes that had a disk fault, and were not seen to recover from a file outside their disk.
+    /// The nodes that had a disk fault, and are still watched for reading their data back from outside that disk.
     pub watched_disks: BTreeSet<String>,
     /// Notices when the disk with the run directory is full.
     pub space: SpaceWatch,
 }
 
-/// A node that ended by itself.
+/// A node that exited although no fault made it.
 #[derive(Debug)]
 pub struct Crash {
     /// Name of the node.
@@ -124,7 +123,7 @@ impl Cluster {
         self.tested_nodes().map(|(name, node)| (name.clone(), node.client)).collect()
     }
 
-    /// Returns how each member is asked whether it serves clients.
+    /// Returns a probe, which queries a node's state, for each tested node except the spares.
     pub fn probes(&self) -> BTreeMap<String, Probe> {
         let members = self.tested_nodes().filter(|(name, _)| !self.is_spare(name));
         members.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
@@ -160,7 +159,7 @@ impl Cluster {
         &self.nodes
     }
 
-    /// Returns whether a node is no member, and does not run.
+    /// Returns whether a node is a spare: not a member, and not running.
     pub fn is_spare(&self, name: &str) -> bool {
         self.nodes.get(name).is_some_and(|node| matches!(node.state, MemberState::Spare(_)))
     }
@@ -178,9 +177,8 @@ impl Cluster {
         }
     }
 
-    /// Kills nodes (SIGKILL), all before waiting for any of them. Returns how each ended, and
-    /// `None` for nodes that had ended by themselves, and were not about to restart. Restart policies are suspended until
-    /// [`Cluster::restart`].
+    /// Kills nodes concurrently (SIGKILL), and suspends their restart policies until [`Cluster::restart`]. The exit
+    /// status is `None` for a node that had already exited, unless its policy was about to restart it.
     pub async fn kill(&mut self, names: &[String]) -> Result<Exits> {
         self.kill_by(ProcessOrder::Kill, names).await
     }
@@ -204,9 +202,8 @@ impl Cluster {
         self.node(name).is_ok_and(Node::is_running)
     }
 
-    /// Starts killed nodes again on their data, without waiting for them. A node that ended by
-    /// itself is skipped, because its exit status has yet to be read by the fault that ordered its
-    /// end, or by `crashes`. So is a node that has left the cluster.
+    /// Restarts killed nodes, without waiting until they answer. Skips spares, and nodes that exited by themselves and
+    /// whose exit status has yet to be collected by a fault or by `crashes`.
     pub async fn restart(&mut self, names: &[String]) -> Result<()> {
         // The order of the first starts puts dependencies first.
         let mut names = names.to_vec();
@@ -232,7 +229,7 @@ impl Cluster {
 
     /// Continues a stopped node (SIGCONT). Returns `None` if it has ended meanwhile.
     pub async fn resume(&mut self, name: &str) -> Result<Option<StateEvidence>> {
-        // The node may answer clients before the evidence is complete.
+        // Record the event first, because the node may answer clients before its thread states have been read.
         self.node(name)?.record(EventKind::Resume, "");
         self.signal(name, ProcessOrder::Resume).await
     }
@@ -240,21 +237,21 @@ impl Cluster {
     async fn signal(&mut self, name: &str, order: ProcessOrder) -> Result<Option<StateEvidence>> {
         self.finish_restarts(&[name.to_owned()]).await?;
         let node = self.node(name)?;
-        if node.is_started { node.runner.order(order).await } else { Ok(None) }
+        if node.is_started { node.runner.control(order).await } else { Ok(None) }
     }
 
     /// Returns how long each running node has waited for a CPU since it was started.
     pub fn waits(&self) -> CpuWaitSample {
-        let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.waited()?));
+        let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.cpu_wait()?));
         self.tested_nodes().filter_map(waited).collect()
     }
 
-    /// Returns the agents of the nodes on other machines.
+    /// Returns the agents, the processes that run nodes on remote hosts.
     pub fn agents(&self) -> Vec<Agent> {
         self.links.network.agents()
     }
 
-    /// Returns a future that ends with the cause when a host is lost, and never otherwise.
+    /// Returns a future that completes with the cause when the connection to a remote host is lost.
     pub fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
         let losses = self.agents().into_iter().map(Agent::lost);
         let mut losses: FuturesUnordered<_> = losses.collect();
@@ -269,21 +266,21 @@ impl Cluster {
         self.stop_with_assertions().await.map(drop)
     }
 
-    /// Returns the assertions so far of the nodes on this machine. A host may be lost, and not answer.
+    /// Returns the Antithesis SDK assertions so far of local nodes. Remote hosts are skipped, as they may be lost.
     pub fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
         let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
         let reported = local.filter_map(|(name, node)| {
-            let assertions: Assertions = node.runner.ask(MachineRequest::Assertions).ok()?;
+            let assertions: Assertions = node.runner.request(MachineRequest::Assertions).ok()?;
             (!assertions.is_empty()).then(|| (name.clone(), assertions))
         });
         reported.collect()
     }
 
-    /// Stops the cluster, and returns the assertions of each node that has reported any.
+    /// Stops the cluster, and returns the Antithesis SDK assertions of each node that has reported any.
     pub async fn stop_with_assertions(&mut self) -> Result<BTreeMap<String, Assertions>> {
         self.check_space(true)?;
         let mut assertions = BTreeMap::new();
-        // A workload must not see the nodes go down, nor report its own interruption.
+        // Kill support nodes first, so that a workload container reports neither the servers' shutdown nor its own.
         for node in self.nodes.values_mut().filter(|it| !it.receives_faults()) {
             node.kill().await?;
         }
@@ -300,9 +297,11 @@ impl Cluster {
             node.stop(stopping).await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
-        self.nodes.values_mut().try_for_each(|node| node.runner.ask(MachineRequest::Unmount))?;
+        self.nodes
+            .values_mut()
+            .try_for_each(|node| node.runner.request(MachineRequest::Unmount))?;
         for (name, node) in &mut self.nodes {
-            let reported: Option<Assertions> = node.runner.ask(MachineRequest::Assertions)?;
+            let reported: Option<Assertions> = node.runner.request(MachineRequest::Assertions)?;
             assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
         }
         self.links.network.close().await?;

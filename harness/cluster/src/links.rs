@@ -1,4 +1,6 @@
-//! The links between the nodes of a cluster, and the faults that are active on them.
+//! Applies network faults to the links between nodes: partitions, impairments (such as delay or loss), blocked ports,
+//! and *holds*, which queue packets until the fault heals. A `Grudge` is a set of directed links. The network consists
+//! of namespaces, remote hosts, or *relays*: TCP proxies on loopback, which hold data back instead of dropping it.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,9 +17,9 @@ use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
 use super::network::{DroppedPackets, LinkStatistics, Network, check_on_relays};
 
-/// The number under which fenced nodes are partitioned. No fault has it.
+/// The reserved fault number for *fencing*: the partition that isolates a former primary after a failover.
 const FENCE: u64 = u64::MAX;
-/// The number of the partition for isolated reads.
+/// The reserved fault number for isolating all replicas from each other, so that each serves reads from its own data.
 const READ_ISOLATION: u64 = u64::MAX - 1;
 
 /// The network of a cluster. Each change belongs to a numbered fault, and the changes of all faults add up.
@@ -58,7 +60,7 @@ impl Links {
         self.apply_impairments()
     }
 
-    /// Holds the packets of `links` until the fault heals. Relays hold data during any partition.
+    /// Queues the packets of `links` until the fault heals. On relays this is a partition, which holds data back.
     pub fn hold(&mut self, fault: u64, links: &Grudge) -> Result<()> {
         if !matches!(self.network, Network::Namespaces(_)) {
             return self.partition(fault, links);
@@ -142,8 +144,8 @@ impl Links {
         address
     }
 
-    /// Partitions exactly the `fenced` nodes from `all` others. Their clients still reach them, and the fences
-    /// among further nodes remain.
+    /// Partitions each `fenced` node from the rest of `all`, and lifts the other fences within `all`. Clients still
+    /// reach fenced nodes, and fences outside `all` remain.
     pub fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
         let mut grudge = Grudge::isolate_each(fenced, all);
         for (from, to) in self.faults.partitions.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
@@ -154,7 +156,7 @@ impl Links {
         self.partition(FENCE, &grudge)
     }
 
-    /// Partitions each of `nodes` from all others of them. Without any, this ends that partition.
+    /// Partitions `nodes` from each other. An empty list heals this partition.
     pub fn isolate_for_reads(&mut self, nodes: &[String]) -> Result<()> {
         if nodes.is_empty() {
             return self.heal_partition(READ_ISOLATION);
@@ -177,12 +179,12 @@ impl Links {
         self.network.dropped().context("failed to read the counters of dropped packets")
     }
 
-    /// Returns what impaired links have carried since the start.
+    /// Returns the packet counters of each link that was ever impaired.
     pub fn carried(&self) -> LinkStatistics {
         self.network.carried()
     }
 
-    /// Returns the totals of `links` since the start.
+    /// Returns how many packets `links` have queued and dropped since the start of the run.
     pub fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
         let mut total = HeldPackets::default();
         if !matches!(self.network, Network::Namespaces(_)) {

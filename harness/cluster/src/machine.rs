@@ -1,4 +1,5 @@
-//! The machine of a node, for work that background tasks must do there.
+//! Runs commands and reads server clocks on the machine of a node: locally, or through the agent on a remote host. The
+//! handle is cloneable, so background tasks can use it without borrowing the node.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::hosts::{Agent, NodeCall};
 pub(crate) enum Machine {
     /// The machine of the harness.
     Local,
-    /// A host of the user.
+    /// A remote host, reached through the agent process that runs the node there.
     Host(Agent),
 }
 
@@ -36,8 +37,8 @@ impl Shell for Machine {
 }
 
 impl Machine {
-    /// Returns how far the time of the server at `client` is from that of this machine. Compared with
-    /// another machine, a clock that is right would seem wrong.
+    /// Measures the offset of the server's clock from that of its own machine, because the clocks of machines differ
+    /// too. `client` is the server's client address.
     pub(super) async fn read_clock(
         &self,
         client: SocketAddr,

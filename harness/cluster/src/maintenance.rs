@@ -1,4 +1,5 @@
-//! Maintenance of several nodes as an operator does it: clean shutdowns, and moved disks.
+//! Operator actions that faults perform on nodes: graceful stops, swapping data directories, and restarts that observe
+//! whether a node accepts its data or *refuses* it, which means that it exits with an error code rather than a crash.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,8 +12,7 @@ use super::node::{Node, PANIC_EXIT_CODE};
 use super::{Cluster, Exits};
 use crate::tasks::join_all;
 
-/// How long a node may take to accept or refuse a disk. After that the run continues without the
-/// answer.
+/// How long a started node may take to answer or exit. After that, its outcome is unknown.
 const START_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a node may take for one answer, and the interval between two polls.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
@@ -30,8 +30,7 @@ pub enum StartOutcome {
 }
 
 impl Cluster {
-    /// Stops nodes with their stop signal, all at the same time. Returns how each ended, and `None` for nodes
-    /// that were not running.
+    /// Stops nodes concurrently with their stop signal. The exit status is `None` for nodes that were not running.
     pub async fn stop_gracefully(&mut self, names: &[String]) -> Result<Exits> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
@@ -40,7 +39,7 @@ impl Cluster {
         join_all(stops).await.into_iter().collect()
     }
 
-    /// Sets the nodes whose next exit `fault` excuses.
+    /// Declares that `fault` may make these nodes exit, so that their next exit is no crash. Replaces its earlier list.
     pub fn allow_exit(&mut self, fault: u64, names: &[String]) {
         for (name, node) in &mut self.nodes {
             node.faults_allowing_exit.remove(&fault);
@@ -48,7 +47,7 @@ impl Cluster {
         }
     }
 
-    /// Waits until each of these nodes answers or does not run. Returns one that does neither in time.
+    /// Waits until each of these nodes answers or has exited. On a timeout, returns a node that is still starting.
     pub async fn wait_for_starts(&mut self, names: &[String]) -> Result<Option<String>> {
         let deadline = Instant::now() + START_TIMEOUT;
         for name in names {
@@ -94,8 +93,8 @@ impl Cluster {
 
 async fn await_start_outcome(node: &mut Node, deadline: Instant) -> Result<StartOutcome> {
     while Instant::now() < deadline {
-        match node.ended()? {
-            Some(exit) if is_refusal(exit) => {
+        match node.poll_exit()? {
+            Some(exit) if is_error_exit(exit) => {
                 node.is_started = false;
                 return Ok(StartOutcome::Refused(node.end_of_log()));
             }
@@ -109,8 +108,8 @@ async fn await_start_outcome(node: &mut Node, deadline: Instant) -> Result<Start
     Ok(StartOutcome::Unknown)
 }
 
-/// Returns whether a node that ended like this refused to run with an error, rather than crashed.
-pub(super) fn is_refusal(exit: ExitEvidence) -> bool {
+/// Whether `exit` is a deliberate error exit: a nonzero code, but neither a Rust panic nor a signal.
+pub(super) fn is_error_exit(exit: ExitEvidence) -> bool {
     exit.code.is_some_and(|code| code != 0 && code != PANIC_EXIT_CODE)
 }
 
@@ -121,9 +120,9 @@ mod tests {
     #[test]
     fn a_refusal_is_an_exit_with_an_error_that_is_no_panic() {
         let exit = |code, signal| ExitEvidence { code, signal };
-        assert!(is_refusal(exit(Some(255), None)));
+        assert!(is_error_exit(exit(Some(255), None)));
         for crash in [exit(Some(0), None), exit(Some(PANIC_EXIT_CODE), None), exit(None, Some(6))] {
-            assert!(!is_refusal(crash), "{crash}");
+            assert!(!is_error_exit(crash), "{crash}");
         }
     }
 }

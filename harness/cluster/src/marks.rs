@@ -1,7 +1,7 @@
-//! Collects the coverage marks that the nodes of a run have reached.
+//! Collects *coverage marks*: named server events, such as an election, whose counts show what a run has exercised.
 //!
-//! The bundled store records its own in a file `marks`. For other servers, logs are searched at the end, and
-//! metrics are scraped during the run, because their counters start at zero with each process.
+//! The bundled store writes its marks to a file. Other targets define each mark as a log pattern, which is searched at
+//! the end, or as a Prometheus counter, which is scraped throughout the run because a restart resets it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -23,7 +23,7 @@ use crate::Cluster;
 use crate::http::get;
 use crate::tasks::JoinSet;
 
-/// Names the file for the marks of a node. A node of an earlier release ignores it, and would refuse an option.
+/// The environment variable with the path of a node's marks file. Earlier releases would reject a command-line option.
 pub const VARIABLE: &str = "SCHISM_MARKS";
 pub(super) const FILE: &str = "marks";
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(1);
@@ -73,7 +73,7 @@ async fn scrape(
 ) -> Vec<Counter> {
     loop {
         let is_last = timeout(SCRAPE_INTERVAL, running.changed()).await.is_ok();
-        // A node that does not answer is killed or paused.
+        // A failed scrape is skipped, because the node may be killed or paused.
         if let Ok(Ok(metrics)) = timeout(SCRAPE_INTERVAL, get(&url, METRICS_BYTES_MAX)).await {
             for counter in &mut counters {
                 counter.observe(&metrics);
@@ -85,7 +85,7 @@ async fn scrape(
     }
 }
 
-/// A counter of one node, followed through its restarts.
+/// A Prometheus counter of one node, summed across its restarts.
 #[derive(Clone)]
 pub struct Counter {
     name: String,
@@ -98,7 +98,7 @@ impl Counter {
         Counter { name: name.to_owned(), last: 0, total: 0 }
     }
 
-    /// Adds what the counter has gained. One that has fallen belongs to a new process.
+    /// Adds the counter's increase since the last scrape to the total. A lower value means that the node has restarted.
     fn observe(&mut self, metrics: &str) {
         let samples = metrics.lines().filter_map(|line| {
             let rest = line.strip_prefix(&self.name).filter(|it| it.starts_with([' ', '{']))?;
@@ -110,7 +110,7 @@ impl Counter {
     }
 }
 
-/// Returns all marks of the servers, reached or not. *Requires* that the nodes have stopped.
+/// Returns the hit count of every mark, including those that were never hit. *Requires* that the nodes have stopped.
 pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
     let target = suite.cluster.target();
     let homes: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();

@@ -1,4 +1,5 @@
-//! The members of a running cluster, their views of it, and the spare nodes that can join.
+//! Tracks membership changes. A *spare* is a stopped node that can join, a *view* is the member list that one node
+//! reports, and an *epoch* is the version of that list. A node whose join is refused exits with an error code.
 //!
 //! ```text
 //! Spare -admit-> Joining -settled-> Member -mark_leaving-> Leaving -ended-> Spare
@@ -17,7 +18,7 @@ use plan::targets::membership::View;
 use sandbox::process::ExitEvidence;
 
 use super::Cluster;
-use super::maintenance::is_refusal;
+use super::maintenance::is_error_exit;
 use super::node::Node;
 use crate::probe::Probe;
 use crate::tasks::join_all;
@@ -28,21 +29,21 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// The membership state of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum MemberState {
-    /// It is a member, or will be one after the first start.
+    /// The node is a member, or will be one after the first start.
     #[default]
     Member,
-    /// It was started to join. If it was refused, its process has ended with this message.
+    /// The node was started to join. If its join was refused, it has exited, and this holds the end of its log.
     Joining(Option<String>),
-    /// It was asked to leave, or is being removed. It ends by itself when it is no member any more.
+    /// The node was asked to leave, or is being removed. Its exit is then expected.
     Leaving,
-    /// It is no member, and does not run. If it was a member and left, this is how it ended.
+    /// The node is not a member, and does not run. If it has left the cluster, this holds its exit status.
     Spare(Option<ExitEvidence>),
 }
 
 /// All nodes by name, spare ones included.
 pub type NodeProbes = BTreeMap<String, Probe>;
 
-/// What the members report of their cluster at one time.
+/// The views of all nodes at one time.
 #[derive(Clone, Debug)]
 pub struct MembershipSurvey {
     /// The view with the highest epoch.
@@ -68,7 +69,7 @@ impl Members<'_> {
         self.0.target.require_keyspaces()?.configuration(&member.node)
     }
 
-    /// Changes the configuration file of a node, if its target has keyspaces.
+    /// Edits a node's configuration file. Does nothing unless the target has keyspaces, as the bundled store does.
     pub fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
         let target = self.0.target.clone();
         let Some(api) = target.keyspaces() else { return Ok(()) };
@@ -76,7 +77,7 @@ impl Members<'_> {
         node.write(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
     }
 
-    /// Returns the members and spare nodes of `group`. `held` are the nodes that faults hold.
+    /// Returns the members and spares of `group`, to choose the next change. `held` nodes are in use by other faults.
     pub fn snapshot(
         &mut self,
         group: &NodeGroup,
@@ -92,7 +93,7 @@ impl Members<'_> {
         };
         for name in &group.nodes {
             let (node, mut weight) = (self.0.node(name)?, 1);
-            node.update_state()?;
+            node.update_member_state()?;
             if let Some(api) = target.keyspaces() {
                 let Configuration { keyspaces, weights, .. } =
                     api.configuration(&node.probe.node)?;
@@ -114,28 +115,25 @@ impl Members<'_> {
     /// Returns the membership state of a node.
     pub fn state(&mut self, name: &str) -> Result<MemberState> {
         let node = self.0.node(name)?;
-        node.update_state()?;
+        node.update_member_state()?;
         Ok(node.state.clone())
     }
 
-    /// Starts a spare node with an empty directory, so that it asks the members to let it join. With
-    /// `replaces`, it takes the place of that member, which is lost.
+    /// Starts a spare on an empty directory, so that it joins. With `replaces`, it takes that dead member's place.
     pub async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
         self.0.disk(name)?.erase()?;
         self.edit_config(name, ConfigEdit::Join { replaces })?;
         self.join_again(name).await
     }
 
-    /// Starts a node again that was refused while it joined. It keeps its directory, because the
-    /// members may have let it join before one of them refused it.
+    /// Retries a refused join. The node keeps its data, because the join may have succeeded before a member refused it.
     pub async fn join_again(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         node.state = MemberState::Joining(None);
         node.start().await
     }
 
-    /// Makes spare nodes of those that were refused, and are not in `view`. The error names a node that is not in it,
-    /// but still runs.
+    /// Turns refused nodes outside `view` back into spares. Fails if a node outside it is still joining or leaving.
     pub fn dismiss_refused(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
         let is_absent = |name: &str| group.contains(name) && !view.has_member(name);
         for (name, node) in self.0.nodes.iter_mut().filter(|(name, _)| is_absent(name)) {
@@ -151,14 +149,13 @@ impl Members<'_> {
         Ok(())
     }
 
-    /// Notes that a member was asked to leave, or is to be removed. It ends by itself when it is no
-    /// member any more.
+    /// Records that a member is leaving or being removed, so that its exit is not a crash.
     pub fn mark_leaving(&mut self, name: &str) -> Result<()> {
         self.0.node(name)?.state = MemberState::Leaving;
         Ok(())
     }
 
-    /// Notes that a member that was asked to leave stays.
+    /// Undoes [`Members::mark_leaving`] for a node that remains a member.
     pub fn cancel_leave(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         if node.state == MemberState::Leaving {
@@ -167,7 +164,7 @@ impl Members<'_> {
         Ok(())
     }
 
-    /// Kills a former member, unless it must exit by itself.
+    /// Kills a former member, unless the target's nodes exit by themselves when they are removed.
     pub async fn retire(&mut self, name: &str) -> Result<()> {
         let node = self.0.node(name)?;
         if !node.probe.membership().exits_when_removed()
@@ -183,8 +180,7 @@ impl Members<'_> {
         Ok(self.lose_all(&[name.to_owned()]).await?.remove(name))
     }
 
-    /// Kills members, all before waiting for any of them, and deletes their data for good. Returns how
-    /// each ended, without those that had ended by themselves.
+    /// Kills members concurrently, and deletes their data. Skips nodes that had already exited by themselves.
     pub async fn lose_all(&mut self, names: &[String]) -> Result<BTreeMap<String, ExitEvidence>> {
         let killed = self.0.kill(names).await?.into_iter();
         let exits: BTreeMap<_, _> = killed.filter_map(|(name, exit)| Some((name, exit?))).collect();
@@ -195,7 +191,7 @@ impl Members<'_> {
         Ok(exits)
     }
 
-    /// Notes the members after a change. *Requires* that all of them have this view or a later one.
+    /// Records a completed change in the nodes' states and files. *Requires* that all members have seen `view`.
     pub fn record_members(&mut self, view: &View) -> Result<()> {
         for name in view.members.keys() {
             let node = self.0.node(name)?;
@@ -210,23 +206,21 @@ impl Members<'_> {
 }
 
 impl Node {
-    /// Notes whether a process that ended by itself did so because it has left, or because the
-    /// members refused to let it join. Neither is a crash.
-    pub(super) fn update_state(&mut self) -> Result<()> {
+    /// Updates the state if a leaving node has exited, or a joining node has exited with a refusal. Neither is a crash.
+    pub(super) fn update_member_state(&mut self) -> Result<()> {
         if !matches!(self.state, MemberState::Joining(_) | MemberState::Leaving) {
             return Ok(());
         }
-        let Some(exit) = self.ended()? else { return Ok(()) };
-        // A failing disk ends a node with the same exit code. The disk fault restarts it, and if it is no member,
-        // it then ends again.
-        if is_refusal(exit) && self.has_disk_failed()? {
+        let Some(exit) = self.poll_exit()? else { return Ok(()) };
+        // A disk error causes the same exit code. The disk fault restarts the node, and a non-member then exits again.
+        if is_error_exit(exit) && self.has_disk_failed()? {
             return Ok(());
         }
         let has_left =
-            self.state == MemberState::Leaving && (exit.code == Some(0) || is_refusal(exit));
+            self.state == MemberState::Leaving && (exit.code == Some(0) || is_error_exit(exit));
         if has_left {
             self.state = MemberState::Spare(Some(exit));
-        } else if is_refusal(exit) {
+        } else if is_error_exit(exit) {
             self.state = MemberState::Joining(Some(self.end_of_log()));
         } else {
             return Ok(());
@@ -241,8 +235,8 @@ pub async fn survey(nodes: &NodeProbes) -> Result<MembershipSurvey> {
     survey_during(nodes, None).await
 }
 
-/// Asks all `nodes` for their views while `subject` joins or leaves. Without epochs the most common view counts,
-/// except that of `subject`, which may be a cluster of its own.
+/// Asks all `nodes` for their views while `subject` joins or leaves. If the target has no epochs, the most common view
+/// counts as the latest. The view of `subject` is then ignored, because it may have formed a cluster of its own.
 pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<MembershipSurvey> {
     let queries = nodes.iter().map(async |(name, node)| {
         let view = node.view(REPLY_TIMEOUT).await;
@@ -271,7 +265,7 @@ impl MembershipSurvey {
         entries.peek().is_some() && entries.all(|it| !it.is_marked_up)
     }
 
-    /// Returns why the last change is not complete on all members, if so.
+    /// Fails with the reason unless all members agree on the latest view, and have finished the change.
     pub fn check_settled(&self) -> Result<(), String> {
         let View { epoch, members, phase, .. } = &self.latest;
         if let Some(phase) = phase {

@@ -1,9 +1,8 @@
 //! The network mode of a run: how nodes are isolated, by network namespaces or by relays on loopback.
 //!
-//! Suites and plans are the same in both network modes. Relays model a network less accurately
-//! ([`sandbox::network::relays`] lists the differences), so namespaces are used wherever
-//! they work. That is tried, not guessed, and in a child process: a process that was refused
-//! halfway could use neither mode.
+//! Relays are TCP proxies, which model a network less accurately ([`sandbox::network::relays`] lists the differences).
+//! So namespaces are the default, if a trial in a child process shows that they work. The trial needs a child, because
+//! a process that fails halfway into namespaces can use neither mode. Suites and plans are the same in both.
 
 use std::collections::BTreeMap;
 
@@ -37,8 +36,8 @@ pub struct EnteredNetwork {
 }
 
 impl EnteredNetwork {
-    /// Waits until no other run of this machine uses `hosts`, and calls `on_wait` for each that is in
-    /// use. The harness stays outside any namespace, because it needs the machine's network.
+    /// Prepares a run on remote `hosts`: waits until no other local run uses them, and calls `on_wait` for each busy
+    /// one. The harness enters no namespace, because it needs the machine's network.
     ///
     /// *Requires*: a single-threaded process.
     pub fn on_hosts(
@@ -52,10 +51,8 @@ impl EnteredNetwork {
 }
 
 impl NetworkMode {
-    /// Enters the network mode. Returns in the process that becomes the harness.
-    ///
-    /// *Requires*: a single-threaded process. After an error the process must exit, see
-    /// [`isolation::enter`].
+    /// Enters the network mode. Entering namespaces forks, and this returns only in the child, which continues as the
+    /// harness. *Requires* a single-threaded process. After an error the process must exit, see [`isolation::enter`].
     pub fn enter(self) -> Result<EnteredNetwork> {
         let fallback_reason = match self {
             NetworkMode::Auto => doctor::obstacle()?,
@@ -70,8 +67,7 @@ impl NetworkMode {
         Ok(EnteredNetwork { network_mode: inside.network_mode, fallback_reason })
     }
 
-    /// Returns the option for the command line that repeats a run, or an empty string if none is
-    /// needed.
+    /// Returns the argument that selects this mode in a repro command, with a leading space, or "" for the default.
     pub fn words(self) -> &'static str {
         match self {
             NetworkMode::Auto => "",

@@ -1,4 +1,5 @@
-//! Describes data that a node keeps outside its disk, where disk faults do not reach it.
+//! Builds the error messages for a server that keeps data outside its data directory. Disk faults affect only that
+//! directory, so a server that *recovers from* another file, by reading it after a restart, would pass them untested.
 
 use anyhow::Result;
 
@@ -7,8 +8,8 @@ use super::Cluster;
 const REMEDY: &str =
     "keep the server's data in {{data}}, or in an image set `volume` to its directory";
 
-/// Describes a node that has read back a file outside its disk only after its fault had ended. A node without a health
-/// check counts as ready before it has loaded its data, and others load it on demand.
+/// Returns the message for a node that read such a file only after its disk fault had healed. That happens if a node
+/// loads its data on demand, or has no health check and so counts as ready before it has loaded its data.
 pub fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
     for node in cluster.watched_disks.clone() {
         if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
@@ -27,7 +28,7 @@ pub fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> Strin
     )
 }
 
-/// Returns advice on how to put the data of `node`, or the `missed` file, on its disk.
+/// Returns advice on moving the data of `node` into its data directory. `missed` is a file known to be outside it.
 pub fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
     let specific = missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
     specific.unwrap_or_else(|| REMEDY.to_owned())

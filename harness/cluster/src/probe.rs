@@ -1,4 +1,5 @@
-//! Queries the state of one node through its target, also from background tasks.
+//! The harness's own requests to a node: readiness, replication state, leadership and membership. The *target*, the
+//! adapter for the system under test, implements them. A [`Probe`] adds timeouts, and background tasks can clone it.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -16,7 +17,7 @@ use workloads::{BoxFuture, Leadership};
 use crate::life_cycle::AfterStart;
 use crate::machine::Machine;
 
-/// A node and its target.
+/// A handle for querying one node.
 #[derive(Clone)]
 pub struct Probe {
     /// The system under test, which implements the queries.
@@ -24,7 +25,7 @@ pub struct Probe {
     /// The node's name, addresses and directories.
     pub node: Arc<NodeContext>,
     pub(super) journal: Journal,
-    /// Whether the node is shutting down for a restart. Its answers must not be taken for those of the next process.
+    /// Whether the node is shutting down for a restart, so that its replies do not count as a sign of recovery.
     pub(super) is_stopping: Arc<AtomicBool>,
     pub(super) after_start: AfterStart,
     /// How long the health check of its container may take, if it has one.
@@ -37,7 +38,7 @@ impl Probe {
         Probe { target, node: Arc::new(node), journal, is_stopping, after_start, health_timeout }
     }
 
-    /// Returns an error unless the node serves clients.
+    /// Fails unless the node's `after-start` command has succeeded and the node passes the target's ready check.
     pub async fn answers(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
         self.passes_ready_check(timeout).await
@@ -70,7 +71,7 @@ impl Probe {
         self.target.leader().with_context(|| format!("{} has no leader", self.target.info.name))
     }
 
-    /// Asks whether the node is the leader, and records the reply in the journal.
+    /// Asks whether the node is the leader, and records the reply in the run's event journal.
     pub async fn role(&self, timeout: Duration) -> Result<Leadership> {
         let sent_at = std::time::Instant::now();
         let role = self.with_timeout(timeout, self.leader()?.role(&self.node, timeout)).await?;
@@ -104,7 +105,7 @@ impl Probe {
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
-    /// Returns an error with the reason unless the node has recovered and reaches all `others`.
+    /// Fails with the reason unless the node has caught up, and is connected to `others` peers.
     pub async fn check_health(&self, others: usize, timeout: Duration) -> Result<()> {
         let Status { catching_up, peers, degraded, .. } = self.status(timeout).await?;
         let peers = peers.unwrap_or(others);
@@ -116,13 +117,12 @@ impl Probe {
         Ok(())
     }
 
-    /// Returns the timeout of a request of the harness itself.
+    /// Returns the default timeout for these requests: `timeouts.connect`, or one second.
     pub fn request_timeout(&self) -> Duration {
         self.node.timeouts.connect.unwrap_or(Duration::from_secs(1))
     }
 
-    /// Keeps a target that ignores `timeout` from blocking the run. A call may consist of a command
-    /// and a few requests.
+    /// Bounds `call`, in case the target ignores `timeout`. The limit allows for one command and four requests.
     async fn with_timeout<T>(
         &self,
         timeout: Duration,

@@ -1,10 +1,8 @@
 //! Waits until the replicas are quiescent, by asking the nodes instead of sleeping for a fixed time.
 //!
-//! Quiescent means: every node answers, none reports background work such as hints to deliver, and all
-//! replicas of a shard have the same digest. This must hold at two times, because a write
-//! that is being sent from one node to another is not visible to a single check. Only then are
-//! final reads conclusive. A cluster that never becomes quiescent is read too, but then the run is not
-//! `Valid`.
+//! Quiescent means: every node answers, none reports background work such as hints to deliver, and all replicas of a
+//! shard have the same digest. This must hold over a period, because one poll misses writes in flight between nodes.
+//! Final reads are conclusive only then. If the cluster never becomes quiescent, the run cannot be `Valid`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,21 +24,20 @@ pub(crate) fn find_divergence(replies: &BTreeMap<String, ReplicaReply>) -> Optio
             Ok(ReplicaState { busy: Some(work), .. }) => return Some(format!("{node} {work}")),
             Err(why) => return Some(format!("{node} does not answer: {why}")),
         };
-        for (set, root) in digests {
-            roots.entry(set).or_default().insert(root);
+        for (shard, root) in digests {
+            roots.entry(shard).or_default().insert(root);
         }
     }
     let differing = roots.iter().find(|(_, roots)| roots.len() > 1);
-    differing.map(|(set, roots)| match *set {
-        // Other servers report how far their copy has got.
+    differing.map(|(shard, roots)| match *shard {
+        // External servers name no shard, and report a replication position instead of a Merkle root.
         "" => format!("replicas show {} different states", roots.len()),
-        set => format!("replicas of {set} show {} Merkle roots", roots.len()),
+        shard => format!("replicas of {shard} show {} Merkle roots", roots.len()),
     })
 }
 
-/// Waits until the cluster has been quiescent for `settle`, for at most `timeout` plus `settle`.
-///
-/// Returns how long that took, or after a timeout why the cluster was not quiescent.
+/// Waits until the cluster has been quiescent for `settle`, for at most `timeout` plus `settle`. Returns how long that
+/// took, or after a timeout why the cluster was not quiescent.
 pub async fn quiesce(
     nodes: &BTreeMap<String, Probe>,
     timeout: Duration,
@@ -52,7 +49,7 @@ pub async fn quiesce(
         let mut replies = BTreeMap::new();
         for (name, node) in nodes {
             let mut reply = query_replica(node).await;
-            // The service under test may never stop writing to its own database.
+            // A dependency is a database behind the service under test, which may never stop writing to it.
             if let (Ok(state), true) = (&mut reply, node.node.group().is_dependency()) {
                 state.digests.clear();
             }
@@ -70,7 +67,7 @@ pub async fn quiesce(
     }
 }
 
-/// Returns an error unless the replicas of each dependency are equal. [`quiesce`] does not compare those.
+/// Fails unless the replicas of each database behind the service under test agree. [`quiesce`] skips that comparison.
 pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
     let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
     for (name, node) in nodes.iter().filter(|(_, it)| it.node.group().is_dependency()) {

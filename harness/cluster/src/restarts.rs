@@ -1,4 +1,5 @@
-//! Restarts nodes cleanly. A shutdown can take minutes, so it is polled, and only faults of the same node wait for it.
+//! Graceful restarts, for the `restart` fault: sends the stop signal, and starts the node again when it has exited,
+//! optionally with another binary. A shutdown can take minutes, so it is polled, and blocks only faults on that node.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use super::instance::{MachineRequest, ProcessEnd, ProcessOrder};
 use super::node::Stopping;
 
 const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
-/// A shutdown within this time is awaited, so that a quick server's restart does not depend on the next poll.
+/// `begin_restart` waits this long for the exit, so that a fast server restarts without waiting for the next poll.
 const QUICK_SHUTDOWN: Duration = Duration::from_millis(200);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
@@ -20,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) struct PendingRestart {
     fault: u64,
     began: Instant,
-    /// The length of the node's log when it began.
+    /// The length of the node's log when the shutdown began.
     log_length: u64,
     program: Option<String>,
 }
@@ -33,7 +34,7 @@ pub struct Shutdown {
 }
 
 impl Cluster {
-    /// Begins to restart a node with `program`. Returns false if the node is not running.
+    /// Sends the stop signal, to restart with `program` or the original binary. Returns false if the node is down.
     pub async fn begin_restart(
         &mut self,
         fault: u64,
@@ -47,20 +48,20 @@ impl Cluster {
             return Ok(false);
         }
         let log_length = node.log_length();
-        node.runner.ask::<()>(MachineRequest::BeginShutdown)?;
+        node.runner.request::<()>(MachineRequest::BeginShutdown)?;
         node.is_started = false;
         node.probe.is_stopping.store(true, Ordering::Relaxed);
         node.restart = Some(PendingRestart { fault, began: Instant::now(), log_length, program });
         self.advance_restart(name, QUICK_SHUTDOWN).await.map(|()| true)
     }
 
-    /// Returns how the node shut down for `fault`, once it has been started again.
+    /// Advances the restart of `fault`. Returns the result of the shutdown once the node has been started again.
     pub async fn poll_restart(&mut self, fault: u64, name: &str) -> Result<Option<Shutdown>> {
         self.advance_restart(name, Duration::ZERO).await?;
         Ok(self.node(name)?.shutdowns.remove(&fault))
     }
 
-    /// Waits until those of these nodes that are shutting down have been started again.
+    /// Completes any pending restarts of these nodes.
     pub async fn finish_restarts(&mut self, names: &[String]) -> Result<()> {
         for name in names {
             self.advance_restart(name, Duration::MAX).await?;
@@ -68,7 +69,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts a node again if its shutdown is over, or ends within `wait` of its beginning.
+    /// Polls a pending shutdown until it has lasted `wait`. Restarts the node once it exits or has to be killed.
     async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
         let stops_by_kill = self.local_instance(name).is_ok_and(|it| it.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
@@ -77,11 +78,11 @@ impl Cluster {
         };
         let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
         let shutdown = loop {
-            if let Some(exit) = node.runner.ask(MachineRequest::PollShutdown)? {
+            if let Some(exit) = node.runner.request(MachineRequest::PollShutdown)? {
                 break Shutdown { exit, killed_after: None };
             } else if began.elapsed() >= timeout {
                 let ProcessEnd { was_running, exit } =
-                    node.runner.order(ProcessOrder::Kill).await?;
+                    node.runner.control(ProcessOrder::Kill).await?;
                 break Shutdown { exit, killed_after: was_running.then_some(timeout) };
             } else if began.elapsed() >= wait {
                 return Ok(());

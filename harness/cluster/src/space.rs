@@ -1,7 +1,7 @@
-//! Ends a run whose disk is full, before the failures that follow are blamed on the servers.
+//! Aborts a run when the real disk that holds the run directory is full, so that the servers are not blamed for it.
 //!
-//! Free space alone cannot tell: a server that preallocates a large file fails while some is left. So with little
-//! space, an error in a node's log counts too, unless a fault may have injected it.
+//! Free space alone is not a reliable sign: a server that preallocates a large file fails while some is left. So when
+//! space is low, `ENOSPC` in a node's log also counts, unless a fault may have injected that error.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Write as _};
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::Cluster;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// With more free space, a node's error has another cause, such as a limit of its own.
+/// With more free space than this, a logged `ENOSPC` has another cause, such as the server's own quota.
 const LOW_BYTES: u64 = 1 << 30;
 /// A disk that refuses a write of this size is full.
 const PROBE_BYTES: usize = 256 << 10;
@@ -27,7 +27,7 @@ const MESSAGES: [&str; 4] = ["no space left", "enospc", "storagefull", "disk is 
 #[error("{}. {}", self.gap(), Reason::ResultsDiskFull.remedy())]
 pub struct DiskFull {
     directory: PathBuf,
-    /// How that was noticed.
+    /// How the full disk was detected.
     evidence: String,
 }
 
@@ -66,7 +66,7 @@ impl SpaceWatch {
         SpaceWatch { directory: directory.to_owned(), ..SpaceWatch::default() }
     }
 
-    /// Returns what has ended the run, if it was this disk.
+    /// Returns the error, if a check has found the disk full.
     pub fn full(&self) -> Option<&DiskFull> {
         self.full.as_ref()
     }
@@ -79,7 +79,7 @@ impl SpaceWatch {
         Some(if lacks_inodes { 0 } else { bytes })
     }
 
-    /// Root can use blocks that do not count as free, so only a write can tell.
+    /// Whether a test write fails for lack of space. The free count cannot tell, because root can use reserved blocks.
     fn refuses_write(&self) -> bool {
         let file = tempfile::tempfile_in(&self.directory);
         file.and_then(|mut it| it.write_all(&vec![1; PROBE_BYTES]))
@@ -88,7 +88,7 @@ impl SpaceWatch {
 }
 
 impl Cluster {
-    /// Fails if the disk is full, or was at an earlier call. Unless it `is_urgent`, it checks only at intervals.
+    /// Fails if the disk is full, or was at an earlier call. Checks at most every `POLL_INTERVAL`, unless `is_urgent`.
     pub(super) fn check_space(&mut self, is_urgent: bool) -> Result<(), DiskFull> {
         let is_due =
             is_urgent || self.space.checked_at.is_none_or(|it| it.elapsed() >= POLL_INTERVAL);
@@ -96,12 +96,12 @@ impl Cluster {
             self.space.checked_at = Some(Instant::now());
             let directory = self.space.directory.clone();
             self.space.full =
-                self.find_lack_of_space().map(|evidence| DiskFull { directory, evidence });
+                self.detect_full_disk().map(|evidence| DiskFull { directory, evidence });
         }
         self.space.full.clone().map_or(Ok(()), Err)
     }
 
-    fn find_lack_of_space(&mut self) -> Option<String> {
+    fn detect_full_disk(&mut self) -> Option<String> {
         let free_bytes = self.space.free_bytes().filter(|it| *it < LOW_BYTES)?;
         if free_bytes < PROBE_BYTES as u64 && self.space.refuses_write() {
             return Some("it has no free space".to_owned());

@@ -58,7 +58,7 @@ impl Stalls {
         let stall = (now - self.last_tick).saturating_sub(TICK);
         self.last_tick = now;
         self.longest = self.longest.max(stall);
-        // A shorter delay is the timer's slack, or a wait for a CPU that the nodes' counts show too.
+        // A shorter delay is timer slack, or CPU contention, which the nodes' own CPU wait times already account for.
         if stall >= TICK {
             self.total += stall;
         }

@@ -1,4 +1,6 @@
-//! Builds a cluster: its network, and the files, images and host names of its nodes.
+//! Builds a cluster from a plan: creates the network, asks the target for each node's `Launch` (command, environment
+//! and files), writes those files, and mounts container images. `life_cycle` then starts the processes. *Support* nodes
+//! receive no faults, *spares* join later, and a node's `Probe` holds its addresses and queries its state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -32,16 +34,15 @@ use super::{Cluster, Links, catch_up};
 const CATCH_UP_PER_PAIR: Duration = Duration::from_millis(40);
 
 impl Cluster {
-    /// Builds the network and starts every node of `plan`. Returns when all of them answer.
-    ///
-    /// The nodes record no events or request traces, so that a benchmark measures the server alone.
+    /// Builds and starts the cluster for a benchmark, and waits until all nodes answer. The nodes record no events or
+    /// request traces, which would slow them down.
     pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
         let mut cluster = Cluster::build(plan, directory, false).await?;
         cluster.launch().await?;
         Ok(cluster)
     }
 
-    /// Builds the network, and writes the files of every node.
+    /// Builds the network and writes the files of every node, without starting any.
     pub async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
         Cluster::build(plan, directory, true).await
     }
@@ -86,13 +87,13 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Collects the names of all nodes. If any has host names, the processes of this run can then resolve them all.
+    /// Fills `hosts_file`. If any node declares `host-names`, installs it as `/etc/hosts` for this run's processes.
     fn publish_host_names(&mut self, launches: &[(Probe, Launch)]) -> Result<()> {
         for (Probe { node, .. }, launch) in launches {
             for name in &launch.host_names {
-                let is_word =
+                let is_valid =
                     !name.is_empty() && !name.contains(|it: char| it.is_whitespace() || it == '#');
-                ensure!(is_word, "{name:?} cannot be a host name of {}", node.name);
+                ensure!(is_valid, "{name:?} cannot be a host name of {}", node.name);
             }
             let names = launch.host_names.iter().chain([&node.name]).unique().join(" ");
             writeln!(self.hosts_file, "{} {names}", node.address.ip())?;
@@ -107,14 +108,14 @@ impl Cluster {
         sandbox::network::names::publish(&self.hosts_file)
     }
 
-    /// Records the processes and leaders of this cluster from now on.
+    /// Records the starts, exits and leader changes of all nodes in `journal` from now on.
     pub fn record_to(&mut self, journal: &Journal) {
         for node in self.nodes.values_mut() {
             node.probe.journal = journal.clone();
         }
     }
 
-    /// Repeats the setup of a running cluster with one group.
+    /// Runs the target's `setup` again. *Requires* a running cluster that has only one group of nodes.
     pub async fn set_up_again(&self) -> Result<()> {
         let (suite, target) = (&self.plan.suite, &self.target);
         let nodes = self.contexts(&suite.member_names());
@@ -122,19 +123,19 @@ impl Cluster {
         group.and(target.setup(suite, SetupScope::Cluster, &nodes).await)
     }
 
-    /// Makes everything written so far to the mounted disks durable. From now on, this also happens when a
-    /// node becomes ready on an erased disk.
+    /// Marks all writes so far as durable, so that no simulated power loss undoes the nodes' initialization. From now
+    /// on, this is repeated whenever a node becomes ready on an erased disk.
     pub async fn settle_disks(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.settles_new_disks = true;
-            node.runner.ask::<()>(MachineRequest::Settle)?;
+            node.runner.request::<()>(MachineRequest::Settle)?;
             // Each writeback blocks this thread.
             tokio::task::yield_now().await;
         }
         Ok(())
     }
 
-    /// Returns the source of the clients of this cluster.
+    /// Returns the driver, which creates the workload's clients for this cluster.
     pub fn driver(&self) -> Arc<dyn Driver> {
         let Probe { target, node, .. } =
             &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
@@ -152,7 +153,7 @@ impl Cluster {
         self.caught_up().await
     }
 
-    /// Returns the wait of [`Cluster::ready`], which does not borrow the cluster.
+    /// Waits as [`Cluster::ready`] does, but the future does not borrow the cluster.
     pub fn caught_up(&self) -> impl Future<Output = Result<()>> + use<> {
         let probes = self.probes();
         let pairs = self.nodes.len() * self.nodes.len() / 2;
@@ -177,7 +178,7 @@ impl Cluster {
             let is_local = !matches!(self.links.network, Network::Hosts(_));
             launch.environment.extend(inspector.recording_environment(&probe.node, is_local));
         }
-        // A target that names no `program` starts its server directly.
+        // Apply the suite's choice of binary. If the launch names no `program`, its command's first word is the server.
         match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
             _ if !probe.node.group().receives_faults() => {}
             (Some(build), None, Some(first)) => build.clone_into(first),

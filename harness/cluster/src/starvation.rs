@@ -1,11 +1,8 @@
-//! Measures how long nodes waited for a CPU and how slow the disk was, which are caused by
-//! the machine, not by the store.
+//! Measures CPU starvation of the nodes, so that timeouts on an overloaded machine are not blamed on the servers.
 //!
-//! The kernel counts, for each thread, how long it was ready to run but waited for a CPU.
-//! Repeated samples of these counts show how long a node waited in total and at a stretch:
-//! consecutive samples between which it did almost nothing but wait belong to one stretch. The
-//! counts begin at zero when a node is restarted. Source: `Documentation/scheduler/sched-stats.rst`
-//! of Linux, `/proc/<pid>/schedstat`.
+//! `/proc/<pid>/schedstat` reports how long a thread was runnable but waited for a CPU (see Linux's
+//! `Documentation/scheduler/sched-stats.rst`). Samples of it give each node's total wait, and its longest *stretch*: a
+//! run of consecutive sampling intervals in which it did almost nothing but wait. A restart resets the counter.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,15 +14,14 @@ use super::Cluster;
 use super::delays::MachineDelays;
 use super::stall_watch::StallWatch;
 
-/// Share of the time between two samples that a node must have waited for them to belong to one
-/// stretch.
+/// The share of a sampling interval that a node must have waited for its stretch to continue.
 const STRETCH_SHARE_MIN: f64 = 0.8;
 
 /// A sample of all running nodes: process id, and how long that process has waited so far.
 pub(crate) type CpuWaitSample = BTreeMap<String, (i32, Duration)>;
 
-/// Measures the time that the machine takes from a period, which counts against no deadline: the CPU
-/// waits of the node that waited longest, plus the stalls of the harness.
+/// Measures the stall time in a period, by which deadlines are extended: the CPU wait of the node that waited longest,
+/// plus the time for which the harness itself did not run.
 pub struct LostTime {
     start: Instant,
     waits: CpuWaits,
@@ -39,13 +35,12 @@ impl LostTime {
         LostTime { start: Instant::now(), waits, stalls: StallWatch::start() }
     }
 
-    /// Takes a sample, and returns the time lost since the start. It never decreases, and never
-    /// exceeds the time that has passed.
+    /// Takes a sample, and returns the stall time so far. It never decreases, and never exceeds the elapsed time.
     pub fn total(&mut self, cluster: &Cluster) -> Duration {
         self.add(cluster.waits()).lost
     }
 
-    /// Adds a sample that the caller has taken, and returns the period since the start.
+    /// Adds a sample that the caller has taken, and returns the elapsed time and the stall time so far.
     pub fn add(&mut self, sample: CpuWaitSample) -> Period {
         let lost = self.waits.add(sample) + self.stalls.total();
         let length = self.start.elapsed();
@@ -61,7 +56,7 @@ struct CpuWaits {
 }
 
 impl CpuWaits {
-    /// Adds a sample, and returns the largest total, which does not depend on how often one is taken.
+    /// Adds a sample, and returns the highest total of any node. The result does not depend on the sampling rate.
     fn add(&mut self, sample: CpuWaitSample) -> Duration {
         for (node, (process, waited)) in sample {
             let before = self.last.insert(node.clone(), (process, waited));
@@ -79,25 +74,23 @@ pub struct Starvation {
     sampled: Duration,
     last: Option<(Duration, CpuWaitSample)>,
     nodes: BTreeMap<String, NodeWait>,
-    /// The other delays of machines.
+    /// The slowest fsync, and the longest delay of a remote host.
     pub delays: MachineDelays,
     /// The longest time for which the harness did not run.
     pub stall: Option<Duration>,
-    /// The [`LostTime`] of the sampled period.
+    /// The stall time of the sampled period, as [`LostTime`] measures it.
     pub lost: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct NodeWait {
     sum: Duration,
-    /// Length of the current stretch.
     current_stretch: Duration,
     longest: Duration,
 }
 
 impl Starvation {
-    /// Adds a `sample`, taken at `now`. The origin of `now` must be the same for all
-    /// samples.
+    /// Adds a `sample`, taken at `now`. The origin of `now` must be the same for all samples.
     pub fn look(&mut self, now: Duration, sample: CpuWaitSample) {
         if let Some((last_time, before)) = &self.last {
             let interval = now.saturating_sub(*last_time);

@@ -1,8 +1,7 @@
-//! Measures how long an fsync takes on the disk of this machine while clients work.
+//! Measures the slowest fsync on this machine's disk during a run, so that a slow disk is not blamed on the servers.
 //!
-//! Nodes share that disk, and a node that syncs each commit is as slow as the disk. So a thread
-//! regularly appends a byte to a file of its own and syncs it. Disk faults of a single node are not
-//! measured, because they are injected above the file system.
+//! A thread regularly appends a byte to a file of its own and syncs it. Injected disk faults do not affect the result,
+//! because they apply only to the data directory of a node.
 
 use std::fs::{self, File};
 use std::io::{self, Write};

@@ -1,7 +1,7 @@
-//! Tokio's tasks and the joins of `futures`, with their types erased.
+//! Type-erased wrappers for Tokio's tasks and for `join_all`, which reduce compile time.
 //!
-//! The originals are instantiated for every future, with about 200 functions each time. The harness compiles last
-//! and alone, and its tasks wait for servers, so an allocation for each is the better trade.
+//! The generic originals generate about 200 functions for each future type. These wrappers box the future and its
+//! output instead. The extra allocations do not matter, because the harness's tasks mostly wait for servers.
 
 use std::any::Any;
 use std::future::poll_fn;
@@ -108,7 +108,7 @@ pub fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
 
 /// Returns the outputs in order. Each wake-up polls all futures, so this suits about one for each node or client.
 pub fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> {
-    let mut all = JoinAll { slots: Vec::new(), is_last: |_| false };
+    let mut all = JoinAll { slots: Vec::new(), ends_join: |_| false };
     for future in futures {
         all.slots.push((Some(Box::pin(future)), None));
     }
@@ -119,7 +119,7 @@ pub fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> 
 pub fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
     futures: Vec<F>,
 ) -> impl Future<Output = anyhow::Result<Vec<T>>> {
-    let mut all = JoinAll { is_last: Result::is_err, ..join_all(futures) };
+    let mut all = JoinAll { ends_join: Result::is_err, ..join_all(futures) };
     poll_fn(move |context| {
         Pin::new(&mut all).poll(context).map(|results| results.into_iter().collect())
     })
@@ -128,11 +128,11 @@ pub fn try_join_all<F: Future<Output = anyhow::Result<T>>, T>(
 /// The future that [`join_all`] returns.
 pub struct JoinAll<F: Future> {
     slots: Vec<Slot<F>>,
-    /// Whether an output ends the wait for the others.
-    is_last: fn(&F::Output) -> bool,
+    /// Whether an output, such as an error, ends the join without waiting for the other futures.
+    ends_join: fn(&F::Output) -> bool,
 }
 
-/// A future until it completes, and then its output.
+/// A future while it is pending, and its output afterwards.
 type Slot<F> = (Option<Pin<Box<F>>>, Option<<F as Future>::Output>);
 
 impl<F: Future> Unpin for JoinAll<F> {}
@@ -141,11 +141,11 @@ impl<F: Future> Future for JoinAll<F> {
     type Output = Vec<F::Output>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let (JoinAll { slots, is_last }, mut is_pending) = (self.get_mut(), false);
+        let (JoinAll { slots, ends_join }, mut is_pending) = (self.get_mut(), false);
         for (future, output) in &mut *slots {
             let Some(running) = future else { continue };
             match running.as_mut().poll(context) {
-                Poll::Ready(last) if is_last(&last) => return Poll::Ready(vec![last]),
+                Poll::Ready(last) if ends_join(&last) => return Poll::Ready(vec![last]),
                 Poll::Ready(ready) => (*future, *output) = (None, Some(ready)),
                 Poll::Pending => is_pending = true,
             }

@@ -1,4 +1,6 @@
-//! The target of a Compose file. The file says how containers run; clients and checks are those of a YAML target.
+//! Runs the services of a Docker Compose file as the system under test. The Compose file defines how containers start.
+//! The suite's other `target` keys, such as `client`, `ready` and `leader`, are delegated to an inner `YamlTarget`.
+//! Besides servers, a file may have *jobs*, which run once and exit, and *workload* containers, which generate load.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,52 +23,53 @@ use workloads::Driver;
 
 use super::yaml::YamlTarget;
 
-/// Many services exit until their peers are up, and count on their restart policy. Without a health check, they must
-/// stay up for this long.
+/// How long a service without a health check must stay up to count as ready. Many services exit until their peers are
+/// up, and rely on their restart policy.
 const STABLE_UPTIME: Duration = Duration::from_secs(2);
 
 pub(super) struct ComposeTarget {
     project: Arc<Project>,
-    /// The other keys of the suite's `target`.
-    own: Description,
-    /// Those keys, with a role for each group of services.
-    definition: YamlTarget,
-    /// The nodes that were seen listening. Without a health check, they are ready when they listen again.
+    /// The suite's `target` section, as the user wrote it.
+    config: Description,
+    /// The target built from those keys, with a role (a named group of nodes) for each group of services.
+    inner: YamlTarget,
+    /// The nodes seen listening on a TCP port. Without a health check, they are ready only when they listen again.
     listeners: Mutex<Vec<String>>,
 }
 
 impl ComposeTarget {
     pub(super) fn new(
         compose: &Compose,
-        own: &Description,
+        config: &Description,
     ) -> Result<ComposeTarget, ValidationError> {
-        refuse_launch_keys(own)?;
+        refuse_launch_keys(config)?;
         let project = Arc::clone(compose.project());
-        let roles = project.roles(own.client.is_some() || own.leader.is_some());
-        let mut serving = roles.iter().filter(|it| own.client.is_some() && it.serves_clients);
-        if let Some(role) = serving.find(|it| own.port.or(it.port).is_none()) {
+        let roles = project.roles(config.client.is_some() || config.leader.is_some());
+        let mut serving = roles.iter().filter(|it| config.client.is_some() && it.serves_clients);
+        if let Some(role) = serving.find(|it| config.port.or(it.port).is_none()) {
             let message =
                 format!("needs `port`, because {} publishes and exposes none", role.nodes[0]);
             return Err(ValidationError::new("cluster.target", message)
                 .help("if it serves no clients, list the services that do as `compose.servers`"));
         }
         let description = Description {
-            roles: roles.into_iter().map(|it| NodeRole::of_services(it, own)).collect(),
+            roles: roles.into_iter().map(|it| NodeRole::of_services(it, config)).collect(),
             ready: None,
             leader: None,
             volume: None,
             after_start: Vec::new(),
             membership: None,
-            ..own.clone()
+            ..config.clone()
         };
         Ok(ComposeTarget {
             project,
-            own: own.clone(),
+            config: config.clone(),
             listeners: Mutex::default(),
-            definition: YamlTarget::new(&description, None)?,
+            inner: YamlTarget::new(&description, None)?,
         })
     }
 
+    /// The ready check without a `healthcheck`: a node must listen if it declares a port, or has listened before.
     fn check_listening(&self, name: &String, is_listening: bool) -> Result<()> {
         let container = self.project.container(name);
         let mut listeners = self.listeners.lock().unwrap_or_else(PoisonError::into_inner);
@@ -83,32 +86,32 @@ impl ComposeTarget {
     }
 
     fn has_clients(&self, node: &NodeContext) -> bool {
-        self.own.client.is_some() && node.group().serves_clients
+        self.config.client.is_some() && node.group().serves_clients
     }
 }
 
-fn refuse_launch_keys(own: &Description) -> Result<(), ValidationError> {
+fn refuse_launch_keys(config: &Description) -> Result<(), ValidationError> {
     let keys = [
-        ("like", own.like.is_some()),
-        ("program", own.program.is_some()),
-        ("image", own.image.is_some()),
-        ("start", !own.start.is_empty()),
-        ("version", !own.version.is_empty()),
-        ("environment", !own.environment.is_empty()),
-        ("stop-signal", own.stop_signal.is_some()),
-        ("stop-timeout", own.stop_timeout.is_some()),
-        ("private-tmp", own.private_tmp.is_some()),
-        ("roles", !own.roles.is_empty()),
-        ("restart", own.restart.is_some()),
-        ("may-exit", own.may_exit.is_some()),
-        ("host-names", !own.host_names.is_empty()),
+        ("like", config.like.is_some()),
+        ("program", config.program.is_some()),
+        ("image", config.image.is_some()),
+        ("start", !config.start.is_empty()),
+        ("version", !config.version.is_empty()),
+        ("environment", !config.environment.is_empty()),
+        ("stop-signal", config.stop_signal.is_some()),
+        ("stop-timeout", config.stop_timeout.is_some()),
+        ("private-tmp", config.private_tmp.is_some()),
+        ("roles", !config.roles.is_empty()),
+        ("restart", config.restart.is_some()),
+        ("may-exit", config.may_exit.is_some()),
+        ("host-names", !config.host_names.is_empty()),
     ];
     let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
     Err(ValidationError::at(steps!["cluster", "target", key], "cannot be combined with `compose`")
         .help("to change how services run, name a further Compose file in `compose.overrides`"))
 }
 
-/// Adds the life cycle and the container of `service` to a launch.
+/// Adds the command, restart policy, dependencies and container options of `service` to `launch`.
 fn with_service(launch: Launch, service: Service) -> Launch {
     let restart = match service.restart {
         Restart { attempts: 0, .. } => RestartPolicy::Never,
@@ -148,10 +151,10 @@ fn with_service(launch: Launch, service: Service) -> Launch {
 #[async_trait]
 impl Target for ComposeTarget {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
-        let mut info = self.definition.describe(nodes);
+        let mut info = self.inner.describe(nodes);
         info.name.clone_from(&self.project.name);
-        let (project, definition) = (Arc::clone(&self.project), self.definition.clone());
-        info.environment = Some(Arc::new(ComposeEnvironment { project, definition }));
+        let (project, inner) = (Arc::clone(&self.project), self.inner.clone());
+        info.environment = Some(Arc::new(ComposeEnvironment { project, inner }));
         info.groups.iter_mut().for_each(|it| it.uses_program = true);
         for container in self.project.containers.iter().filter(|it| !it.kind.is_node()) {
             let kind = if container.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support };
@@ -173,7 +176,7 @@ impl Target for ComposeTarget {
         // An earlier cluster of the same suite may have seen the node listen.
         self.listeners.lock().unwrap_or_else(PoisonError::into_inner).retain(|it| *it != node.name);
         let (container, run) = (self.project.container(&node.name), node.run_directory());
-        let mut service = self.project.service(&node.name, run, self.own.volume.as_deref())?;
+        let mut service = self.project.service(&node.name, run, self.config.volume.as_deref())?;
         service.may_be_job &= !self.has_clients(node);
         for mount in
             service.options.mounts.iter().filter(|it| matches!(it.content, Content::Copy(_)))
@@ -181,11 +184,11 @@ impl Target for ComposeTarget {
             results::artifact::record_private_copy(run, &mount.storage)?;
         }
         let mut environment = container.environment.clone();
-        if !self.own.promote.is_empty() || self.own.membership.is_some() {
-            // The files `leader` and `wiped` there tell an entrypoint how to rejoin.
+        if !self.config.promote.is_empty() || self.config.membership.is_some() {
+            // An entrypoint reads the files `leader` and `wiped` in this directory to decide how to rejoin.
             environment.insert("SCHISM_HOME".to_owned(), node.home.display().to_string());
         }
-        let launch = with_service(self.definition.launch(plan, node)?, service);
+        let launch = with_service(self.inner.launch(plan, node)?, service);
         Ok(Launch {
             host_names: container.host_names(),
             environment,
@@ -198,12 +201,12 @@ impl Target for ComposeTarget {
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
-        let volume = self.own.volume.as_ref();
+        let volume = self.config.volume.as_ref();
         if volume.is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty()) {
             let message = "must be an absolute path below the root";
             return Err(ValidationError::new("cluster.target.volume", message));
         }
-        self.definition.validate(suite)
+        self.inner.validate(suite)
     }
 
     async fn setup(&self, suite: &Suite, scope: SetupScope, nodes: &[NodeContext]) -> Result<()> {
@@ -212,20 +215,20 @@ impl Target for ComposeTarget {
         }
         let servers: Vec<_> =
             nodes.iter().filter(|it| it.group().serves_clients).cloned().collect();
-        self.definition.setup(suite, scope, &servers).await
+        self.inner.setup(suite, scope, &servers).await
     }
 
     async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
-        if self.own.ready.is_some() && node.group().serves_clients {
-            return self.definition.ready(node, timeout).await;
+        if self.config.ready.is_some() && node.group().serves_clients {
+            return self.inner.ready(node, timeout).await;
         }
         let is_listening = is_listening(&node.home)?;
-        // A workload may share its image, and thus a health check that it never passes, with the servers.
+        // A workload container may inherit a health check that it never passes from the servers' image.
         if self.project.container(&node.name).kind == Kind::Workload {
             return Ok(());
         }
-        if self.has_clients(node) || self.own.port.is_some() && node.group().serves_clients {
-            self.definition.ready(node, timeout).await?;
+        if self.has_clients(node) || self.config.port.is_some() && node.group().serves_clients {
+            self.inner.ready(node, timeout).await?;
         }
         let Some(check) = self.project.container(&node.name).health_check()? else {
             return self.check_listening(&node.name, is_listening);
@@ -234,7 +237,7 @@ impl Target for ComposeTarget {
     }
 
     fn leader(&self) -> Option<&dyn Leader> {
-        self.definition.leader()
+        self.inner.leader()
     }
 
     fn replicas(&self) -> Option<&dyn Replicas> {
@@ -242,7 +245,7 @@ impl Target for ComposeTarget {
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
-        self.definition.membership()
+        self.inner.membership()
     }
 }
 
@@ -250,37 +253,37 @@ impl Target for ComposeTarget {
 impl Replicas for ComposeTarget {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
         if self.has_clients(node) {
-            return self.definition.state(node, timeout).await;
+            return self.inner.state(node, timeout).await;
         }
         self.ready(node, timeout).await.map(|()| ReplicaState::default())
     }
 
     fn count(&self, suite: &Suite, keyspace: &str) -> usize {
-        self.definition.count(suite, keyspace)
+        self.inner.count(suite, keyspace)
     }
 
     fn repairer(&self) -> Option<&dyn Repairer> {
-        self.definition.repairer()
+        self.inner.repairer()
     }
 }
 
-/// Adds the images of a project to what its clients need.
+/// The client environment of the inner target, with the added prerequisite that the project's images can be opened.
 struct ComposeEnvironment {
     project: Arc<Project>,
-    definition: YamlTarget,
+    inner: YamlTarget,
 }
 
 impl ClientEnvironment for ComposeEnvironment {
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        self.definition.connection(node)
+        self.inner.connection(node)
     }
 
     fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {
-        self.definition.driver(node)
+        self.inner.driver(node)
     }
 
     fn check_prerequisites(&self) -> Result<()> {
         self.project.open_images()?;
-        self.definition.check_prerequisites()
+        self.inner.check_prerequisites()
     }
 }

@@ -1,4 +1,4 @@
-//! The targets that data describes: a server in YAML, and a Compose file.
+//! The *targets* (adapters for a system under test) that need no Rust code: servers in YAML, and Compose files.
 //!
 //! To add a built-in target:
 //!
@@ -30,7 +30,7 @@ macro_rules! yaml {
     };
 }
 
-/// The targets that are written in YAML, each with the command that installs it.
+/// The built-in YAML targets, each with installation advice and the Python package that its client needs.
 pub const READY_MADE: &[ReadyMadeTarget] = &[
     yaml!("etcd", "Debian: apt-get install etcd-server"),
     yaml!("redis", "Debian: apt-get install redis-server"),
@@ -55,7 +55,7 @@ pub const READY_MADE: &[ReadyMadeTarget] = &[
     yaml!("couchdb", "Conda: conda install -c conda-forge couchdb"),
 ];
 
-/// Returns the target that `own` describes. `base` is the ready-made target that it is `like`.
+/// Builds the target from a suite's `target` section `own`. `base` is the built-in target that its key `like` names.
 pub fn build(
     own: &Description,
     base: Option<&ReadyMadeTarget>,

@@ -1,10 +1,9 @@
-//! The harness's end of the connection to an agent: calls, their replies, and heartbeats.
+//! The harness's end of the connection to an *agent*, the process that runs a node on a remote host.
 //!
-//! One task writes, and sends heartbeats. Another reads, appends the node's output to
-//! its log in the run directory, and keeps its latest status. So asking whether a node runs costs no
-//! round trip, and the log outlives a host that is lost.
+//! One task sends calls and heartbeats. Another reads replies, appends the node's output to its local log, and caches
+//! its process status. So checking whether a node runs costs no round trip, and the log survives a lost host.
 //!
-//! A connection that ends or falls silent is lost for good: all calls fail, which ends the run.
+//! There is no reconnect: after the connection closes or times out, all calls fail, which ends the run.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -30,12 +29,12 @@ use crate::instance::LOG;
 use crate::tasks::{JoinSet, spawn_blocking};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
-/// How long a call may take beyond its own timeout. One that takes longer hangs on the host's disk.
+/// How long a call may take beyond its own timeout. A slower call is assumed to hang on the host's disk.
 const CALL_TIMEOUT: Duration = Duration::from_mins(1);
-/// After this silence a connection is lost. It is shorter than a lease, so that no run goes on with a
-/// partition that has expired.
+/// The connection counts as lost after this time without a message. Partitions expire on the host after `LEASE`, so
+/// this is shorter, and no run continues with an expired partition.
 const SILENCE_TIMEOUT: Duration = LEASE.saturating_sub(Duration::from_secs(2));
-/// Standard error of the transport and the agent, in the node's part of the run directory.
+/// The file in the node's log directory that receives standard error of the agent and of `ssh`, `docker` or `kubectl`.
 const TRANSPORT_LOG: &str = "host.log";
 
 /// The connection to an agent. Dropping it ends the agent, and with it the node and all partitions.
@@ -57,16 +56,15 @@ pub struct Agent {
 
 #[derive(Debug, Default)]
 struct State {
-    calls: u64,
+    last_call_id: u64,
     pending: BTreeMap<u64, OutstandingCall>,
     status: ProcessStatus,
-    /// When the last heartbeat was answered, and the longest time by which an answer was late.
+    /// When the last heartbeat was answered.
     last_heartbeat: Option<Instant>,
     longest_delay: Duration,
     /// Whether the agent was told to end, so that the end of the connection is no loss.
     is_closing: bool,
-    /// Why the connection was lost.
-    lost: Option<String>,
+    loss_reason: Option<String>,
 }
 
 #[derive(Debug)]
@@ -76,7 +74,7 @@ struct OutstandingCall {
     caller: mpsc::Sender<Result<Value, String>>,
 }
 
-/// A call that was sent.
+/// The caller's handle for awaiting the reply to a call.
 pub(super) struct PendingCall {
     limit: Duration,
     name: Arc<str>,
@@ -84,9 +82,7 @@ pub(super) struct PendingCall {
 }
 
 impl PendingCall {
-    /// Blocks the thread until the answer is there.
-    ///
-    /// This is no nested `block_on`, which would consume the wake-ups of the thread's other futures.
+    /// Blocks the thread until the reply arrives. A nested `block_on` would consume the wake-ups of its other futures.
     pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
         let reply = self.reply.recv_timeout(self.limit);
         let answer = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
@@ -95,7 +91,7 @@ impl PendingCall {
 }
 
 impl Connection {
-    /// Starts the agent for `node` on `host`. `directory` is the node's part of the run directory.
+    /// Starts the agent for `node` on `host`. Its logs are written to the local `directory`.
     pub(super) async fn open(
         node: &str,
         host: &Host,
@@ -119,7 +115,7 @@ impl Connection {
         Ok(Connection { agent, child, _tasks: tasks })
     }
 
-    /// Ends the agent, and waits until it has removed what it has made.
+    /// Tells the agent to exit, and waits until it has removed its files.
     pub(super) async fn close(&mut self) -> Result<()> {
         self.agent.status()?;
         self.agent.state().is_closing = true;
@@ -132,13 +128,13 @@ impl Connection {
 }
 
 impl Agent {
-    /// Makes a call about the node. `T` is the answer that its documentation names.
+    /// Sends `call` and awaits the reply. `T` is the reply type that the variant's documentation names.
     pub(crate) async fn ask<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.call(AgentCall::Node(call)).await
     }
 
-    /// Makes a call about the node in code that is not async, which waits for the files of a local node
-    /// too. Clients go on meanwhile. *Requires* a runtime with worker threads, and a caller outside them.
+    /// Sends `call` and blocks until the reply arrives, as file I/O for a local node would. *Requires* a multi-threaded
+    /// runtime and a caller outside its worker threads, so that the connection and the clients keep running.
     pub(crate) fn ask_blocking<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.send(AgentCall::Node(call))?.wait()
     }
@@ -153,23 +149,21 @@ impl Agent {
         let (sender, reply) = mpsc::channel();
         let mut state = self.state();
         self.ensure_connected(&state)?;
-        state.calls += 1;
-        let number = state.calls;
+        state.last_call_id += 1;
+        let id = state.last_call_id;
         let limit = CALL_TIMEOUT.saturating_add(call.timeout());
-        state
-            .pending
-            .insert(number, OutstandingCall { sent: Instant::now(), limit, caller: sender });
-        let sent = self.outbox.send(ToAgent::Call(number, call));
+        state.pending.insert(id, OutstandingCall { sent: Instant::now(), limit, caller: sender });
+        let sent = self.outbox.send(ToAgent::Call(id, call));
         sent.map_err(|_| anyhow!("{}: the connection was closed", self.name))?;
         Ok(PendingCall { limit, name: Arc::clone(&self.name), reply })
     }
 
-    /// Returns the longest time by which the answer to a heartbeat was late, since this was last asked.
+    /// Returns the longest delay of a heartbeat reply since the last call, and resets it.
     pub fn take_longest_delay(&self) -> Duration {
         std::mem::take(&mut self.state().longest_delay)
     }
 
-    /// Returns when the host last answered a heartbeat, or when a call began that hangs on its disk.
+    /// Returns when the host last worked: its last heartbeat reply, or the start of a call that has timed out.
     pub fn worked_until(&self) -> Option<Instant> {
         let state = self.state();
         let hanging = state.pending.values().filter(|it| it.sent.elapsed() >= it.limit);
@@ -193,7 +187,7 @@ impl Agent {
     }
 
     fn ensure_connected(&self, state: &State) -> Result<()> {
-        state.lost.as_ref().map_or(Ok(()), |why| Err(anyhow!("{}: {why}", self.name)))
+        state.loss_reason.as_ref().map_or(Ok(()), |why| Err(anyhow!("{}: {why}", self.name)))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -212,7 +206,7 @@ impl Agent {
             // The caller may have given up.
             let _ = caller.send(Err(why.clone()));
         }
-        state.lost = Some(why);
+        state.loss_reason = Some(why);
     }
 
     async fn receive(&self, output: &mut BufReader<ChildStdout>, log: &mut File) -> Result<()> {
@@ -223,9 +217,9 @@ impl Agent {
             bail!("the connection has ended");
         }
         match serde_json::from_str(&line).with_context(|| format!("it sent {line:?}"))? {
-            FromAgent::Reply(number, answer) => {
+            FromAgent::Reply(id, answer) => {
                 // The caller may have given up.
-                let _ = self.state().pending.remove(&number).map(|it| it.caller.send(answer));
+                let _ = self.state().pending.remove(&id).map(|it| it.caller.send(answer));
             }
             FromAgent::Status(status, output) => {
                 log.write_all(output.as_bytes()).context("failed to write the node's log")?;
@@ -256,7 +250,7 @@ async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) 
     }
 }
 
-/// Returns `error` with the last lines that transport or agent have printed to `errors`.
+/// Formats `error` with the last lines of the file `errors`, the standard error of the remote command.
 fn explain(error: &anyhow::Error, errors: &Path) -> String {
     let printed = logs::tail(errors, 4096).unwrap_or_default();
     let last = printed.lines().map(str::trim).filter(|line| !line.is_empty()).tail(3).join(" / ");

@@ -1,7 +1,7 @@
-//! Refuses hosts that are too far from this machine.
+//! Rejects remote hosts whose network latency from this machine is too high.
 //!
-//! The harness asks nodes whether they lead or answer within deadlines of 100 ms and more, and a
-//! request can take four round trips. Beyond the limit, healthy nodes would count as absent.
+//! The harness's leader and health queries have timeouts as short as 100 ms, and one query can take four round trips.
+//! With a higher latency, healthy nodes would seem to be down.
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpStream};
@@ -13,10 +13,9 @@ const ROUND_TRIP_MAX: Duration = Duration::from_millis(20);
 const ATTEMPTS: usize = 5;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Requires a short round trip to `client`, the port that `node` will have and that is still closed.
-/// Blocks its thread.
+/// Fails if a round trip to `client`, the still closed client port of `node`, takes too long. Blocks its thread.
 pub(super) fn ensure_near(node: &str, client: SocketAddr) -> Result<()> {
-    // A firewall may hide closed ports. If it blocks open ones too, the start of the node shows that.
+    // If a firewall drops the attempts, the check passes. Should it block the open port too, the node's start fails.
     let shortest = (0..ATTEMPTS).map_while(|_| round_trip(client)).min().unwrap_or_default();
     ensure!(
         shortest <= ROUND_TRIP_MAX,

@@ -1,4 +1,4 @@
-//! Nodes on the user's machines: an agent on each, and the network between them.
+//! Runs nodes on remote machines (*hosts*). On each host, an *agent* process starts the node and applies partitions.
 //!
 //! ```text
 //! this machine                                    each host
@@ -7,8 +7,8 @@
 //!    └─ clients ───────────────────────── TCP ─────────────────────────────▶ the node
 //! ```
 //!
-//! Clients and recorder stay in the harness, so that one clock orders the history. An agent opens no
-//! port, and lives as long as its connection. No node starts before every host was accepted.
+//! Clients stay in the harness, so that one clock orders the history. An agent opens no port, and exits when its
+//! connection closes. No node starts before every host has passed its checks.
 
 pub mod agent;
 mod connection;
@@ -37,7 +37,7 @@ use crate::tasks::{spawn_blocking, try_join_all};
 
 const SSH_PORT: u16 = 22;
 
-/// The hosts of a run, by node. Dropping them ends all agents.
+/// The connection to each node's agent, with the host's details from its `Welcome` reply. Dropping it ends all agents.
 #[derive(Debug)]
 pub struct Hosts {
     all: BTreeMap<String, (Connection, Welcome)>,
@@ -45,8 +45,8 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Starts an agent on each host of `plan`. Refuses hosts on which one of `ports` is taken, that are
-    /// far away, or that cannot be partitioned although the plan needs that.
+    /// Starts an agent on each host of `plan`. Fails if a host has one of `ports` in use, has a high latency, or cannot
+    /// be partitioned although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
         let build = Build::of_this_process()?;
         let needs_sandbox = plan.suite.cluster.target().info.needs_sandbox;
@@ -68,9 +68,7 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// Returns the address of a node.
-    ///
-    /// *Panics* if the plan has no such node, as do all methods that take a node.
+    /// Returns the address of a node. *Panics* if the plan has no such node, as do all methods that take a node.
     pub(super) fn address(&self, node: &str) -> Ipv4Addr {
         self.all[node].1.address
     }
@@ -89,8 +87,7 @@ impl Hosts {
         (home, program)
     }
 
-    /// Replaces all partitions by those of `grudge`. Each host does so atomically, and all at about the same
-    /// time.
+    /// Replaces all partitions by `grudge`. Each host switches atomically, and all at about the same time.
     pub(super) fn set_cut(&self, grudge: &Grudge) -> Result<()> {
         ensure!(
             self.has_firewalls,
@@ -121,7 +118,7 @@ impl Hosts {
         self.agent(node).send(AgentCall::Firewall(call))?.wait()
     }
 
-    /// Ends all agents, and waits until they have removed what they have made.
+    /// Tells all agents to exit, and waits until they have removed their files.
     pub(super) async fn close(&mut self) -> Result<()> {
         try_join_all(self.all.values_mut().map(|(connection, _)| connection.close()).collect())
             .await
@@ -158,8 +155,7 @@ impl Hosts {
         self.call_all::<()>(install).map(drop)
     }
 
-    /// Makes a call to each host, all before waiting for any. Returns the answers in the order of the
-    /// nodes.
+    /// Sends a firewall call to all hosts before waiting for any. Returns the replies in the order of the nodes.
     fn call_all<T: DeserializeOwned>(&self, call: impl Fn(&str) -> FirewallCall) -> Result<Vec<T>> {
         let sent =
             self.all.keys().map(|node| self.agent(node).send(AgentCall::Firewall(call(node))));

@@ -1,13 +1,12 @@
-//! The messages between the harness and an agent: one line of JSON each.
+//! The messages between the harness and an *agent*, which runs a node on a remote host. Each is one line of JSON.
 //!
 //! ```text
 //! harness ── Hello, then Call and Heartbeat in any order, then Leave ──▶ agent
 //!         ◀─ Reply to each call, Alive for each heartbeat, Status ──────
 //! ```
 //!
-//! Both ends are the same build, so the format has no version. Messages arrive in order, and the
-//! agent sends the status of its node before each reply about it. So the status that the harness
-//! knows is never older than its last order.
+//! Both ends are the same build, so the format has no version. Messages arrive in order, and the agent sends the
+//! process status before its reply to a request or an order. So the harness never sees a stale status after a kill.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -20,17 +19,17 @@ use serde_json::Value;
 
 use crate::instance::{MachineRequest, NodeSetup, ProcessOrder};
 
-/// The first line of an agent.
+/// The line that an agent prints when it has started.
 pub(super) const READY: &str = "schism: ready";
 
-/// A message of the harness.
+/// A message from the harness to an agent.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToAgent {
-    /// A call, with the number by which its reply is recognised.
+    /// A call, with the id that its reply will carry.
     Call(u64, AgentCall),
-    /// The harness is still there.
+    /// Keeps the agent and its partitions alive.
     Heartbeat,
-    /// The run is over.
+    /// Tells the agent to clean up and exit.
     Leave,
 }
 
@@ -44,7 +43,7 @@ pub(super) enum AgentCall {
 }
 
 impl AgentCall {
-    /// Returns for how long the agent may wait before it answers.
+    /// Returns the call's own timeout, for calls that wait for a command or a server.
     pub(super) fn timeout(&self) -> Duration {
         match self {
             AgentCall::Node(
@@ -55,10 +54,10 @@ impl AgentCall {
     }
 }
 
-/// What a run needs of a host.
+/// The handshake request: what the run needs from the host.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Hello {
-    /// The address that the suite gives.
+    /// The node's address, if the suite sets one.
     pub(super) address: Option<Ipv4Addr>,
     /// The ports on which the node will listen.
     pub(super) ports: Vec<u16>,
@@ -66,41 +65,41 @@ pub(super) struct Hello {
     pub(super) needs_sandbox: bool,
 }
 
-/// What a host offers.
+/// The handshake reply: the address and paths that the node has on the host.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Welcome {
     pub(super) address: Ipv4Addr,
-    /// The directory of its node.
+    /// The node's directory.
     pub(super) home: PathBuf,
-    /// Its copy of this program.
+    /// The path of the `schism` binary.
     pub(super) program: PathBuf,
-    /// The port at which SSH has reached it.
+    /// The port of the SSH server, which partitions must leave open.
     pub(super) ssh_port: Option<u16>,
 }
 
-/// A call about partitions.
+/// A call to the host's nftables firewall, which implements partitions.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum FirewallCall {
     /// Creates the table, without blocking anything.
     Install { peers: Vec<Ipv4Addr>, open_ports: BTreeSet<u16> },
     /// Drops packets from these peers, and from no others.
     Cut(Vec<Ipv4Addr>),
-    /// Answered by each peer with the number of its packets that were dropped.
+    /// Returns the number of dropped packets for each peer.
     Dropped,
     /// Drops packets of one port from these peers.
     BlockPort { fault: u64, port: u16, peers: Vec<Ipv4Addr> },
-    /// Opens the port that a fault blocks. Answered like `Dropped`.
+    /// Removes the `BlockPort` rule of the fault with this number. Replies as `Dropped` does.
     UnblockPort(u64),
 }
 
-/// A call about the node.
+/// A call that the agent executes on its node.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum NodeCall {
-    /// Prepares the node. Comes before all other calls about it.
+    /// Writes the node's files. It must precede all other node calls.
     Create(Box<NodeSetup>),
     Request(MachineRequest),
     Order(ProcessOrder),
-    /// Runs a command of the target, while other calls go on.
+    /// Runs the command line `words` and returns its output, without blocking other calls.
     Run {
         environment: BTreeMap<String, String>,
         words: Vec<String>,
@@ -109,9 +108,9 @@ pub(crate) enum NodeCall {
     },
     /// Begins to measure how long the host's disk takes for an fsync.
     WatchDisk,
-    /// Ends that measurement. Answered by the slowest fsync, or `None`.
+    /// Ends the measurement of `WatchDisk`. Returns the duration of the slowest fsync, or `None`.
     SlowestSync,
-    /// Compares the node's time with that of its host, while other calls go on.
+    /// Measures the offset of the server's clock from the host's, without blocking other calls.
     ReadClock {
         client: SocketAddr,
         #[serde(rename = "patience")]
@@ -119,20 +118,20 @@ pub(crate) enum NodeCall {
     },
 }
 
-/// A message of an agent.
+/// A message from an agent to the harness.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum FromAgent {
-    /// The answer to the call with this number, or why it failed.
+    /// The result of the call with this id.
     Reply(u64, Result<Value, String>),
     /// The state of the node's process, and what was added to its log since the last status.
     Status(ProcessStatus, String),
-    /// The agent is still there, and has renewed its partitions.
+    /// The reply to a heartbeat. The agent has renewed its partition rules, which otherwise expire.
     Alive,
 }
 
 impl FromAgent {
-    pub(super) fn reply(number: u64, answer: anyhow::Result<Value>) -> FromAgent {
-        FromAgent::Reply(number, answer.map_err(|error| format!("{error:#}")))
+    pub(super) fn reply(id: u64, answer: anyhow::Result<Value>) -> FromAgent {
+        FromAgent::Reply(id, answer.map_err(|error| format!("{error:#}")))
     }
 }
 
@@ -140,11 +139,11 @@ impl FromAgent {
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ProcessStatus {
     pub(crate) exit: Option<ExitEvidence>,
-    /// Its id, and how long it has waited for a CPU.
+    /// The id of the running process, and its total time spent waiting for a CPU.
     pub(crate) waited: Option<(i32, Duration)>,
 }
 
-/// Returns `message` as a line.
+/// Serializes `message` as one line of JSON.
 pub(super) fn line(message: &impl Serialize) -> Vec<u8> {
     let mut line = serde_json::to_vec(message).expect("paths of hosts arrive as text");
     line.push(b'\n');

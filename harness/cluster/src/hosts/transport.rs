@@ -1,5 +1,5 @@
-//! Starts the agent on a host through the user's `ssh`, `docker` or `kubectl`, and copies this program
-//! there if the host lacks it.
+//! Starts `schism agent`, which runs a node, on a remote host through the user's `ssh`, `docker` or `kubectl`. A
+//! bootstrap script first asks for an upload of this binary, unless the host has it cached.
 //!
 //! ```text
 //! harness                              host: bootstrap.sh
@@ -9,8 +9,7 @@
 //!                          ◀────────── "schism: ready"               from the agent
 //! ```
 //!
-//! SSH can only pass a line for a shell. That line is constant, so nothing of a suite is ever
-//! interpreted by a shell.
+//! SSH passes its command to a remote shell. That command is constant, so no shell ever interprets text from a suite.
 
 use std::fs::File;
 use std::path::Path;
@@ -29,13 +28,13 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::protocol::READY;
 
-/// The line by which the script asks for the program.
+/// The line that the bootstrap script prints to request the binary.
 const UPLOAD_REQUEST: &str = "schism: send the program";
-/// How long a host may take for its next line, or to take the next part of the program.
+/// How long a host may take to print its next line, or to accept the next chunk of the binary.
 const STEP_TIMEOUT: Duration = Duration::from_mins(1);
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// The program that this process runs.
+/// The binary of this process, for uploading to hosts.
 pub(super) struct Build {
     /// Version and hash, which name its directory in the cache of a host.
     name: String,
@@ -50,7 +49,7 @@ impl Build {
     }
 }
 
-/// The local process that reaches a host. It is killed when it is dropped, or when the harness dies.
+/// The local `ssh`, `docker` or `kubectl` process. It is killed when it is dropped, or when the harness dies.
 pub(super) struct Transport {
     pub(super) child: Child,
     pub(super) input: ChildStdin,
@@ -60,14 +59,14 @@ pub(super) struct Transport {
 impl Transport {
     /// Starts the agent on `host`, and returns when it is ready. Standard error is written to `log`.
     pub(super) async fn open(host: &Host, build: &Build, log: &Path) -> Result<Transport> {
-        let words = transport_command(host);
+        let argv = transport_command(host);
         let log =
             File::create(log).with_context(|| format!("failed to create {}", log.display()))?;
-        let mut command = Command::new(&words[0]);
-        command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
+        let mut command = Command::new(&argv[0]);
+        command.args(&argv[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(log);
         fork_setup::prepare(&mut command, None);
         let child = spawner::spawn(command).await;
-        let mut child = child.with_context(|| format!("failed to start {}", words[0]))?;
+        let mut child = child.with_context(|| format!("failed to start {}", argv[0]))?;
         let input = child.stdin.take().expect("it was piped");
         let output = BufReader::new(child.stdout.take().expect("it was piped"));
         let mut transport = Transport { child, input, output };
@@ -85,7 +84,7 @@ impl Transport {
             if read.with_context(|| format!("no answer within {STEP_TIMEOUT:?}"))?? == 0 {
                 bail!("the connection ended with {}", self.child.wait().await?);
             }
-            // All else is what the files of the login shell print, perhaps without a line break.
+            // Other output comes from the login shell's startup files, and may lack a final line break.
             let ends_with_marker = |text: &str| line.trim_ascii_end().ends_with(text.as_bytes());
             if ends_with_marker(READY) {
                 return Ok(());
@@ -95,7 +94,7 @@ impl Transport {
         }
     }
 
-    /// Sends `bytes`, unless the connection has ended, which the next read shows with its cause.
+    /// Sends `bytes`. A write error is ignored, because the next read reports the closed connection with its cause.
     async fn send(&mut self, bytes: &[u8]) -> Result<()> {
         for chunk in bytes.chunks(CHUNK_BYTES) {
             let sent = timeout(STEP_TIMEOUT, self.input.write_all(chunk)).await;
@@ -115,20 +114,20 @@ fn transport_command(host: &Host) -> Vec<String> {
     let quoted = format!("sh -c '{script}' schism \"$SSH_CONNECTION\"");
     let (line, name) = ([sudo, &[&quoted]].concat().join(" "), host.via.to_string());
     let options: Vec<&str> = host.options.iter().map(String::as_str).collect();
-    let words = match &host.via {
-        // Of two values for an option, `ssh` takes the first. It cannot ask for a password, because
-        // it does not run in the foreground.
+    let argv = match &host.via {
+        // `ssh` uses the first value of an option, so the user's options win. It has no terminal to ask for a password.
         Via::Ssh(_) => {
-            let ours = ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &name, &line];
-            [&["ssh"], &options[..], &ours].concat()
+            let defaults =
+                ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &name, &line];
+            [&["ssh"], &options[..], &defaults].concat()
         }
         Via::Docker(it) => [&["docker", "exec", "-i"], &options[..], &[it], &shell].concat(),
         Via::Kubectl(it) => {
             [&["kubectl", "exec", "-i"], &options[..], &[it, "--"], &shell].concat()
         }
-        Via::Command(words) => words.iter().map(String::as_str).chain(shell).collect(),
+        Via::Command(argv) => argv.iter().map(String::as_str).chain(shell).collect(),
     };
-    words.into_iter().map(str::to_owned).collect()
+    argv.into_iter().map(str::to_owned).collect()
 }
 
 /// Returns `bootstrap.sh` as one line.

@@ -1,8 +1,7 @@
-//! Lets runs of this machine take turns on a host, because a host carries one node at a time.
+//! Makes concurrent runs on this machine wait for each other's remote hosts, because a host runs one node at a time.
 //!
-//! So commands that do several runs at once need not know of hosts. The lock is the name of a socket
-//! in the abstract namespace, which the kernel frees when its process ends. A run of another machine
-//! is not waited for: the agent refuses the host.
+//! Each host has a lock: a Unix socket name in the abstract namespace, which the kernel frees when its process exits.
+//! Runs on other machines do not see this lock. They fail instead, because the host itself rejects a second run.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -16,8 +15,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Waits until no other run of this machine uses one of `hosts`, and keeps them until this process
-/// ends. Calls `on_wait` for each host that it has to wait for.
+/// Locks all `hosts` until this process exits. Calls `on_wait` for each host that another run still has locked.
 pub(crate) fn take(hosts: &BTreeMap<String, Host>, on_wait: impl Fn(&Host)) -> Result<()> {
     let name = |host: &Host| {
         let endpoint = format!("{} {:?}", host.via, host.options);

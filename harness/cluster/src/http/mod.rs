@@ -17,7 +17,7 @@ use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_enco
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::net::TcpStream;
 
-/// Characters that people write in a path or a query, but that a request must have escaped.
+/// Characters that users write in a path or a query, but that must be percent-encoded in a request.
 const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 const PIPE_BYTES: usize = 64 << 10;
 
@@ -75,11 +75,11 @@ impl Endpoint {
 
     async fn get(self, bytes_max: usize) -> Result<Vec<u8>> {
         let (reader, writer) = tokio::io::split(self.connect().await.context("failed to connect")?);
-        // A script may close without the empty line after its headers. A health check needs only the status.
+        // A shell script may close without the blank line after its headers. Health checks read no body, so add it.
         let end_of_headers = if bytes_max == 0 { "\r\n\r\n" } else { "" };
         let mut stream = tokio::io::join(reader.chain(end_of_headers.as_bytes()), writer);
-        // hyper refuses a response that precedes the request, which is how `nc -l` answers. Behind
-        // this pipe it sees nothing before its first poll, in which it sends the request.
+        // hyper rejects a response that arrives before the request is sent, as one from `nc -l` does. This in-memory
+        // pipe hides the response until hyper's first poll, in which it sends the request.
         let (client_end, mut relay_end) = tokio::io::duplex(PIPE_BYTES);
         let relay = async move { tokio::io::copy_bidirectional(&mut relay_end, &mut stream).await };
         let (mut sender, connection) = http1::Builder::new()
@@ -89,7 +89,7 @@ impl Endpoint {
             .await?;
         let response = sender.send_request(self.request);
         let transfer = async {
-            // Their errors also end the response.
+            // An error of the connection or the relay also fails the response, so it can be ignored here.
             let _ = tokio::join!(biased; connection, relay);
             std::future::pending().await
         };

@@ -1,4 +1,5 @@
-//! Connects a node to Antithesis SDKs and test commands.
+//! Supports servers built for the Antithesis testing platform. Its SDKs write assertions and the event `setup_complete`
+//! to a file, which the harness collects. Its *test commands* are workload programs that run in a node's container.
 
 use std::fs;
 
@@ -10,7 +11,7 @@ use workloads::test_template::QuietRequests;
 use super::{Instance, ProcessOrder};
 
 impl Instance {
-    /// Gives the next process of an external server a new file for its assertions.
+    /// Points the SDK of the node's next process to a new output file. Does nothing for the bundled store.
     pub(super) fn redirect_assertions(&mut self) -> Result<()> {
         if self.assertions.is_none() && self.has_image() {
             let shared = shared_directory(&self.home);
@@ -35,7 +36,7 @@ impl Instance {
         self.rootfs.is_some()
     }
 
-    /// Whether its only process merely keeps the container running.
+    /// Whether the node's only process is a placeholder, such as `sleep infinity`, that keeps the container running.
     pub fn is_idle(&self) -> bool {
         self.process.as_ref().is_some_and(sandbox::antithesis::is_idle)
     }
@@ -45,7 +46,7 @@ impl Instance {
         self.assertions.as_ref().is_some_and(AssertionLog::has_completed_setup)
     }
 
-    /// Returns why assertions of this node do not arrive, if there is evidence of that.
+    /// Returns why the SDK's assertions cannot reach the harness, if there is evidence of that.
     pub fn find_assertion_loss(&self) -> Option<String> {
         self.assertions.as_ref()?;
         match &self.rootfs {

@@ -1,4 +1,6 @@
-//! The wall clock of a node on its machine: the control file, and the vDSO patch that mirrors it.
+//! Applies clock skew on the machine where a node runs. Each active skew has a numbered slot in a control file, which
+//! the server or a library preloaded into it reads. Go and static programs ignore that library, so the skews are also
+//! copied into their vDSO, the kernel's code for reading the time in user space.
 
 use anyhow::{Context, Result};
 use plan::skew::Skew;
@@ -8,18 +10,18 @@ use serde_json::{Value, json};
 
 use super::Instance;
 
-/// A request for the clock of a node. Each active skew has a slot.
+/// A request to change or inspect the skews of a node's clock.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum ClockRequest {
-    /// Answered by the skew's slot, or `None` if all are taken.
+    /// Adds a skew. Returns its slot, or `None` if all slots are taken.
     Add(Skew),
     /// Ends the skew in a slot.
     Remove(usize),
-    /// Answered by how often the skew in a slot was read, or `None` if the server skews its clock itself.
+    /// Returns how many clock reads the skew in a slot has changed, or `None` if the server applies skews itself.
     SkewedReads(usize),
-    /// Applies the skews to new Go and static processes. Answered by why that failed, or `None`.
+    /// Patches the vDSO of processes that have started since the last patch. Returns the error text, or `None`.
     Patch,
-    /// Answered by a [`ClockState`].
+    /// Returns a [`ClockState`].
     State,
 }
 
@@ -67,7 +69,7 @@ impl Instance {
         if let Some(vdso) = &mut self.vdso {
             vdso.set(&slots);
         }
-        // The fault repeats a patch that fails, and reports why.
+        // A failure is ignored here, because the clock fault retries with `ClockRequest::Patch` and reports the error.
         self.patch_clock();
         Ok(())
     }

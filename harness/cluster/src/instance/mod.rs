@@ -1,8 +1,8 @@
-//! A node on the machine where it runs: its directory, its process, its clock and its disk.
+//! An [`Instance`] owns the process, directory, clock and disk of one node, on the machine where that node runs.
 //!
-//! Everything that the harness does to a node is a [`MachineRequest`] or a [`ProcessOrder`], and is answered
-//! by a JSON value. Both are plain data, so that they can be sent to another machine, where the same
-//! code carries them out. What an exit or an answer means for the run is decided elsewhere.
+//! The harness controls it with two kinds of message, both answered in JSON: a [`ProcessOrder`] starts or signals the
+//! process and awaits the effect, and a [`MachineRequest`] is any other, synchronous operation. Both are serializable,
+//! so the same code runs on remote hosts. An *external* server is any but the bundled store.
 
 mod antithesis;
 mod clock;
@@ -41,62 +41,62 @@ pub struct Instance {
     name: String,
     home: PathBuf,
     start: Start,
-    /// Its network namespace. `None`: that of this process.
+    /// The node's network namespace. `None`: it shares that of this process.
     network: Option<OwnedFd>,
-    /// `None`: a power loss closes its connections, as a kill does.
+    /// Drops the node's packets in a power loss, so that peers get no FIN or RST. `None`: connections close normally.
     silence: Option<Arc<Silence>>,
-    /// The files that it sees, if it runs in an image.
+    /// The root file system, if the node runs in a container image.
     rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
-    /// The clock of an external server that ignores the preloaded library.
+    /// Skews the clock of external servers that ignore the preloaded clock library, such as Go programs.
     vdso: Option<VdsoClock>,
-    /// The assertions of an external server, since its first start.
+    /// The Antithesis SDK assertions that an external server has reported since its first start.
     assertions: Option<AssertionLog>,
-    /// Directory of the orders for its disk.
-    orders: Option<PathBuf>,
-    /// The process that was started last. It is declared before the disk, so that it ends first.
+    /// The directory with the control files for disk faults, if the plan has any.
+    fault_dir: Option<PathBuf>,
+    /// The most recent process. It is declared before `data`, so that it is killed before the disk is unmounted.
     process: Option<NodeProcess>,
     pub data: DataDirectory,
     /// Whether the node has not been started since its disk was created or erased.
     is_disk_new: bool,
+    /// Tracks which files the server writes, to detect data outside its data directory.
     footprint: Footprint,
     /// The client port of an external server.
     port: Option<u16>,
     stop_signal: Signal,
     shutdown: Option<WrappedShutdown>,
-    /// What its directory held before its first start.
+    /// The entries of the node's directory before its first start.
     initial_files: Vec<PathBuf>,
 }
 
-/// A change of a node's process. It is answered once the kernel shows its effect.
+/// Starts or signals a node's process. The reply is sent once the kernel shows the effect.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum ProcessOrder {
-    /// Starts the process.
     Start,
-    /// Sends SIGKILL. Answered by [`ProcessEnd`].
+    /// Sends SIGKILL. Returns a [`ProcessEnd`].
     Kill,
-    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Answered by [`ProcessEnd`].
+    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Returns a [`ProcessEnd`].
     PowerOff,
-    /// Sends the stop signal, and SIGKILL if that does not end it in time. Answered by [`ProcessEnd`].
+    /// Sends the stop signal, and SIGKILL after a timeout. Returns a [`ProcessEnd`].
     Terminate,
-    /// Sends SIGSTOP. Answered by the states of its threads, or `None` if it has ended.
+    /// Sends SIGSTOP. Returns the thread states, or `None` if the process has exited.
     Pause,
-    /// Sends SIGCONT. Answered by the states of its threads, or `None` if it has ended.
+    /// Sends SIGCONT. Returns the thread states, or `None` if the process has exited.
     Resume,
-    /// Resets connections after a stall. Answered by the evidence, or `None` if the process has ended.
+    /// Stalls TCP connections for the duration, and resets them. Returns `ResetEvidence`, or `None` after an exit.
     Reset(Connections, Duration),
 }
 
-/// How a process ended that was ordered to.
+/// The result of killing or terminating a process.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct ProcessEnd {
-    /// Whether it still ran when the order came.
+    /// False if the process had already exited by itself.
     pub(super) was_running: bool,
     pub(super) exit: ExitEvidence,
 }
 
 impl Instance {
-    /// Carries out `order`. *Requires* a process that was started, unless it is to be started.
+    /// Executes `order`. All orders except `Start` fail if the node was never started.
     pub(super) async fn execute(&mut self, order: ProcessOrder) -> Result<Value> {
         self.update_pause_flag(&order)?;
         if let ProcessOrder::Start = order {
@@ -134,12 +134,12 @@ impl Instance {
         }
     }
 
-    /// Whether it shares a host name with other nodes, and has had no traffic.
+    /// Whether the node's container shares a host name with other containers, and has received no traffic.
     pub fn is_idle_replica(&mut self) -> Result<bool> {
         self.rootfs.as_mut().map_or(Ok(false), Rootfs::is_idle_replica)
     }
 
-    /// Returns how to put `file` on its disk, if that is on a mount that several nodes write.
+    /// Returns advice on moving `file` to the node's own disk, if the file is on a mount that several nodes write.
     pub(crate) fn remedy_for(&self, file: &str) -> Option<String> {
         self.rootfs.as_ref()?.remedy_for(file.as_ref())
     }
@@ -157,7 +157,7 @@ impl Instance {
     }
 
     /// Returns the id of the running process, and how long it has waited for a CPU.
-    pub(super) fn waited(&self) -> Option<(i32, Duration)> {
+    pub(super) fn cpu_wait(&self) -> Option<(i32, Duration)> {
         let process = self.process.as_ref().filter(|process| process.exit().is_none())?;
         Some((process.pid(), process.waited().ok()?))
     }
@@ -173,7 +173,7 @@ impl Instance {
     }
 }
 
-/// Returns the evidence of an operation, or `null` if it failed because the process has ended.
+/// Serializes the `evidence` that an operation took effect, or `null` if it failed because the process has exited.
 fn evidence_unless_exited(
     evidence: Result<impl Serialize, impl Into<anyhow::Error>>,
     process: &mut NodeProcess,
@@ -184,7 +184,7 @@ fn evidence_unless_exited(
     }
 }
 
-/// Returns the `schism` that this process runs.
+/// Returns the path of this process's binary.
 pub(super) fn own_program() -> Result<PathBuf> {
     std::env::current_exe().context("failed to find the schism binary")
 }

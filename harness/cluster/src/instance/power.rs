@@ -1,4 +1,5 @@
-//! Cuts and restores the power of a node. What its disk loses is a separate request.
+//! Simulates a power loss for a node's process and network; `MachineRequest::LosePower` then discards unsynced writes.
+//! To *silence* a node is to drop all its packets, so that peers see no FIN or RST, as if it were switched off.
 
 use std::time::Duration;
 
@@ -9,12 +10,11 @@ use sandbox::process::ExitEvidence;
 
 use super::Instance;
 
-/// How long a mounted disk completes no fsync before its server is killed in a power loss. Without
-/// this, few power losses would hit an fsync on a fast disk.
+/// How long fsyncs are blocked before the kill. Otherwise few power losses would interrupt an fsync on a fast disk.
 const FSYNC_STALL: Duration = Duration::from_millis(20);
 
 impl Instance {
-    /// Kills the process. One that has ended by itself is not silenced, because no fault would start it again.
+    /// Silences and kills the process. An exited process is not silenced, because no restart would undo that.
     pub(super) async fn power_off(&mut self) -> Result<ExitEvidence> {
         let is_running = self.process()?.is_running()?;
         let silence = self.silence.as_deref().filter(|_| is_running);
@@ -23,7 +23,7 @@ impl Instance {
             return Ok(self.process()?.kill().await?);
         };
         let outage = disk.stall();
-        // Replies still leave, such as the acknowledgement of a write whose fsync is stalled.
+        // The network still works, so a server that acknowledges a write before its fsync completes is caught.
         tokio::time::sleep(FSYNC_STALL).await;
         begin_silence(silence, &self.name)?;
         process.killer().kill_each().with_context(|| format!("failed to kill {}", self.name))?;
@@ -31,16 +31,17 @@ impl Instance {
         Ok(process.kill().await?)
     }
 
-    /// Silences a node whose process has ended until its next start. Returns why its connections remain, if they do.
+    /// Silences a killed node until its next start, and destroys its sockets. Returns the error text if they remain.
     pub(super) fn discard_connections(&self) -> Result<Option<String>> {
         let Some(silence) = self.silence.as_deref() else { return Ok(None) };
         begin_silence(Some(silence), &self.name)?;
         Ok(silence.discard_connections().err().map(|error| error.to_string()))
     }
 
-    /// Returns whether the node will stop at its crash point, which it need not if it cannot be silenced.
+    /// Makes the node pause at its injected crash point instead of killing itself, so that it can be silenced first.
+    /// Returns whether it will pause, which requires that it can be silenced.
     pub(super) fn set_stop_at_point(&self, stops: bool) -> Result<bool> {
-        let (Some(orders), Some(_)) = (&self.orders, &self.silence) else { return Ok(false) };
+        let (Some(orders), Some(_)) = (&self.fault_dir, &self.silence) else { return Ok(false) };
         Orders::set_stop_at_point(orders, stops)
             .with_context(|| format!("failed to configure the crash point of {}", self.name))?;
         Ok(stops)

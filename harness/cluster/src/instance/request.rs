@@ -1,4 +1,6 @@
-//! Requests to a node's machine that need no waiting for its process: files, clock and disk.
+//! Synchronous operations on a node's files, clock, disk and start command, executed on the machine where it runs.
+//! Requests and replies are serializable, because that may be a remote host. `Hits` count the file operations that disk
+//! faults have affected, and the `Footprint` tracks where the server writes, to detect data outside its disk.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -16,16 +18,16 @@ use super::clock::ClockRequest;
 use super::setup::ensure_installed;
 use super::{Instance, evidence_unless_exited, own_program};
 
-/// A request to the machine of a node. Those that name no answer are answered by `()`.
+/// An operation on a node. The reply is `()` unless the variant says what it returns.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum MachineRequest {
     /// Writes a file into the node's directory.
     Write { file: String, text: String },
-    /// Answered by a file of the node's directory, or `None` if there is none.
+    /// Returns the text of a file in the node's directory, or `None` if there is none.
     Read { file: String },
-    /// Answered by the assertions of an external server, or `None` for the bundled store.
+    /// Returns the Antithesis SDK assertions that the server has reported, or `None` for the bundled store.
     Assertions,
-    /// Sets the `schism` for the next start; `None`: the one of this run.
+    /// Sets the executable for the next start. `None` means the running `schism` binary.
     SetProgram(Option<String>),
     /// Sets the command for the next start, and adds to its environment. Fails unless `program` is installed.
     SetCommand {
@@ -35,71 +37,68 @@ pub(crate) enum MachineRequest {
     },
     /// Adds to the environment of the next start.
     Export(BTreeMap<String, String>),
-    /// Answered by the executables of the node's processes.
+    /// Returns the executable paths of the node's processes.
     Executables,
-    /// Answered by whether the process is prevented from opening files.
+    /// Returns whether `DenyFiles` is in effect.
     LacksFiles,
-    /// Lowers the limit of open files. Answered by the evidence, or `None` if the process has ended.
+    /// Lowers the file descriptor limit, so that opens fail. Returns `FilesEvidence`, or `None` after an exit.
     DenyFiles,
-    /// Restores the limit of open files. Answered by whether the process still runs.
+    /// Undoes `DenyFiles`. Returns whether the process still runs.
     AllowFiles,
     /// Changes or inspects the wall clock.
     Clock(ClockRequest),
-    /// Orders which operations of the disk fail from now on.
+    /// Sets which file operations fail from now on.
     OrderDisk(Orders),
-    /// Answered by the [`Hits`] of the disk since the start of the run.
+    /// Returns the [`Hits`] since the start of the run.
     Hits,
-    /// Answered by the number of matching file operations since the first such request.
+    /// Returns the number of matching file operations since the first request with this pattern.
     CountFileOperations(FilePattern),
-    /// Answered by the shapes of all file operations as lines, or `None` without a mounted disk.
+    /// Returns the distinct kinds of file operation seen, one per line, or `None` if the disk is not on FUSE.
     FileShapes,
-    /// Arms a breakpoint on behalf of a fault.
+    /// Sets a breakpoint for a fault: the node is killed when it makes a matching file operation.
     Arm { fault: u64, breakpoint: Breakpoint, cuts_power: bool },
-    /// Sets whether the node stops at its crash point instead of killing itself. Answered by whether it will.
+    /// Sets whether the node pauses at its injected crash point instead of killing itself. Returns whether it will.
     StopAtPoint(bool),
-    /// Silences a killed node until its next start. Answered by why its connections remain, or `None`.
+    /// Drops a killed node's connections without sending FIN or RST. Returns the error text, or `None`.
     DiscardConnections,
-    /// Removes a breakpoint. Answered by its trace, or `None` if nothing was removed.
+    /// Removes a fault's breakpoint. Returns its `Trace`, or `None` if nothing was removed.
     Disarm { fault: u64, only_if_hit: bool },
-    /// Makes everything on a mounted disk durable.
+    /// Marks all writes so far as durable, so that a simulated power loss keeps them.
     Settle,
-    /// Deletes all data. Answered by `Erased`.
+    /// Deletes all data. Returns its size, as `Erased`.
     Erase,
-    /// Copies the data directory. Answered by the size of the copy, as `Erased`.
+    /// Copies the data directory for a later `RollBackDisk`. Returns the size of the copy, as `Erased`.
     CopyDisk,
-    /// Replaces the data with its copy. Answered by the number of files that had changed.
+    /// Replaces the data with the copy from `CopyDisk`. Returns the number of files that had changed.
     RollBackDisk,
-    /// Discards what was not synced, except for a part drawn from the stream. Answered by `LossReport`
-    /// and the limits of the simulation that bear on it.
+    /// Discards unsynced writes, except for a random part. Returns a `LossReport` and the simulation's caveats.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
-    /// Leaves the systematic crash state with this number. Answered by a `RestoredState`.
+    /// Replaces the data with the numbered crash state of the recorded writes. Returns a `RestoredState`.
     RestoreCrashState(Model, usize),
     /// Copies the data directory before a corruption.
     SaveBackup,
-    /// Restores that copy. Answered by whether there was one.
+    /// Restores the copy from `SaveBackup`. Returns whether there was one.
     RestoreBackup,
-    /// Notes that the server has finished its start.
+    /// Tells the `Footprint` that the server has finished starting.
     MarkReady,
-    /// Notes where the server writes, so that its next start can be observed.
+    /// Records which files the server writes, to see whether its next start reads them back.
     SurveyFiles,
-    /// Answered by a [`DataLocation`](super::DataLocation).
+    /// Returns a [`DataLocation`](super::DataLocation): whether the server keeps its data on its disk.
     LocateData,
     /// Sends the stop signal.
     BeginShutdown,
-    /// Continues a shutdown. Answered by the exit status, or `None` while the process runs.
+    /// Advances the shutdown after `BeginShutdown`. Returns the exit status, or `None` while the process runs.
     PollShutdown,
-    /// Corrupts a file drawn from the stream, and drops any copy of the data. Answered by a description, or `None`
-    /// if no file matches the pattern.
+    /// Corrupts a random file matching `files`, and drops any data copy. Returns a description, or `None` if none does.
     Corrupt { files: String, mode: CorruptionMode, seed: Seed, stream: String },
-    /// Answered by the number of entries in the data directory.
+    /// Returns the number of entries in the data directory.
     CountOnDisk,
-    /// Ends a mounted disk, and leaves its files in the data directory.
+    /// Unmounts the FUSE disk, and leaves its files in the data directory.
     Unmount,
 }
 
 impl Instance {
-    /// Carries out `request`, and returns its answer.
-    pub(crate) fn answer(&mut self, request: MachineRequest) -> Result<Value> {
+    pub(crate) fn handle_request(&mut self, request: MachineRequest) -> Result<Value> {
         Ok(match request {
             MachineRequest::Write { file, text } => {
                 self.footprint.ignore(&file);
@@ -196,7 +195,7 @@ impl Instance {
     }
 
     fn order_disk(&self, orders: &Orders) -> Result<()> {
-        let directory = self.orders.as_deref();
+        let directory = self.fault_dir.as_deref();
         let directory = directory
             .context("the plan has no disk faults, so the node runs without the fault layer")?;
         let result = orders.give(directory);
@@ -209,7 +208,7 @@ impl Instance {
     }
 
     fn hits(&self) -> Result<Hits> {
-        let Some(orders) = &self.orders else { return Ok(Hits::default()) };
+        let Some(orders) = &self.fault_dir else { return Ok(Hits::default()) };
         let mut hits = Hits::read(orders).with_context(|| {
             format!("failed to read the disk fault counters in {}", orders.display())
         })?;
@@ -217,7 +216,7 @@ impl Instance {
         Ok(hits)
     }
 
-    /// Finds out where a running external server writes, before a disk fault.
+    /// Records which files a running external server writes, before a disk fault.
     fn survey_files(&mut self) {
         let process = self.process.as_ref().filter(|it| it.exit().is_none());
         let processes = process.and_then(|it| it.processes().ok()).unwrap_or_default();

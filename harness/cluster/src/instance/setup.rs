@@ -1,4 +1,5 @@
-//! Prepares a node on its machine: directories, files, and the controls of its clock and disk.
+//! Creates a node on the machine where it will run: writes its files, and installs clock and disk fault injection. The
+//! bundled store injects these faults itself. Other servers get a preloaded clock library and a FUSE data directory.
 
 use std::collections::BTreeMap;
 use std::os::fd::{AsFd as _, OwnedFd};
@@ -29,28 +30,28 @@ pub(crate) struct NodeSetup {
     /// Files to be written into the directory, by name.
     pub(crate) files: BTreeMap<String, String>,
     pub(crate) controls: FaultControls,
-    /// Whether its clock takes orders. Reading them costs more than reading the system clock.
+    /// Whether the plan skews clocks. Reading a skewable clock is slower than reading the system clock.
     pub(crate) has_clock_faults: bool,
-    /// Whether its disk takes orders, which costs some speed.
+    /// Whether the plan injects disk faults. Intercepting file operations slows them down.
     pub(crate) has_disk_faults: bool,
-    /// Whether the operations of its mounted disk are recorded.
+    /// Whether all file operations are recorded, to enumerate crash states.
     pub(crate) records_disk: bool,
 }
 
-/// How orders for the clock and the disk reach a server.
+/// How clock and disk faults are injected into a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum FaultControls {
-    /// It follows them itself, by its options `--clock` and `--disk-faults`.
+    /// The server injects them itself. Its options `--clock` and `--disk-faults` name the control files.
     Options,
-    /// It does not know of them: a library is loaded into it, and its data directory is a mounted disk.
+    /// The server is unmodified: a clock library is preloaded into it, and its data directory is on FUSE.
     Outside {
         /// The server itself, not a shell that starts it.
         program: PathBuf,
-        /// What to do if the machine lacks it.
+        /// Advice for the error message if `program` is not installed.
         remedy: String,
-        /// Its port for clients.
+        /// The server's client port.
         port: u16,
-        /// `None`: that of its image, or SIGTERM.
+        /// `None`: the stop signal of the container image, or else SIGTERM.
         stop_signal: Option<StopSignal>,
     },
 }
@@ -77,7 +78,7 @@ impl Instance {
         }
         files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
         let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
-        let orders = has_disk_faults.then(|| home.join("disk-faults"));
+        let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
         let silenced = network.as_ref().filter(|_| has_disk_faults);
         let silence = silenced.map(|it| Silence::prepare(it.as_fd()).map(Arc::new)).transpose()?;
         let mut instance = Instance {
@@ -88,7 +89,7 @@ impl Instance {
             silence,
             rootfs,
             clock,
-            orders,
+            fault_dir,
             vdso: None,
             assertions: None,
             process: None,
@@ -103,8 +104,9 @@ impl Instance {
         match controls {
             FaultControls::Options => instance.add_fault_arguments(),
             FaultControls::Outside { program, port, stop_signal, .. } => {
-                let of_image = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
-                instance.stop_signal = stop_signal.or(of_image).map_or(Signal::SIGTERM, |it| it.0);
+                let image_signal = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
+                instance.stop_signal =
+                    stop_signal.or(image_signal).map_or(Signal::SIGTERM, |it| it.0);
                 instance.port = Some(port);
                 instance.install_fault_injection(&program, port, setup.records_disk)?;
             }
@@ -115,9 +117,9 @@ impl Instance {
         Ok(instance)
     }
 
-    /// Makes a stopped node as new, except that its data is the directory `data`, which is moved.
+    /// Resets a stopped node to its state before the first start, and moves the directory `data` in as its data.
     pub fn reset(&mut self, data: &Path) -> Result<()> {
-        // Only this fills the mounts that are not on the disk.
+        // The data is replaced next, but seeding also fills the image's volumes that are outside the data directory.
         self.seed_new_disk()?;
         self.data.replace_with(data)?;
         (self.is_disk_new, self.assertions) = (false, None);
@@ -130,7 +132,7 @@ impl Instance {
         Ok(())
     }
 
-    /// Copies the volumes of its image to a disk that was not used yet.
+    /// Copies the initial content of the image's volumes to the disk, if the disk is new or was erased.
     pub fn seed_new_disk(&mut self) -> Result<()> {
         match (std::mem::take(&mut self.is_disk_new), &mut self.rootfs) {
             (true, Some(rootfs)) => rootfs.seed_volumes(&self.data),
@@ -152,7 +154,7 @@ impl Instance {
         let option = |name: &str, path: &Path| [name.to_owned(), path.display().to_string()];
         let arguments = &mut self.start.arguments;
         arguments.extend(self.clock.iter().flat_map(|it| option("--clock", it.path())));
-        arguments.extend(self.orders.iter().flat_map(|it| option("--disk-faults", it)));
+        arguments.extend(self.fault_dir.iter().flat_map(|it| option("--disk-faults", it)));
     }
 
     fn install_fault_injection(
@@ -162,11 +164,11 @@ impl Instance {
         records_disk: bool,
     ) -> Result<()> {
         if let Some(clock) = &self.clock {
-            let others = match &self.rootfs {
+            let preloaded = match &self.rootfs {
                 Some(rootfs) => Some(rootfs.variable(PRELOAD)),
                 None => self.start.environment.get(PRELOAD).map(String::as_str),
             };
-            let variables = preloaded_environment(program.as_ref(), clock.path(), port, others)?;
+            let variables = preloaded_environment(program.as_ref(), clock.path(), port, preloaded)?;
             self.start.environment.extend(variables);
             if let Some(rootfs) = &self.rootfs {
                 rootfs.share_file(clock.path())?;
@@ -178,7 +180,8 @@ impl Instance {
             let options = RecorderOptions::new(self.home.join("disk-faults/recording"));
             return self.data.record(options, Box::new(|| 0));
         }
-        let mounted = self.orders.as_deref().map_or(Ok(()), |orders| self.data.mount(orders, None));
+        let mounted =
+            self.fault_dir.as_deref().map_or(Ok(()), |fault_dir| self.data.mount(fault_dir, None));
         mounted.context("disk faults need /dev/fuse, for a file system that tracks what was synced")
     }
 }

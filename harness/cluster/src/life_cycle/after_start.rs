@@ -1,4 +1,5 @@
-//! Repeats a node's `after-start` command in the background until it succeeds.
+//! Runs the target's `after-start` command each time a node starts, and retries it in the background until it succeeds.
+//! Until then, the node's health checks fail.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -11,13 +12,13 @@ use crate::tasks::JoinSet;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The progress of the command, which all probes of a node share.
+/// The state of the command, shared between its background task and the node's health checks.
 #[derive(Clone, Default)]
 pub(crate) struct AfterStart(Arc<Mutex<Progress>>);
 
 #[derive(Default)]
 struct Progress {
-    /// Counts the starts, so that a late result for an earlier process is ignored.
+    /// Counts the node's starts, so that a late result for an earlier process is ignored.
     generation: u64,
     failures: u32,
     /// Why the command has not succeeded for the current process.
@@ -47,7 +48,7 @@ impl AfterStart {
         task
     }
 
-    /// Stores the result of an attempt, and returns whether it was the last.
+    /// Stores the result of an attempt. Returns true if retries should stop: it succeeded, or the node has restarted.
     fn finish(&self, generation: u64, result: Result<()>) -> bool {
         let mut progress = self.progress();
         if progress.generation != generation {

@@ -1,5 +1,6 @@
-//! The first start of a cluster. Each node starts as soon as its dependencies allow, so a health check may need a
-//! quorum.
+//! The first start of a cluster: starts the nodes, waits until they are ready, and runs the target's `setup` for each
+//! group and then for the cluster. A node starts as soon as its dependencies allow, without waiting for its peers,
+//! because its health check may need a quorum. A *job* is a node that runs once and exits; *spares* are not started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,8 +26,9 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 enum Stage {
     Waiting,
     Started,
+    /// The node has passed the container health check that other nodes wait for.
     Healthy,
-    /// It has passed the target's check, when its `after-start` had failed so many times.
+    /// The node has passed the target's ready check. The number counts the failures of `after-start` until then.
     Answering(u32),
     Ready,
 }
@@ -37,9 +39,9 @@ struct Launcher<'c> {
     /// The stages of all nodes except the spares.
     stages: BTreeMap<String, Stage>,
     /// The nodes whose group has been set up.
-    set_up: BTreeSet<String>,
+    set_up_nodes: BTreeSet<String>,
     timeout: Duration,
-    /// Moves with each first start and each setup, but not with restarts.
+    /// The startup deadline. Each first start of a node and each setup extends it, but a restart does not.
     deadline: Instant,
 }
 
@@ -73,7 +75,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts a stopped node. Returns why it has not answered within `timeout`, by default the suite's.
+    /// Starts a stopped node, and waits until it answers. Returns the reason if it exits or times out instead.
     pub async fn start_and_wait(
         &mut self,
         name: &str,
@@ -100,7 +102,7 @@ impl Cluster {
     }
 }
 
-/// An expensive check must leave CPU time for the servers.
+/// Sleeps about as long as the last check took, so that an expensive check leaves CPU time for the servers.
 async fn pause_after(check_began: Instant) {
     sleep(check_began.elapsed().clamp(PAUSE_MIN, PAUSE_MAX)).await;
 }
@@ -123,8 +125,8 @@ impl<'c> Launcher<'c> {
         }
         let longest = cluster.nodes.values().map(|it| it.launch.startup).max();
         let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
-        let (set_up, deadline) = (BTreeSet::new(), Instant::now());
-        Ok(Launcher { cluster, dependencies, stages, set_up, timeout, deadline })
+        let (set_up_nodes, deadline) = (BTreeSet::new(), Instant::now());
+        Ok(Launcher { cluster, dependencies, stages, set_up_nodes, timeout, deadline })
     }
 
     /// Returns when the jobs have completed, the other nodes are ready, and all groups are set up.
@@ -166,17 +168,17 @@ impl<'c> Launcher<'c> {
             StartCondition::Started => *stage >= Stage::Started,
             StartCondition::Healthy => *stage >= Stage::Healthy,
             StartCondition::Ready | StartCondition::Completed => {
-                *stage == Stage::Ready && self.set_up.contains(name)
+                *stage == Stage::Ready && self.set_up_nodes.contains(name)
             }
         })
     }
 
-    /// Advances the nodes that were started. Fails if one has exited for good, or is late.
+    /// Updates the stage of each started node. Fails if one has crashed, or has missed the deadline.
     async fn check_nodes(&mut self, is_after_setup: bool) -> Result<()> {
         let is_late = Instant::now() > self.deadline;
         for (name, stage) in self.stages.iter_mut().filter(|(_, it)| **it != Stage::Waiting) {
             let node = self.cluster.node(name)?;
-            // From the setup on, a crash is left for the verdict.
+            // After the cluster's setup, a crash is a finding of the test, not a failed start.
             if is_after_setup && node.has_crashed()? {
                 *stage = Stage::Ready;
                 continue;
@@ -199,7 +201,7 @@ impl<'c> Launcher<'c> {
     async fn set_up_next_group(&mut self) -> Result<bool> {
         for group in Arc::clone(&self.cluster.all_groups).iter() {
             let mut names = group.nodes.clone();
-            names.retain(|it| self.stages.contains_key(it) && !self.set_up.contains(it));
+            names.retain(|it| self.stages.contains_key(it) && !self.set_up_nodes.contains(it));
             if names.is_empty() || names.iter().any(|it| self.stages[it] != Stage::Ready) {
                 continue;
             }
@@ -208,14 +210,14 @@ impl<'c> Launcher<'c> {
             let contexts = self.cluster.contexts(&names);
             let setup = target.setup(&plan.suite, SetupScope::Group, &contexts);
             self.cluster.supervising(setup).await??;
-            self.set_up.extend(names);
+            self.set_up_nodes.extend(names);
             self.deadline = Instant::now() + self.timeout;
             return Ok(true);
         }
         Ok(false)
     }
 
-    /// Whether a node has reported `setup_complete`, or none has to.
+    /// Whether a node has reported the Antithesis SDK event `setup_complete`, or the target does not wait for that.
     fn has_reported_setup(&mut self) -> Result<bool> {
         let Some(hint) = self.cluster.target.info.await_setup_hint else { return Ok(true) };
         let has_reported = self
@@ -243,7 +245,7 @@ impl Node {
         Ok(())
     }
 
-    /// Moves `stage` on as far as the node has got. The error says why it is not ready.
+    /// Runs the node's next checks, and advances `stage` for each that passes. The error says why it is not ready.
     async fn advance(
         &mut self,
         stage: &mut Stage,
@@ -269,7 +271,7 @@ impl Node {
             self.probe.passes_ready_check(READY_CHECK_TIMEOUT).await?;
             *stage = Stage::Answering(self.probe.after_start.failures());
         }
-        // A command that fails on an answering node may need what the setup exports.
+        // If `after-start` fails twice on an answering node, it may need variables from `setup`, so stop waiting.
         let may_need_setup = match *stage {
             Stage::Answering(before) => self.probe.after_start.failures() >= before + 2,
             _ => true,
@@ -287,7 +289,7 @@ impl Node {
     /// Runs the health check that other nodes wait for, and returns whether there is one.
     ///
     /// An entrypoint may first run a temporary server that passes the check, but accepts no other containers. Docker's
-    /// rare checks usually miss that server, and polling would always find it. So polling begins only with an open port.
+    /// infrequent checks usually miss that server. So the check follows Docker's schedule until the port is reachable.
     async fn pass_awaited_check(&mut self, uptime: Duration, is_late: bool) -> Result<bool> {
         let container = self.launch.container.as_ref().filter(|it| it.is_health_awaited);
         let Some(ContainerOptions { health_check: Some(check), port, .. }) = container else {
@@ -306,7 +308,7 @@ impl Node {
         Ok(!self.supervision.crashes.is_empty())
     }
 
-    /// Describes an exit that is not tolerated, if there was one.
+    /// Describes the node's exit, if it has crashed. An exit that its restart policy tolerates is no crash.
     fn take_start_failure(&mut self) -> Result<Option<String>> {
         self.handle_exit()?;
         let Some(exit) = self.supervision.crashes.pop() else { return Ok(None) };

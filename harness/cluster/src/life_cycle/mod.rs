@@ -1,4 +1,5 @@
-//! The life cycle of all nodes, whatever their target: the first start, and the restarts by policy.
+//! Starts the nodes for the first time (`launch`), and restarts exited nodes by their Docker-style restart policy
+//! (`supervision`). A node that a fault has killed is *held*: its policy is suspended until the fault restarts it.
 //!
 //! ```text
 //! waiting -dependencies-> running -exit-> backing off -delay-> running

@@ -1,7 +1,7 @@
-//! Decides what the exit of a node means, and applies its restart policy.
+//! Decides whether a node's exit is a crash, and applies its Docker-style restart policy, with exponential backoff.
 //!
-//! A fault that ends a node holds it: the policy is suspended until the fault starts the node again. That includes a node
-//! between two restarts, and one whose exit a fault excuses, such as after a disk error.
+//! When a fault kills a node, the policy is suspended until the fault restarts the node. This also applies to a node
+//! that is killed during its backoff, and to one whose exit a fault has caused indirectly, such as by a disk error.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,25 +28,25 @@ const BACKOFF_RESET: Duration = Duration::from_secs(10);
 pub struct Supervision {
     pub(crate) first_started_at: Option<Instant>,
     started_at: Option<Instant>,
-    /// Whether the launch has yet to notice the last start.
+    /// Whether the process was restarted since the cluster's startup loop last checked this node.
     pub(super) has_new_process: bool,
-    /// The uptime at which the launch last ran the health check of this process.
+    /// The uptime at which the startup loop last ran the health check of this process.
     pub(super) health_checked_at: Duration,
-    /// Before the test, any exit that a restart follows is tolerated.
+    /// False during startup, when any exit is tolerated if the policy restarts the node.
     pub(super) has_test_begun: bool,
-    /// Whether it gets no faults, and has exited with code 0.
+    /// Whether the node is a job or a support service that has exited with code 0.
     pub has_completed: bool,
     backoff: Option<Backoff>,
     delay: Duration,
     restarts: u32,
     /// The crashes that have yet to be reported.
     pub(crate) crashes: Vec<UnplannedExit>,
-    /// The exits that a restart has followed, and that were no violation.
+    /// The exits that do not count as crashes, because they were allowed and the policy has restarted the node.
     pub tolerated: Vec<UnplannedExit>,
     after_start: JoinSet<()>,
 }
 
-/// The time between an exit and its restart.
+/// A scheduled restart: the exit that caused it, and the end of its delay.
 struct Backoff {
     exit: ExitEvidence,
     until: Instant,
@@ -76,7 +76,7 @@ impl Cluster {
     pub async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
         let mut work = Box::pin(work);
         loop {
-            // A start must not be cancelled, so the two take turns.
+            // `select!` could cancel a node's start halfway, so supervision and `work` alternate instead.
             let step: BoxFuture<'_, _> = Box::pin(self.supervise());
             step.await?;
             if let Ok(output) = timeout(POLL_INTERVAL, &mut work).await {
@@ -94,8 +94,7 @@ impl Cluster {
         })
     }
 
-    /// Returns nodes that ended by themselves and without a fault that explains it. Each is
-    /// returned once.
+    /// Returns the nodes that exited although no fault explains it. Each crash is returned once.
     pub fn crashes(&mut self) -> Result<Vec<Crash>> {
         let notes = self.take_crashes()?.into_iter();
         Ok(notes
@@ -113,7 +112,7 @@ impl Cluster {
             for UnplannedExit { status, ending, is_shutdown, .. } in
                 node.supervision.crashes.drain(..)
             {
-                // This file is only for people who read the logs. What counts is recorded in the history.
+                // The file only helps people who read the logs, so an error is ignored. The history records the crash.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
                 let when = if is_shutdown { " during its shutdown" } else { "" };
                 crashes.push(notes::Crash {
@@ -139,7 +138,7 @@ impl Node {
         self.supervision.started_at.filter(|_| self.is_started).map(|it| it.elapsed())
     }
 
-    /// Begins to supervise a new process, which ends a hold.
+    /// Records the start of a new process, cancels any scheduled restart, and begins to run `after-start`.
     pub(crate) fn begin_supervision(&mut self) {
         self.supervision.backoff = None;
         self.supervision.started_at = Some(Instant::now());
@@ -150,9 +149,9 @@ impl Node {
             self.probe.after_start.begin(node, self.launch.after_start.clone());
     }
 
-    /// Suspends the restart policy of a node that does not run. If a restart was due, returns the exit before it, and
-    /// the caller must start the node.
-    pub(crate) fn hold(&mut self) -> Result<Option<ExitEvidence>> {
+    /// Suspends the restart policy of a node that is not running. If this cancels a scheduled restart, returns the exit
+    /// that caused it, and the caller must start the node.
+    pub(crate) fn suspend_restarts(&mut self) -> Result<Option<ExitEvidence>> {
         self.supervision.after_start = JoinSet::default();
         if self.has_policy() {
             self.handle_exit()?;
@@ -160,9 +159,9 @@ impl Node {
         Ok(self.supervision.backoff.take().map(|it| it.exit))
     }
 
-    /// Starts a node that is between two restarts at once, for a fault that needs its process.
+    /// Starts a node at once if it is waiting out its backoff, for a fault that needs a running process.
     pub(crate) async fn skip_backoff(&mut self) -> Result<()> {
-        if !self.is_running() && self.hold()?.is_some() {
+        if !self.is_running() && self.suspend_restarts()?.is_some() {
             self.start().await?;
         }
         Ok(())
@@ -180,13 +179,13 @@ impl Node {
 
     /// Classifies the exit of the process, if it has exited, and schedules its restart.
     pub(super) fn handle_exit(&mut self) -> Result<()> {
-        self.update_state()?;
-        let Some(status) = self.ended()? else { return Ok(()) };
+        self.update_member_state()?;
+        let Some(status) = self.poll_exit()? else { return Ok(()) };
         self.supervision.after_start = JoinSet::default();
         let uptime = self.uptime().unwrap_or_default();
-        let explanation = self.explain_exit(status)?;
-        // The fault that has ordered an exit has yet to read its status.
-        self.is_started = explanation == Some(ExpectedExit::ReachedPoint);
+        let explanation = self.classify_exit(status)?;
+        // After an injected crash, the node counts as started until the fault has collected its exit status.
+        self.is_started = explanation == Some(ExpectedExit::CrashPoint);
         if explanation.is_some() {
             return Ok(());
         }
@@ -206,7 +205,7 @@ impl Node {
         let is_during_test = self.supervision.has_test_begun;
         let exit = UnplannedExit {
             status,
-            ending: self.ending(),
+            ending: self.summarize_log(),
             time: Instant::now(),
             uptime,
             is_during_test,
@@ -221,7 +220,7 @@ impl Node {
         Ok(())
     }
 
-    /// Returns whether the policy restarts the node after `exit`.
+    /// Schedules a restart if the policy calls for one after `exit`, and returns whether it did.
     fn schedule_restart(&mut self, exit: ExitEvidence, uptime: Duration) -> bool {
         let applies = match self.launch.restart {
             RestartPolicy::Never => false,

@@ -1,7 +1,8 @@
-//! The network between the nodes of a run, wherever they run.
+//! One interface to the three kinds of network between nodes: Linux network namespaces ([`Fabric`]), TCP proxies on
+//! loopback ([`Relays`]), and the real network between remote machines ([`Hosts`]).
 //!
-//! In namespaces it is a [`Fabric`], on loopback [`Relays`], and between the user's machines their own
-//! network ([`Hosts`]). Each gives nodes their addresses, partitions links, and counts what was dropped.
+//! Each assigns addresses, applies partitions, and counts dropped packets. A `Grudge` is the set of directed links that
+//! a partition blocks, an *impairment* is delay, loss or the like, and an `Act` is one planned fault injection.
 
 pub(super) mod network_faults;
 
@@ -28,7 +29,7 @@ use crate::hosts::{Agent, Hosts};
 
 /// Number of packets dropped so far, by directed pair.
 pub type DroppedPackets = BTreeMap<(String, String), u64>;
-/// What happened to the packets of impaired links so far, by directed pair.
+/// The packet counters of each impaired link, by `(from, to)`.
 pub type LinkStatistics = BTreeMap<(String, String), Carried>;
 
 /// The port on which a node with an address of its own listens for clients.
@@ -36,13 +37,13 @@ pub const CLIENT_PORT: u16 = 7000;
 /// The port on which a node with an address of its own listens for other nodes.
 pub const PEER_PORT: u16 = 7001;
 
-/// Returns the ports on which a node with an address of its own listens, that for clients first.
+/// Returns all ports on which the suite's nodes listen, with the client port first.
 pub fn ports(suite: &Suite) -> Vec<u16> {
-    let of_groups = suite.groups().into_iter().filter_map(|it| it.port);
-    suite.cluster.target().info.ports.clone().into_iter().chain(of_groups).unique().collect()
+    let group_ports = suite.groups().into_iter().filter_map(|it| it.port);
+    suite.cluster.target().info.ports.clone().into_iter().chain(group_ports).unique().collect()
 }
 
-/// Refuses a fault that relays cannot produce. The error calls it `name`.
+/// Fails if relays cannot produce the fault `act`. `name` describes the fault in the error message.
 pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
     ensure!(
         !act.has(FaultTag::NeedsNamespaces),
@@ -92,13 +93,12 @@ impl Network {
         if let Network::Hosts(hosts) = self { hosts.agents() } else { Vec::new() }
     }
 
-    /// Ends the agents of hosts in order. A network on this machine ends when it is dropped.
+    /// Shuts down the agents on remote hosts cleanly. A local network needs only to be dropped.
     pub async fn close(&mut self) -> Result<()> {
         if let Network::Hosts(hosts) = self { hosts.close().await } else { Ok(()) }
     }
 
-    /// Builds the network for the network mode that this process has entered. Refuses a plan with faults
-    /// that the network mode cannot produce.
+    /// Builds namespaces if this process is sandboxed, and otherwise relays. Fails if relays cannot run the plan.
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
         if isolation::inside().is_some() {
@@ -135,8 +135,7 @@ impl Network {
         }
     }
 
-    /// Returns the address at which `seen_by` reaches `node`. A node reaches itself where it
-    /// listens.
+    /// Returns the address at which the node `seen_by` reaches `node`. For a node itself, that is its listen address.
     pub fn peer(&self, node: &str, seen_by: &str) -> SocketAddr {
         match self {
             Network::Namespaces(fabric) => (fabric.address(node), PEER_PORT).into(),
@@ -145,8 +144,7 @@ impl Network {
         }
     }
 
-    /// Returns the network namespace for a node's process, or `None` if it runs in that of the
-    /// harness.
+    /// Returns the network namespace for a node's process, or `None` if it runs in that of the harness.
     pub fn namespace(&self, node: &str) -> Option<BorrowedFd<'_>> {
         match self {
             Network::Namespaces(fabric) => Some(fabric.namespace(node)),
@@ -179,8 +177,7 @@ impl Network {
         Ok(())
     }
 
-    /// Returns what impaired links have carried since the start, for each pair `(from, to)` that
-    /// was ever impaired.
+    /// Returns the packet counters of each link that was ever impaired.
     pub fn carried(&self) -> LinkStatistics {
         match self {
             Network::Namespaces(fabric) => fabric.carried(),
@@ -189,8 +186,7 @@ impl Network {
         }
     }
 
-    /// Returns what partitions have stopped since the start, for each pair `(from, to)`: dropped packets,
-    /// or chunks that relays held back.
+    /// Returns, for each `(from, to)`, the packets that partitions have dropped, or the chunks that relays held back.
     pub fn dropped(&mut self) -> Result<DroppedPackets> {
         Ok(match self {
             Network::Namespaces(fabric) => fabric.dropped()?,

@@ -1,8 +1,8 @@
-//! The effects of all faults on the network, and their sum, which is applied.
+//! Combines the active network faults into one state for each link. A `Grudge` is a set of directed links, an
+//! *impairment* is delay, loss or the like, and a *hold* queues packets until its fault heals.
 //!
-//! Network faults overlap independently of each other, and their effects add up: a link is blocked
-//! while any fault partitions it. A link impaired by two faults has the sum of their delays, and loses
-//! what either of them loses.
+//! A link is blocked while any fault partitions it. A link that two faults impair has the sum of their delays, and
+//! loses each packet that either of them drops.
 
 use std::collections::BTreeMap;
 

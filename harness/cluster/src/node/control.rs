@@ -1,4 +1,5 @@
-//! What faults do to the process of one node, besides killing and pausing it.
+//! Process-level faults on one node: connection resets, file descriptor exhaustion, and upgrades to another binary. The
+//! node's `runner` executes each operation on the machine where the node runs, which may be a remote host.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use crate::READY_CHECK_TIMEOUT;
 use crate::instance::{MachineRequest, ProcessOrder};
 
 impl Node {
-    /// Resets connections of the node, if it is running.
+    /// Stalls the `selected` TCP connections for `stall`, then resets them. Returns `None` if the node is not running.
     pub async fn reset_connections(
         &mut self,
         selected: Connections,
@@ -21,41 +22,42 @@ impl Node {
         if !self.is_running() {
             return Ok(None);
         }
-        let result = self.runner.order(ProcessOrder::Reset(selected, stall)).await;
+        let result = self.runner.control(ProcessOrder::Reset(selected, stall)).await;
         result.context("failed to reset connections; that needs Linux 5.6, and in a container the capability SYS_PTRACE")
     }
 
-    /// Silences a killed node until its next start. Returns why its connections remain, if they do.
+    /// Drops a killed node's connections without sending FIN or RST. Returns the error text if its sockets remain open.
     pub fn discard_connections(&mut self) -> Result<Option<String>> {
-        self.runner.ask(MachineRequest::DiscardConnections)
+        self.runner.request(MachineRequest::DiscardConnections)
     }
 
-    /// Prevents the node from opening further files and connections. Returns `None` if it has exited, or does not
-    /// serve clients yet: it could not start without files, and that would be no bug.
+    /// Lowers the node's file descriptor limit, so that it cannot open files or sockets. Returns `None` if it has
+    /// exited or is still starting, because failing to start without descriptors would not be a bug.
     pub async fn exhaust_descriptors(&mut self) -> Result<Option<FilesEvidence>> {
+        // An overlapping fault may already have lowered the limit, and then the node cannot answer a new client.
         if !self.is_started
-            || !self.runner.ask::<bool>(MachineRequest::LacksFiles)?
+            || !self.runner.request::<bool>(MachineRequest::LacksFiles)?
                 && !self.answers_new_client().await
         {
             return Ok(None);
         }
-        self.runner.ask(MachineRequest::DenyFiles)
+        self.runner.request(MachineRequest::DenyFiles)
     }
 
-    /// Restores the limit of open files. Returns false if the node has exited meanwhile.
+    /// Restores the file descriptor limit. Returns false if the node has exited meanwhile.
     pub fn restore_descriptors(&mut self) -> Result<bool> {
-        Ok(self.is_started && self.runner.ask(MachineRequest::AllowFiles)?)
+        Ok(self.is_started && self.runner.request(MachineRequest::AllowFiles)?)
     }
 
     pub async fn answers_new_client(&self) -> bool {
         self.probe.answers(READY_CHECK_TIMEOUT).await.is_ok()
     }
 
-    /// Returns how the node has exited after `Cluster::allow_exit`. The caller must restart it.
+    /// Returns the exit status if the node exited while `Cluster::allow_exit` allowed it. The caller must restart it.
     pub fn take_allowed_exit(&mut self) -> Result<Option<ExitEvidence>> {
-        self.update_state()?;
-        if let Some(exit) = self.ended()?
-            && self.explain_exit(exit)? == Some(ExpectedExit::Command)
+        self.update_member_state()?;
+        if let Some(exit) = self.poll_exit()?
+            && self.classify_exit(exit)? == Some(ExpectedExit::AllowedByFault)
         {
             self.is_started = false;
         }
@@ -64,13 +66,14 @@ impl Node {
 
     /// Returns the executables of the node's processes, as the kernel reports them.
     pub fn executables(&mut self) -> Result<Vec<String>> {
-        self.runner.ask(MachineRequest::Executables)
+        self.runner.request(MachineRequest::Executables)
     }
 
-    /// Sets the program for the next start. `None` is the first one, or for `schism node` the build of this run.
+    /// Sets the binary for the next start. `None` restores the original: the target's command, or this `schism` binary.
     pub(crate) fn set_program(&mut self, plan: &Plan, program: Option<String>) -> Result<()> {
         self.upgrade.clone_from(&program);
         let target = &self.probe.target;
+        // Such a target renders its whole start command from the program. For others, only the executable is replaced.
         if target.info.relaunches {
             let mut node = (*self.probe.node).clone();
             node.program = program;
@@ -80,11 +83,11 @@ impl Node {
         if !target.supports(Capability::Upgrade) {
             return Ok(());
         }
-        let first = self.launch.command.first().filter(|_| target.info.needs_sandbox);
-        self.runner.ask(MachineRequest::SetProgram(program.or(first.cloned())))
+        let original = self.launch.command.first().filter(|_| target.info.needs_sandbox);
+        self.runner.request(MachineRequest::SetProgram(program.or(original.cloned())))
     }
 
-    /// Applies the differences between `launch` and the last one. The server may have rewritten its other files.
+    /// Uses `launch` for the next start. Writes only changed files, because the server may have edited the others.
     fn relaunch(&mut self, launch: Launch) -> Result<()> {
         let Launch { command, mut environment, mut files, program, .. } = launch.clone();
         environment.retain(|name, value| self.launch.environment.get(name) != Some(&*value));
@@ -92,6 +95,6 @@ impl Node {
         files.into_iter().try_for_each(|(name, text)| self.write(&name, text))?;
         self.launch =
             Launch { fail_on_log: std::mem::take(&mut self.launch.fail_on_log), ..launch };
-        self.runner.ask(MachineRequest::SetCommand { command, environment, program })
+        self.runner.request(MachineRequest::SetCommand { command, environment, program })
     }
 }

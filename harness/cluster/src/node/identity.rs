@@ -1,4 +1,4 @@
-//! Records which server a node runs: its version, and the checksums of the files that start it.
+//! Records the server's version and checksums in the run's event journal, so that reports show which build was tested.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ const CHECKSUMS: &str =
     r#"for f in "$(command -v "$0")" "$@"; do [ -f "$f" ] && sha256sum --tag -- "$f"; done; true"#;
 
 impl Node {
-    /// Identifies the server in the background, once for each machine, role and program.
+    /// Records the version and checksums in a background task, once for each machine, role and program.
     pub(super) fn identify(&mut self) {
         let (probe, launch) = (self.probe.clone(), self.launch.clone());
         let program = self.upgrade.clone().or(launch.program).or(launch.command.first().cloned());
@@ -29,10 +29,11 @@ impl Node {
         }
         let mut checksums = ["sh", "-c", CHECKSUMS, &program].map(str::to_owned).to_vec();
         let home = probe.node.home.display().to_string();
-        // A shell's command line is one argument.
-        let words = launch.command.iter().skip(1).flat_map(|it| it.split([' ', '\n', ';']));
-        checksums
-            .extend(words.filter(|it| *it != program && !it.contains(&home)).map(str::to_owned));
+        // Split the arguments, because the one after `sh -c` is a whole command line that may name files.
+        let arguments = launch.command.iter().skip(1).flat_map(|it| it.split([' ', '\n', ';']));
+        checksums.extend(
+            arguments.filter(|it| *it != program && !it.contains(&home)).map(str::to_owned),
+        );
         let version =
             [&["sh", "-c", r#"exec "$@" 2>&1"#, "sh"].map(str::to_owned)[..], &launch.version]
                 .concat();

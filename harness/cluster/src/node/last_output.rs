@@ -1,4 +1,5 @@
-//! Summarizes why a process ended, from the end of its log.
+//! Extracts from a node's log why its process exited, for crash reports and start errors. The summary is an `Ending`:
+//! the cause, such as a panic message, and an excerpt of the last lines.
 
 use std::fs::File;
 
@@ -7,14 +8,14 @@ use logs::Ending;
 use super::Node;
 use crate::instance::LOG;
 
-/// A dump of all threads can stand between a panic and the end of the log.
+/// How much of the log's end is searched. A dump of all threads can follow the panic message.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
 impl Node {
     /// Summarizes the output of the node's last process.
-    pub(crate) fn ending(&self) -> Ending {
+    pub(crate) fn summarize_log(&self) -> Ending {
         let log = self.directory.join(LOG);
-        self.ending_since(self.log_start).unwrap_or_else(|| Ending {
+        self.summarize_log_since(self.log_start).unwrap_or_else(|| Ending {
             cause: None,
             excerpt: match self.log_start {
                 0 => format!("{} is empty", log.display()),
@@ -23,23 +24,23 @@ impl Node {
         })
     }
 
-    /// Summarizes what the node has logged since its log had this `length`, if anything.
-    pub(super) fn ending_since(&self, length: u64) -> Option<Ending> {
-        Ending::of(&self.log_since(length))
+    /// Summarizes the log after the byte `offset`. Returns `None` if nothing was logged there.
+    pub(super) fn summarize_log_since(&self, offset: u64) -> Option<Ending> {
+        Ending::of(&self.log_since(offset))
     }
 
-    /// Returns the end of what the node has logged since its log had this `length`.
-    pub(crate) fn log_since(&self, length: u64) -> String {
+    /// Returns the log after the byte `offset`, but at most its last `SEARCHED_BYTES`.
+    pub(crate) fn log_since(&self, offset: u64) -> String {
         let log = File::open(self.directory.join(LOG));
-        log.and_then(|it| logs::tail_of(it, length, SEARCHED_BYTES)).unwrap_or_default()
+        log.and_then(|it| logs::tail_of(it, offset, SEARCHED_BYTES)).unwrap_or_default()
     }
 
     pub(crate) fn log_length(&self) -> u64 {
         self.directory.join(LOG).metadata().map_or(0, |it| it.len())
     }
 
-    /// Returns the last lines of the log as one, after the panic or failed assertion of the last process.
+    /// Returns a one-line excerpt of the last process's output: any panic or failed assertion, and the last lines.
     pub(crate) fn end_of_log(&self) -> String {
-        self.ending().excerpt
+        self.summarize_log().excerpt
     }
 }

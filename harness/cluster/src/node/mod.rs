@@ -1,5 +1,6 @@
-//! One node of a cluster as the harness sees it: its addresses, its role, and what the end of its
-//! process means.
+//! The harness's state for one node. It starts and stops the node's process, and decides whether an exit is a crash or
+//! the expected result of a fault. `Hits` count the file operations that disk faults have affected, and the crash
+//! points reached. A *crash point* is a step of the node's work at which a fault has arranged for it to be killed.
 
 mod control;
 mod identity;
@@ -34,57 +35,58 @@ use crate::tasks::JoinSet;
 /// One node of a cluster.
 #[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
 pub struct Node {
-    /// Its part of the run directory.
+    /// The local directory for the node's log and files, inside the run directory.
     pub directory: PathBuf,
     pub(super) runner: NodeRunner,
     pub(super) client: SocketAddr,
     pub probe: Probe,
     pub launch: Launch,
-    /// The name and digest of its image.
+    /// The name and digest of the node's container image.
     pub(super) image: Option<String>,
-    /// The program with which a `restart` has replaced the first one.
+    /// The binary to which a `restart` fault has upgraded the node.
     upgrade: Option<String>,
     identification: JoinSet<()>,
-    /// The length of the log at the last start.
+    /// The length of the log when the current process was started.
     log_start: u64,
     /// Whether the disk was erased, and the node has not been ready since.
     pub(super) has_new_disk: bool,
+    /// Whether an erased disk is made durable once the node is ready on it.
     pub(super) settles_new_disks: bool,
-    /// Set while the node shuts down for a restart. It does not count as started then.
+    /// Set while the node shuts down for a graceful restart. `is_started` is false during that time.
     pub(super) restart: Option<PendingRestart>,
-    /// The results of its shutdowns, until their faults take them.
+    /// The results of graceful shutdowns by fault number, until each fault collects its own.
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
-    /// Its unclean shutdowns, until the run records them as reasons for `Unknown`.
+    /// Unclean shutdowns that the run has yet to record as reasons for the verdict `Unknown`.
     unclean_shutdowns: Vec<checker::Undecided>,
-    /// Whether the disk was corrupted and not yet replaced.
+    /// Whether a fault has corrupted the disk, and will replace it when it heals.
     pub(super) has_corrupted_disk: bool,
-    /// Whether `file-corruption` has changed a file since the disk was last replaced.
+    /// Whether the node keeps running on a corrupted file. Its disk is replaced only if it exits.
     pub keeps_corruption: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
     pub(super) is_rolled_back: bool,
-    /// How the last process ended, if it did so by itself on an old copy or a corrupted file.
+    /// The exit status of the last process, if it rejected rolled-back or corrupted data.
     pub(super) exit_on_old_copy: Option<ExitEvidence>,
-    /// Counts of the node's disk at the last start of its process.
-    pub(super) hits_before: Hits,
-    /// Whether it has a process that runs, or whose end has yet to be explained or reported.
+    /// The disk fault counters when the current process was started.
+    pub(super) hits_at_start: Hits,
+    /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
     pub(super) state: MemberState,
-    /// The faults that excuse the next exit of its process.
+    /// The numbers of the faults that may make the node exit, so that its next exit is no crash.
     pub(super) faults_allowing_exit: BTreeSet<u64>,
-    /// How the last process ended, if one of these faults excused that.
+    /// The exit status of the last process, if `faults_allowing_exit` allowed the exit.
     pub(super) allowed_exit: Option<ExitEvidence>,
     pub supervision: Supervision,
 }
 
-/// Why the end of a process is not a crash of the store.
+/// The fault that explains an exit, which therefore is not a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ExpectedExit {
-    /// The node had orders to kill itself at a point of its work, and reached it.
-    ReachedPoint,
-    /// The disk is corrupted or has refused an operation. A store may end then.
+    /// The node was killed at an injected crash point.
+    CrashPoint,
+    /// The disk was corrupted or rolled back, or an injected I/O error occurred. A server may exit then.
     BadDisk,
-    /// A command may have made the node exit, for example through a failpoint.
-    Command,
+    /// A `command` fault has declared that it may make the node exit, for example through a failpoint.
+    AllowedByFault,
 }
 
 impl Node {
@@ -114,7 +116,7 @@ impl Node {
             keeps_corruption: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
-            hits_before: Hits::default(),
+            hits_at_start: Hits::default(),
             is_started: false,
             state: MemberState::default(),
             faults_allowing_exit: BTreeSet::new(),
@@ -126,14 +128,14 @@ impl Node {
     /// Starts the process, without waiting for it to answer.
     pub(super) async fn start(&mut self) -> Result<()> {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
-        self.hits_before = self.hits().unwrap_or_default();
+        self.hits_at_start = self.hits().unwrap_or_default();
         self.log_start = self.log_length();
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
-            self.runner.ask::<()>(MachineRequest::Export(exported))?;
+            self.runner.request::<()>(MachineRequest::Export(exported))?;
         }
         self.record(EventKind::Start, "");
-        self.runner.order::<()>(ProcessOrder::Start).await?;
+        self.runner.control::<()>(ProcessOrder::Start).await?;
         self.identify();
         self.is_started = true;
         self.begin_supervision();
@@ -150,37 +152,35 @@ impl Node {
 
     /// Returns whether its process runs, paused or not.
     pub(super) fn is_running(&mut self) -> bool {
-        self.is_started && matches!(self.ended(), Ok(None))
+        self.is_started && matches!(self.poll_exit(), Ok(None))
     }
 
-    /// Kills the node. Returns `None` if it had ended by itself, even if that was shortly before
-    /// the signal arrived.
+    /// Kills the node. Returns `None` if it had exited by itself, even just before the signal arrived.
     pub(super) async fn kill(&mut self) -> Result<Option<ExitEvidence>> {
         self.kill_by(ProcessOrder::Kill).await
     }
 
-    /// Kills the node by `order`, and holds it. Returns `None` if it had ended by itself, and no restart was due.
+    /// Kills the node, and suspends its restart policy. Returns `None` if it had exited with no restart scheduled.
     pub(super) async fn kill_by(&mut self, order: ProcessOrder) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
-            return self.hold();
+            return self.suspend_restarts();
         }
         let ProcessEnd { was_running, exit } = self.end_process(order).await?;
         let is_our_kill = was_running && exit.signal == Some(Signal::SIGKILL as i32);
-        if is_our_kill || self.explain_exit(exit)? == Some(ExpectedExit::BadDisk) {
+        if is_our_kill || self.classify_exit(exit)? == Some(ExpectedExit::BadDisk) {
             self.is_started = false;
         }
-        Ok(self.hold()?.or(is_our_kill.then_some(exit)))
+        Ok(self.suspend_restarts()?.or(is_our_kill.then_some(exit)))
     }
 
-    /// Shuts the node down, or kills it if it does not stop in time. Returns `None` if it had ended
-    /// by itself, which is reported elsewhere.
+    /// Stops the node gracefully, or kills it after a timeout. Returns `None` if it had already exited by itself.
     pub async fn terminate(&mut self) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
-            return self.hold();
+            return self.suspend_restarts();
         }
         let ProcessEnd { was_running, exit } = self.shut_down(Stopping::WithPeers).await?;
         self.is_started = !was_running;
-        Ok(self.hold()?.or(was_running.then_some(exit)))
+        Ok(self.suspend_restarts()?.or(was_running.then_some(exit)))
     }
 
     async fn shut_down(&mut self, stopping: Stopping) -> Result<ProcessEnd> {
@@ -192,45 +192,39 @@ impl Node {
         Ok(ended)
     }
 
-    /// Ends the process by `order`. If that times out, the run fails, and the late exit must not be
-    /// reported as a crash.
+    /// Kills or terminates the process. An error fails the run, so a late exit must not be reported as a crash too.
     async fn end_process(&mut self, order: ProcessOrder) -> Result<ProcessEnd> {
         let ended: ProcessEnd =
-            self.runner.order(order).await.inspect_err(|_| self.is_started = false)?;
+            self.runner.control(order).await.inspect_err(|_| self.is_started = false)?;
         self.record_exit(ended.exit);
         Ok(ended)
     }
 
-    /// Returns how the node ended at the point it had orders for, or `None` if it has not reached
-    /// the point.
-    ///
-    /// *Requires* that the orders are withdrawn, so that the node cannot reach the point later. If
-    /// the node has reached it and still runs, it is stopped or about to kill itself, and `order` ends it.
-    pub(super) async fn end_at_point(
+    /// Returns the exit status if the node has reached its crash point. If it is still alive there, `order` kills it.
+    /// *Requires* that the crash point is disarmed, so that the node cannot reach it later.
+    pub(super) async fn exit_at_crash_point(
         &mut self,
         order: ProcessOrder,
     ) -> Result<Option<ExitEvidence>> {
-        if !self.is_started || self.hits()?.crashes <= self.hits_before.crashes {
+        if !self.is_started || self.hits()?.crashes <= self.hits_at_start.crashes {
             return Ok(None);
         }
         let ProcessEnd { exit, .. } = self.end_process(order).await?;
-        let has_reached_point = self.explain_exit(exit)? == Some(ExpectedExit::ReachedPoint);
+        let has_reached_point = self.classify_exit(exit)? == Some(ExpectedExit::CrashPoint);
         self.is_started = !has_reached_point;
         Ok(has_reached_point.then_some(exit))
     }
 
-    /// Returns why the process may have ended like this by itself, or `None` for a crash of the
-    /// store.
+    /// Returns the kind of fault that explains `exit`, or `None` if the exit is a crash.
     ///
-    /// The decision uses what the disk has counted since the process was started, never the orders
-    /// that are active. Orders may be withdrawn while a node is about to end, and orders that affected
-    /// nothing excuse nothing.
-    pub(super) fn explain_exit(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
+    /// A disk fault counts only if it has affected an operation since the process started. Whether it is still active
+    /// is irrelevant: it may heal just before the node exits, or be active without any effect.
+    pub(super) fn classify_exit(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
-        if is_killed && self.hits()?.crashes > self.hits_before.crashes {
-            return Ok(Some(ExpectedExit::ReachedPoint));
+        if is_killed && self.hits()?.crashes > self.hits_at_start.crashes {
+            return Ok(Some(ExpectedExit::CrashPoint));
         }
-        // Some servers, such as etcd, refuse an old copy by a panic.
+        // Some targets reject bad data with code 254 or 255. For others any exit counts, because etcd, for one, panics.
         let is_refusal =
             !self.probe.target.info.refuses_foreign_data || matches!(exit.code, Some(254 | 255));
         if (self.is_rolled_back || self.keeps_corruption) && is_refusal {
@@ -240,20 +234,19 @@ impl Node {
         let has_bad_disk = self.has_corrupted_disk || self.has_disk_failed()?;
         if !has_bad_disk && !self.faults_allowing_exit.is_empty() {
             self.allowed_exit = Some(exit);
-            return Ok(Some(ExpectedExit::Command));
+            return Ok(Some(ExpectedExit::AllowedByFault));
         }
         Ok(has_bad_disk.then_some(ExpectedExit::BadDisk))
     }
 
     /// Returns whether a fault has made a file operation fail since the process was started.
     pub(super) fn has_disk_failed(&mut self) -> Result<bool> {
-        Ok(self.hits()?.failures() > self.hits_before.failures())
+        Ok(self.hits()?.failures() > self.hits_at_start.failures())
     }
 
-    /// Returns what the node's disk has counted since the start of the run. All counts are zero if
-    /// the plan has no orders for it.
+    /// Returns the disk fault counters since the start of the run. They are zero if the plan has no disk faults.
     pub(super) fn hits(&mut self) -> Result<Hits> {
-        self.runner.ask(MachineRequest::Hits)
+        self.runner.request(MachineRequest::Hits)
     }
 
     /// Shuts the node down for good, and writes how it ended beside its log.
@@ -264,13 +257,13 @@ impl Node {
             result.context("failed to record the node's exit status")?;
         }
         while self.identification.join_next().await.is_some() {}
-        if let Some(shapes) = self.runner.ask::<Option<String>>(MachineRequest::FileShapes)? {
+        if let Some(shapes) = self.runner.request::<Option<String>>(MachineRequest::FileShapes)? {
             write_file(&self.directory.join("file-operations"), &shapes)?;
         }
         if self.runner.is_remote() {
             for file in [marks::FILE, STORE_EVENTS_FILE] {
                 let text: Option<String> =
-                    self.runner.ask(MachineRequest::Read { file: file.to_owned() })?;
+                    self.runner.request(MachineRequest::Read { file: file.to_owned() })?;
                 text.map_or(Ok(()), |text| write_file(&self.directory.join(file), &text))?;
             }
         }
@@ -282,11 +275,11 @@ impl Node {
         if self.runner.is_remote() {
             write_file(&self.directory.join(file), &text)?;
         }
-        self.runner.ask(MachineRequest::Write { file: file.to_owned(), text })
+        self.runner.request(MachineRequest::Write { file: file.to_owned(), text })
     }
 
-    /// Returns how the process ended, if it did so by itself.
-    pub(super) fn ended(&mut self) -> Result<Option<ExitEvidence>> {
+    /// Returns the exit status if the process has exited and that is not handled yet. Records the exit as an event.
+    pub(super) fn poll_exit(&mut self) -> Result<Option<ExitEvidence>> {
         Ok(self.runner.exit()?.filter(|_| self.is_started).inspect(|exit| self.record_exit(*exit)))
     }
 
@@ -342,17 +335,17 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let mut node = node(home.path(), "exit").await;
         let excuses = |node: &mut Node| {
-            [KILLED, PANIC_EXIT_CODE].map(|exit| node.explain_exit(exit).unwrap())
+            [KILLED, PANIC_EXIT_CODE].map(|exit| node.classify_exit(exit).unwrap())
         };
         assert_eq!(excuses(&mut node), [None, None]);
         let reached = Hits { crashes: 1, slow_syncs: 9, ..Hits::default() };
         reached.save(&home.path().join("disk-faults")).unwrap();
-        assert_eq!(excuses(&mut node), [Some(ExpectedExit::ReachedPoint), None]);
-        node.hits_before = reached;
+        assert_eq!(excuses(&mut node), [Some(ExpectedExit::CrashPoint), None]);
+        node.hits_at_start = reached;
         assert_eq!(excuses(&mut node), [None, None], "the point was reached by an earlier process");
         Hits { full: 1, ..reached }.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
-        node.hits_before = Hits { full: 1, ..reached };
+        node.hits_at_start = Hits { full: 1, ..reached };
         assert_eq!(excuses(&mut node), [None, None], "an earlier process was refused the write");
         node.has_corrupted_disk = true;
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
@@ -363,13 +356,13 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let mut node = node(home.path(), "while :; do sleep 1; done").await;
         assert_eq!(
-            node.end_at_point(ProcessOrder::Kill).await.unwrap(),
+            node.exit_at_crash_point(ProcessOrder::Kill).await.unwrap(),
             None,
             "the node has not reached the point"
         );
-        assert_eq!(node.ended().unwrap(), None, "the node must still run");
+        assert_eq!(node.poll_exit().unwrap(), None, "the node must still run");
         Hits { crashes: 1, ..Hits::default() }.save(&home.path().join("disk-faults")).unwrap();
-        assert_eq!(node.end_at_point(ProcessOrder::Kill).await.unwrap(), Some(KILLED));
+        assert_eq!(node.exit_at_crash_point(ProcessOrder::Kill).await.unwrap(), Some(KILLED));
         assert!(!node.is_started, "the end must not be reported as a crash later");
     }
 
@@ -382,7 +375,7 @@ mod tests {
         }
         assert_eq!(node.kill().await.unwrap(), None);
         assert_eq!(
-            node.ended().unwrap(),
+            node.poll_exit().unwrap(),
             Some(PANIC_EXIT_CODE),
             "the crash must remain to be reported"
         );

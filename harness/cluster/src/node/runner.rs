@@ -1,4 +1,5 @@
-//! Routes requests from the harness to the [`Instance`] of a node.
+//! Hides whether a node runs locally or on a remote host. Each operation goes to the node's [`Instance`], which owns
+//! its process and files: directly, or through the agent process on the host.
 
 use std::time::Duration;
 
@@ -11,26 +12,26 @@ use crate::hosts::{Agent, NodeCall};
 use crate::instance::{Instance, MachineRequest, ProcessOrder};
 use crate::machine::Machine;
 
-/// Where requests for a node are carried out.
+/// The route to a node's `Instance`.
 pub(crate) enum NodeRunner {
-    /// In this process.
+    /// The instance lives in this process.
     Local(Box<Instance>),
-    /// By the agent on a host.
+    /// The instance lives in the agent on a remote host.
     Remote(Agent),
 }
 
 impl NodeRunner {
-    /// Carries out `request`. `T` is the answer that its documentation names.
-    pub(crate) fn ask<T: DeserializeOwned>(&mut self, request: MachineRequest) -> Result<T> {
+    /// Executes a synchronous operation on files, clock or disk. `T` is the reply type that the variant documents.
+    pub(crate) fn request<T: DeserializeOwned>(&mut self, request: MachineRequest) -> Result<T> {
         let answer = match self {
-            NodeRunner::Local(instance) => instance.answer(request),
+            NodeRunner::Local(instance) => instance.handle_request(request),
             NodeRunner::Remote(agent) => agent.ask_blocking(NodeCall::Request(request)),
         };
         Ok(serde_json::from_value(answer?)?)
     }
 
-    /// Carries out `order`. `T` is the answer that its documentation names.
-    pub(crate) async fn order<T: DeserializeOwned>(&mut self, order: ProcessOrder) -> Result<T> {
+    /// Starts or signals the process, and awaits the effect. `T` is the reply type that the variant documents.
+    pub(crate) async fn control<T: DeserializeOwned>(&mut self, order: ProcessOrder) -> Result<T> {
         let answer = match self {
             NodeRunner::Local(instance) => instance.execute(order).await,
             NodeRunner::Remote(agent) => agent.ask(NodeCall::Order(order)).await,
@@ -47,9 +48,9 @@ impl NodeRunner {
     }
 
     /// Returns the id of the running process, and how long it has waited for a CPU.
-    pub(crate) fn waited(&self) -> Option<(i32, Duration)> {
+    pub(crate) fn cpu_wait(&self) -> Option<(i32, Duration)> {
         match self {
-            NodeRunner::Local(instance) => instance.waited(),
+            NodeRunner::Local(instance) => instance.cpu_wait(),
             NodeRunner::Remote(agent) => agent.status().ok()?.waited,
         }
     }

@@ -1,4 +1,5 @@
-//! Turns a target's [`Launch`] into the setup of a node on its machine.
+//! Converts a target's [`Launch`] (command, environment and files) into the [`NodeSetup`] that creates a node. Clock
+//! and disk faults are injected into an external server (`needs_sandbox`); the bundled store injects them itself.
 
 use std::path::PathBuf;
 
@@ -13,7 +14,7 @@ use sandbox::process::output::PIPE_VARIABLE;
 use crate::instance::{FaultControls, NodeSetup};
 use crate::probe::Probe;
 
-/// Returns the setup of a node, with the clock and disk controls that `plan` needs.
+/// Returns the setup of a node. It enables only the kinds of fault injection that the faults in `plan` need.
 pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> Result<NodeSetup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();

@@ -1,4 +1,5 @@
-//! Decides whether a node that was asked to stop has done so cleanly.
+//! Classifies how a node exited after its stop signal, from its exit status and log. A crash is reported as a
+//! violation. An *unclean* shutdown is doubtful, such as an unexpected exit code, and makes the verdict `Unknown`.
 
 use std::time::Duration;
 
@@ -16,14 +17,14 @@ use crate::members::MemberState;
 /// The exit code of a Rust program that has panicked.
 pub(crate) const PANIC_EXIT_CODE: i32 = 101;
 
-/// What else stops while a node does.
+/// Which other nodes stop at the same time. The more do, the more errors are tolerated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stopping {
-    /// Nothing, and the shutdown is the subject of the test.
+    /// No other node stops, because a fault tests this node's shutdown.
     Alone,
-    /// Nodes of its own kind.
+    /// Other nodes of the same server may stop too.
     WithPeers,
-    /// Other services, without which it may fail to finish its work.
+    /// Services that the node depends on stop too, so it may fail to finish its work.
     WithDependencies,
 }
 
@@ -34,7 +35,7 @@ enum ShutdownOutcome {
     Crash,
 }
 
-/// The worst that a node has logged since it was asked to stop.
+/// The most severe message that a node has logged since it was asked to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Logged {
     Nothing,
@@ -45,7 +46,7 @@ enum Logged {
 }
 
 impl Logged {
-    fn of(cause: Option<&str>) -> Logged {
+    fn from_cause(cause: Option<&str>) -> Logged {
         match cause.map(str::to_lowercase) {
             None => Logged::Nothing,
             Some(it) if it.contains("panic") || it.contains("assert") => Logged::Panic,
@@ -54,33 +55,36 @@ impl Logged {
     }
 }
 
-/// Returns the signal that has ended a process. A shell reports that of its child as 128 plus its number.
-fn signal_of(exit: ExitEvidence) -> Option<Signal> {
+/// Returns the signal that killed a process. A wrapping shell reports it as the exit code 128 plus the signal's number.
+fn exit_signal(exit: ExitEvidence) -> Option<Signal> {
     Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()
 }
 
 /// Whether a process has died of an error of its own, such as an invalid memory access or a failed assertion.
 pub fn has_fatal_signal(exit: ExitEvidence) -> bool {
     use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
-    matches!(signal_of(exit), Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP))
+    matches!(
+        exit_signal(exit),
+        Some(SIGABRT | SIGBUS | SIGFPE | SIGILL | SIGSEGV | SIGSYS | SIGTRAP)
+    )
 }
 
 fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> ShutdownOutcome {
     use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     let is_alone = stopping == Stopping::Alone;
     let logged = if stopping == Stopping::WithDependencies { Logged::Nothing } else { logged };
-    match (signal_of(exit), exit.code) {
+    match (exit_signal(exit), exit.code) {
         _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
         // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
         (None, Some(0)) if logged == Logged::Panic => ShutdownOutcome::Unclean,
         (None, Some(1)) if logged == Logged::Error => ShutdownOutcome::Unclean,
-        // Only these two ask a process to end even if it has no handler.
-        // A shell also reports the signal that it has trapped and passed on.
+        // Dying of SIGTERM or SIGINT is a normal way to stop. The other stop signals need a handler, so they are clean
+        // only as the exit code of a shell that has trapped and forwarded them.
         (Some(SIGTERM | SIGINT), _)
         | (None, Some(0))
         | (Some(SIGHUP | SIGQUIT | SIGUSR1 | SIGUSR2), Some(_)) => ShutdownOutcome::Clean,
         (Some(_), _) if is_alone => ShutdownOutcome::Unclean,
-        // The signal was the harness's: a wrapper has died of the stop signal, or the node was too slow.
+        // The harness sent the signal: a wrapper died of the stop signal, or a slow node got SIGKILL.
         (Some(_), _) => ShutdownOutcome::Clean,
         (None, _) if logged != Logged::Nothing => ShutdownOutcome::Crash,
         (None, Some(PANIC_EXIT_CODE)) if stopping != Stopping::WithDependencies => {
@@ -93,8 +97,8 @@ fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> ShutdownO
 }
 
 impl Node {
-    /// Keeps a crash or an unclean shutdown for the cluster to report, unless the shutdown was clean or a fault explains it.
-    /// `log_length` is that of the log when the node was asked to stop.
+    /// Classifies a shutdown, and stores a crash or an unclean shutdown for the report, unless a fault explains it.
+    /// `log_length` is the length of the log when the node was asked to stop.
     pub(crate) fn check_shutdown(
         &mut self,
         exit: ExitEvidence,
@@ -105,13 +109,16 @@ impl Node {
             self.launch.stop_exit_code.is_some_and(|it| i32::from(it) == code)
                 || self.launch.may_exit.allows(code)
         });
-        let ending = self.ending_since(log_length);
-        let logged = Logged::of(ending.as_ref().and_then(|it| it.cause.as_deref()));
+        let ending = self.summarize_log_since(log_length);
+        let logged = Logged::from_cause(ending.as_ref().and_then(|it| it.cause.as_deref()));
         let outcome = classify(exit, logged, stopping);
-        if is_expected_code || outcome == ShutdownOutcome::Clean || self.may_fail(exit)? {
+        if is_expected_code
+            || outcome == ShutdownOutcome::Clean
+            || self.is_failure_expected(exit)?
+        {
             return Ok(());
         }
-        let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.ending() });
+        let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.summarize_log() });
         if outcome == ShutdownOutcome::Crash {
             let (time, uptime) = (Instant::now(), Duration::ZERO);
             let crash = UnplannedExit {
@@ -132,8 +139,8 @@ impl Node {
         Ok(())
     }
 
-    /// Whether a fault or a membership change may end the process like this.
-    fn may_fail(&mut self, exit: ExitEvidence) -> Result<bool> {
+    /// Whether an active fault or a membership change explains a failed shutdown.
+    fn is_failure_expected(&mut self, exit: ExitEvidence) -> Result<bool> {
         let has_bad_disk = self.has_corrupted_disk || self.keeps_corruption || self.is_rolled_back;
         Ok(has_bad_disk
             || !self.faults_allowing_exit.is_empty()
@@ -179,7 +186,7 @@ mod tests {
             (code(255), None, [Unclean; 3]),
         ] {
             let outcomes = [Stopping::Alone, Stopping::WithPeers, Stopping::WithDependencies]
-                .map(|it| classify(exit, Logged::of(cause), it));
+                .map(|it| classify(exit, Logged::from_cause(cause), it));
             assert_eq!(outcomes, expected, "{exit}, {cause:?}");
         }
     }

@@ -1,7 +1,8 @@
-//! The Python clients of the ready-made targets.
+//! Selects the client and login for a YAML target, and embeds the Python clients of the built-in ("ready-made")
+//! targets. A *role* is a named group of nodes, which may run its own built-in target. A *driver* is a pip package.
 //!
-//! A run that refers to `{{clients}}` writes them into each node's directory. So commands find them on remote hosts
-//! too, and the run directory records which client was used.
+//! If a template uses the variable `{{clients}}`, the Python files are written into each node's directory. So commands
+//! find them on remote hosts too, and the run directory records which client was used.
 
 use std::path::Path;
 use std::process::Command;
@@ -17,17 +18,17 @@ use workloads::{Login, LoginDriver, Protocol};
 
 use super::{ReadyMadeTarget, YamlTarget};
 
-/// A placeholder for when users bring their own clients, as under `schism up`.
+/// The placeholder for a target without a client. Users then connect their own, as under `schism up`.
 pub(super) const NO_CLIENT: Protocol = Protocol::Command(Vec::new());
 
 macro_rules! files {
     ($($name:literal)*) => { &[$(($name, include_str!(concat!("built-in/clients/", $name)))),*] };
 }
 
-/// The name and text of each file.
+/// The name and source code of each Python client file.
 pub const FILES: &[(&str, &str)] = files!("adapter.py" "cassandra_client.py" "consul_client.py" "couchdb_client.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
 
-static REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
+static CLIENTS_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{\{\s*clients\s*(\|\s*quote\s*)?\}\}").expect("the pattern is valid")
 });
 
@@ -38,12 +39,13 @@ fn runs_in_python(script: &str) -> bool {
     Command::new("python3").args(["-c", script]).output().is_ok_and(|it| it.status.success())
 }
 
-/// Whether it needs the Python clients even without a workload, for its checks or its setup.
-pub(super) fn runs_client(target: &ReadyMadeTarget) -> bool {
-    REFERENCE.is_match(&format!("{:?}", Description { client: None, ..target.description() }))
+/// Whether `target` uses `{{clients}}` outside its `client` key, such as in its health checks or its setup.
+pub(super) fn uses_python_clients(target: &ReadyMadeTarget) -> bool {
+    CLIENTS_VARIABLE
+        .is_match(&format!("{:?}", Description { client: None, ..target.description() }))
 }
 
-/// Returns the package that its client needs, as a word for a shell, unless `python3` finds it.
+/// Returns the shell-quoted pip package that the target's client needs, or `None` if it is installed.
 pub fn missing_driver(target: &ReadyMadeTarget) -> Option<&'static str> {
     missing_package(target, target.name == "mysql")
 }
@@ -75,17 +77,17 @@ impl YamlTarget {
         Ok(())
     }
 
-    /// Returns the missing package of a built-in client that `python3` runs.
+    /// Returns the pip package to install, if the client is a built-in Python one whose package is missing.
     pub(crate) fn missing_driver(&self) -> Option<&'static str> {
-        let Protocol::Command(words) = &self.client else { return None };
-        let [python, file, ..] = &words[..] else { return None };
-        let is_built_in = python == "python3" && REFERENCE.is_match(file);
+        let Protocol::Command(argv) = &self.client else { return None };
+        let [python, file, ..] = &argv[..] else { return None };
+        let is_built_in = python == "python3" && CLIENTS_VARIABLE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
         missing_package(registry::built_in(target)?, has_password && !self.runs_mariadb())
     }
 
-    /// Whether the name of an image or a program says so. Debian's `mysqld` is a link to `mariadbd`.
+    /// Whether an image or a program is named MariaDB. Follows links, because Debian's `mysqld` links to `mariadbd`.
     fn runs_mariadb(&self) -> bool {
         self.by_role.iter().chain([&self.description]).any(|it| {
             let path =
@@ -95,17 +97,17 @@ impl YamlTarget {
         })
     }
 
-    /// Returns the client's account. An error stops only a run, because checking a history needs no password.
+    /// Returns the client's credentials. An error fails only a run, because checking a saved history needs no password.
     pub(super) fn login(&self) -> Result<Login, String> {
         self.description.login.clone().unwrap_or_default().resolve(self.compose.as_ref())
     }
 
-    /// Returns the client with its account, for the harness's own requests.
+    /// Returns the client with its credentials, for the harness's own requests.
     pub(super) fn authenticated_client(&self) -> LoginDriver {
         self.client.with_login(self.login().unwrap_or_default())
     }
 
-    /// Returns the client for the harness's own requests to `node`. A ready-made target in a role has its own.
+    /// Returns the client for the harness's own requests to `node`. A role with a built-in target uses its client.
     pub(super) fn client_of(&self, node: &NodeContext) -> LoginDriver {
         match self.protocol_of(&node.name) {
             protocol if node.group().is_dependency() => protocol.with_login(Login::default()),
@@ -118,25 +120,25 @@ impl YamlTarget {
         own.filter(|_| self.role_base(node).is_some()).unwrap_or(&self.client)
     }
 
-    /// Returns the files to write into a node's directory.
+    /// Returns the path and content of each Python file for a node's directory, or none if no template uses them.
     pub(super) fn client_files(&self, plan: &Plan) -> impl Iterator<Item = (String, String)> {
         let templates = format!("{:?} {:?}", self.description, plan.faults);
-        let is_needed =
-            REFERENCE.is_match(&templates) || self.role_bases.iter().flatten().any(runs_client);
+        let is_needed = CLIENTS_VARIABLE.is_match(&templates)
+            || self.role_bases.iter().flatten().any(uses_python_clients);
         let files = if is_needed { FILES } else { &[] };
         files.iter().map(|(name, text)| (format!("{CLIENTS_DIRECTORY}/{name}"), (*text).to_owned()))
     }
 
-    /// Returns the client, with `{{clients}}` below `home`, the directory of a node on this machine.
-    /// Its command is no template otherwise, because it belongs to no node.
-    pub(crate) fn client_in(&self, home: &Path) -> LoginDriver {
-        let Protocol::Command(words) = &self.client else { return self.authenticated_client() };
-        let directory = home.join(CLIENTS_DIRECTORY).display().to_string();
+    /// Returns the client, with `{{clients}}` in its command replaced by the path of the Python files in the local
+    /// `node_dir`. No other variable is expanded, because a client belongs to no node.
+    pub(crate) fn client_in(&self, node_dir: &Path) -> LoginDriver {
+        let Protocol::Command(argv) = &self.client else { return self.authenticated_client() };
+        let directory = node_dir.join(CLIENTS_DIRECTORY).display().to_string();
         let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),
         };
-        let words = words.iter().map(|word| REFERENCE.replace_all(word, path).into_owned());
-        Protocol::Command(words.collect()).with_login(self.login().unwrap_or_default())
+        let argv = argv.iter().map(|arg| CLIENTS_VARIABLE.replace_all(arg, path).into_owned());
+        Protocol::Command(argv.collect()).with_login(self.login().unwrap_or_default())
     }
 }

@@ -1,4 +1,5 @@
-//! The key `connection`: environment variables with which stock drivers find a target or a role.
+//! Renders the target's key `connection`: templates for environment variables, such as `DATABASE_URL`, that tell an
+//! application how to reach the servers. The target and each of its *roles* (named groups of nodes) can define them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,19 +14,18 @@ use super::{TemplateVariables, Templates, YamlTarget};
 type Strings = BTreeMap<String, String>;
 
 impl YamlTarget {
-    /// Returns the connection strings of the target and its roles, with members in the order of `variables`.
-    ///
-    /// Where several define a variable, the first has it, and each role also has it after its own name.
+    /// Returns the variables of the target and all its roles. If several define the same name, the first definition
+    /// wins, and each role's value is also available as `ROLE_NAME`. Addresses are listed in the order of `variables`.
     pub(super) fn render_connection(
         &self,
         variables: &TemplateVariables,
     ) -> Result<Strings, ValidationError> {
         let roles = &self.description.roles;
-        let is_served = |node: &str| match self.role_index(node) {
+        let serves_clients = |node: &str| match self.role_index(node) {
             Some(index) => roles[index].serves_clients(),
             None => roles.is_empty(),
         };
-        let mut all = self.render_for(&self.description.connection, variables, &is_served)?;
+        let mut all = self.render_for(&self.description.connection, variables, &serves_clients)?;
         let mut by_role = Vec::new();
         for (index, role) in roles.iter().enumerate() {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
@@ -51,7 +51,7 @@ impl YamlTarget {
         Ok(all)
     }
 
-    /// Renders `templates` for the members that `is_member` selects, if there are any.
+    /// Renders `templates` with the addresses of the nodes that `is_member` selects. Without any, the result is empty.
     fn render_for(
         &self,
         templates: &Strings,
@@ -60,8 +60,8 @@ impl YamlTarget {
     ) -> Result<Strings, ValidationError> {
         if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
-            let at = steps!["target", "connection", name.as_str()];
-            return Err(ValidationError::at(at, message));
+            let path = steps!["target", "connection", name.as_str()];
+            return Err(ValidationError::at(path, message));
         }
         let nodes = variables.members.iter().chain(&variables.support_nodes);
         let nodes = nodes.filter(|it| is_member(&it.node)).collect_vec();
@@ -69,7 +69,7 @@ impl YamlTarget {
             return Ok(Strings::new());
         };
         let addresses = nodes.iter().map(|it| SocketAddr::new(it.ip, self.port_of(&it.node)));
-        let own = context! {
+        let address_variables = context! {
             ip => Serde(first.ip),
             port => self.port_of(&first.node),
             addresses => addresses.format(",").to_string(),
@@ -77,7 +77,7 @@ impl YamlTarget {
         };
         let variables = TemplateVariables { node: first.node.clone(), ..variables.clone() };
         let groups = self.node_groups(std::slice::from_ref(&first.node));
-        Templates::new(&groups, variables).with(own).map("connection", templates)
+        Templates::new(&groups, variables).with(address_variables).map("connection", templates)
     }
 }
 

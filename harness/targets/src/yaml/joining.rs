@@ -1,4 +1,5 @@
-//! Nodes of the bundled store that are started to join a cluster which works already.
+//! Defines how to start new nodes of schism's bundled store that join an already running cluster. The user's `target`
+//! keys are merged over `built-in/schism.yaml`, and keys that would have no effect on such a node are rejected.
 
 use std::net::SocketAddr;
 
@@ -12,35 +13,34 @@ use super::{Addresses, TemplateVariables, YamlTarget};
 const JOINING: &str = include_str!("built-in/schism.yaml");
 
 impl YamlTarget {
-    /// Returns the definition of nodes that join a cluster of the bundled store. `program` is the one that they
-    /// run if `own` names none.
-    pub fn joining(own: &Description, program: &str) -> Result<YamlTarget, ValidationError> {
-        if own.like.as_deref().is_some_and(|like| like != BUNDLED) {
+    /// Builds the target for joining nodes from the user's `overrides`. `program` is the default binary.
+    pub fn joining(overrides: &Description, program: &str) -> Result<YamlTarget, ValidationError> {
+        if overrides.like.as_deref().is_some_and(|like| like != BUNDLED) {
             let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
             return Err(ValidationError::new("target.like", why));
         }
-        let Description { port, ready, leader, setup, promote, client, schism, .. } = own;
+        let Description { port, ready, leader, setup, promote, client, schism, .. } = overrides;
         let without_effect = [
             ("schism", schism.is_some()),
-            ("image", own.image.is_some()),
-            ("volume", own.volume.is_some()),
-            ("stop-signal", own.stop_signal.is_some()),
-            ("stop-timeout", own.stop_timeout.is_some()),
-            ("stop-exit-code", own.stop_exit_code.is_some()),
+            ("image", overrides.image.is_some()),
+            ("volume", overrides.volume.is_some()),
+            ("stop-signal", overrides.stop_signal.is_some()),
+            ("stop-timeout", overrides.stop_timeout.is_some()),
+            ("stop-exit-code", overrides.stop_exit_code.is_some()),
             ("port", port.is_some()),
             ("ready", ready.is_some()),
             ("leader", leader.is_some()),
             ("setup", !setup.is_empty()),
-            ("restart", own.restart.is_some()),
-            ("after-start", !own.after_start.is_empty()),
-            ("host-names", !own.host_names.is_empty()),
+            ("restart", overrides.restart.is_some()),
+            ("after-start", !overrides.after_start.is_empty()),
+            ("host-names", !overrides.host_names.is_empty()),
             ("promote", !promote.is_empty()),
             ("client", client.is_some()),
-            ("connection", !own.connection.is_empty()),
-            ("membership", own.membership.is_some()),
-            ("fail-on-log", !own.fail_on_log.is_empty()),
-            ("roles", !own.roles.is_empty()),
-            ("private-tmp", own.private_tmp.is_some()),
+            ("connection", !overrides.connection.is_empty()),
+            ("membership", overrides.membership.is_some()),
+            ("fail-on-log", !overrides.fail_on_log.is_empty()),
+            ("roles", !overrides.roles.is_empty()),
+            ("private-tmp", overrides.private_tmp.is_some()),
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
             let message = "has no effect on a node that joins a cluster";
@@ -55,10 +55,11 @@ impl YamlTarget {
             client,
             compose: None,
             base: None,
-            description: own.over(base),
+            description: overrides.over(base),
             by_role: Vec::new(),
             role_bases: Vec::new(),
         };
+        // Render the templates once with example values, to report their errors now.
         let address: SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
         let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });
         definition

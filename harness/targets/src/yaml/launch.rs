@@ -1,4 +1,5 @@
-//! Renders the launch of a node from the templates of a YAML target.
+//! Renders the Jinja templates of a YAML target into a node's `Launch`: its command, environment and files. A
+//! `Description` is the parsed YAML, and a *role* is a named group of nodes that can override the target's keys.
 
 use cluster::http::Endpoint;
 use minijinja::context;
@@ -10,12 +11,13 @@ use sandbox::image::ENTRYPOINT;
 use super::YamlTarget;
 
 impl YamlTarget {
+    /// Returns the renderer for one node, with `variables` plus those for replica placement and connection strings.
     pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
         let members = variables.clone().within_target(&groups).members.len();
         let replicas = self.description_of(&variables.node).replicas;
         let replicas = replicas.map_or(members, |it| it.min(members));
-        // Validation has reported any error.
+        // An error is ignored here, because `validate_templates` has already reported it.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
         let mut datacentres = variables.datacentres.iter();
         let datacentre =
@@ -34,7 +36,7 @@ impl YamlTarget {
             .with_nodes_of(&self.node_groups(&[]))
     }
 
-    /// Returns how a node starts with `program`, or else with the target's own.
+    /// Renders the launch of a node. `program`, if given, replaces the target's binary, as in an upgrade.
     pub fn render_launch(
         &self,
         variables: TemplateVariables,
@@ -47,7 +49,7 @@ impl YamlTarget {
         Ok(Launch { program: Some(program.to_owned()), ..launch })
     }
 
-    /// Renders all templates for one node of each role.
+    /// Checks all templates by rendering them with example values, for one node of each role.
     pub(super) fn validate_templates(&self) -> Result<(), ValidationError> {
         self.render_connection(&self.example_variables("n1"))?;
         for node in self.example_nodes() {
@@ -63,7 +65,7 @@ impl YamlTarget {
         templates.command("setup", &self.description.setup).map(drop)
     }
 
-    /// Whether `program` decides what `node` runs.
+    /// Whether the launch of `node` depends on the variable `{{program}}`, so that its binary can be replaced.
     pub(super) fn starts_program(&self, node: &str) -> bool {
         let launch = |program| {
             let launch = self.render_launch(self.example_variables(node), program).ok()?;
@@ -73,7 +75,7 @@ impl YamlTarget {
     }
 }
 
-/// Returns how the node is started. Fails if any template is invalid, also one that is needed later.
+/// Renders the launch. Also renders the templates that are used only later, to report their errors early.
 fn render(templates: &Templates, target: &Description) -> Result<Launch, ValidationError> {
     if target.stop_timeout.is_some_and(|it| it.is_zero()) {
         return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
@@ -111,7 +113,7 @@ fn render(templates: &Templates, target: &Description) -> Result<Launch, Validat
     })
 }
 
-/// Renders the `check` of `field`.
+/// Renders the templates in `check`. `field` is its YAML key, for error messages.
 pub(super) fn render_check(
     templates: &Templates,
     field: &str,

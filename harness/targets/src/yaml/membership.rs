@@ -1,4 +1,5 @@
-//! Membership changes through the commands of a YAML target.
+//! Changes cluster membership by running the commands `list`, `add`, `remove` and `leave` of a YAML target. They run
+//! for an existing member, `via`, and the template variable `subject` describes the node that joins or leaves.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -43,7 +44,7 @@ impl YamlTarget {
         let command =
             self.templates(node.into()).command("membership", &self.commands(node)?.list)?;
         let output = node.machine.run(&command, node.timeouts.command()).await?;
-        // A node's name may have hyphens, and a server may also put one before it.
+        // Names may contain hyphens, but servers also add prefixes, as in `etcd-n1`. So only unknown tokens are split.
         let tokens = output.split(|it: char| !it.is_ascii_alphanumeric() && !"._-".contains(it));
         let is_node = |word: &str| node.nodes.iter().any(|it| it.name == word);
         let mut words: Vec<_> = tokens.clone().collect();
@@ -60,7 +61,7 @@ impl YamlTarget {
         Ok(view)
     }
 
-    /// Returns the command for the next step of `change`. An error means that `via` cannot take it.
+    /// Returns the command for the next step of `change`, or none if it is done. Fails if `via` cannot list members.
     async fn next_command(&self, via: &NodeContext, change: &Change) -> Result<Vec<String>> {
         let MembershipCommands { add, remove, leave, .. } = self.commands(via)?;
 
@@ -105,7 +106,7 @@ impl MembershipApi for YamlTarget {
             if command.is_empty() {
                 return Ok(());
             }
-            // An exit code does not tell whether the members may still commit the change.
+            // A failed command is indeterminate, because the members may still commit the change.
             via.run(&command, via.timeouts.command())
                 .await
                 .map_err(|it| ChangeError::Indeterminate(format!("{it:#}")))

@@ -1,4 +1,6 @@
-//! A target that YAML describes: templates for its commands and files, and a built-in or subprocess client.
+//! Runs a system under test from a YAML `Description`: templates for its commands and files, health checks, and a
+//! client. The key `like` inherits from a built-in ("ready-made") target, the *base*. *Roles* are named groups of nodes
+//! with their own keys. A server's *standing* is its leadership and replication position.
 
 pub mod clients;
 mod connection;
@@ -49,18 +51,18 @@ pub struct YamlTarget {
 }
 
 impl YamlTarget {
-    /// Completes `own` with the fields of `base`.
+    /// Merges the user's `overrides` over the built-in target `base`, and resolves the roles.
     pub(super) fn new(
-        own: &Description,
+        overrides: &Description,
         base: Option<&ReadyMadeTarget>,
     ) -> Result<YamlTarget, ValidationError> {
-        // Each role gets a copy of the description, so this cannot wait for the validation.
-        if own.roles.len() > NODES_MAX {
+        // Checked before all other validation, because each role gets a copy of the description, which costs memory.
+        if overrides.roles.len() > NODES_MAX {
             let message = format!("there are more than {NODES_MAX} nodes in all");
             return Err(ValidationError::new("cluster.target.roles", message));
         }
-        let name = own.like.as_ref().or(server_name(own));
-        let mut description = own.over(base.map_or_default(ReadyMadeTarget::description));
+        let name = overrides.like.as_ref().or(server_name(overrides));
+        let mut description = overrides.over(base.map_or_default(ReadyMadeTarget::description));
         let refuse = |message| Err(ValidationError::new("cluster.target", message));
         if !description.has_command() && description.roles.is_empty() {
             return refuse(
@@ -68,8 +70,8 @@ impl YamlTarget {
             );
         }
         if !description.promote.is_empty() {
-            if own.membership.is_some()
-                || own.roles.iter().any(|it| it.membership.is_some() && it.like.is_none())
+            if overrides.membership.is_some()
+                || overrides.roles.iter().any(|it| it.membership.is_some() && it.like.is_none())
             {
                 return refuse(
                     "`membership` cannot be combined with `promote`: a failover counts on a majority of fixed members",
@@ -91,7 +93,7 @@ impl YamlTarget {
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
         let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
-        let (compose, base) = (own.compose.clone(), base.copied());
+        let (compose, base) = (overrides.compose.clone(), base.copied());
         Ok(YamlTarget { name, client, compose, base, description, by_role, role_bases })
     }
 
@@ -101,7 +103,7 @@ impl YamlTarget {
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
             (Capability::Digests, reports_position),
-            // A write is in the log before it is acknowledged, so equal positions include it.
+            // A write is logged before it is acknowledged, so equal log positions mean that no replication is pending.
             (Capability::BackgroundWork, reports_position),
             (Capability::Upgrade, self.node_descriptions().iter().any(|it| it.program.is_some())),
         ];
@@ -112,7 +114,7 @@ impl YamlTarget {
         self.description.repair.as_deref().unwrap_or_default()
     }
 
-    /// Returns an error unless `node` passes the check in `field`.
+    /// Runs `check` against `node`. `field` is its YAML key, for error messages.
     async fn passes(&self, node: &NodeContext, field: &str, check: &Check) -> Result<()> {
         let check = launch::render_check(&self.templates(node.into()), field, check)?;
         match check {
@@ -121,7 +123,7 @@ impl YamlTarget {
                 stream.map(drop).with_context(|| format!("failed to connect to {address}"))
             }
             Check::Http(url) => http::get(&url, 0).await.map(drop),
-            // The caller's deadline comes first, and means that the node has not answered.
+            // The caller's timeout must expire first, so that a slow command counts as no answer, not as a failure.
             Check::Command(command) => node.run(&command, node.timeouts.command() * 2).await,
         }
     }
@@ -219,16 +221,16 @@ impl Target for YamlTarget {
         if scope == SetupScope::Group {
             return self.set_up_role(suite, nodes).await;
         }
-        let mut own = nodes.to_vec();
-        own.sort_by_key(|it| it.group().ready_made.is_some());
-        self.run_setup(&self.description.setup, suite, &own).await?;
+        let mut sorted = nodes.to_vec();
+        sorted.sort_by_key(|it| it.group().ready_made.is_some());
+        self.run_setup(&self.description.setup, suite, &sorted).await?;
         let serving = nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
         self.prepare_for_clients(suite, &serving).await?;
         self.require_cas(suite, &serving).await
     }
 
     async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
-        // Starting a program takes longer than a request.
+        // A command gets a longer timeout, because starting a process is slower than a request.
         let (timeout, key) = match self.description_of(&node.name).ready {
             Some(Check::Command(_)) => (node.timeouts.command(), "command"),
             _ => (node.timeouts.connect.unwrap_or(timeout), "connect"),
@@ -264,7 +266,8 @@ impl ClientEnvironment for YamlTarget {
 
     fn check_prerequisites(&self) -> Result<()> {
         self.login().map_err(anyhow::Error::msg)?;
-        let mut bases = self.role_bases.iter().flatten().filter(|it| clients::runs_client(it));
+        let mut bases =
+            self.role_bases.iter().flatten().filter(|it| clients::uses_python_clients(it));
         let missing = bases.find_map(clients::missing_driver);
         let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
         bail!("the client needs python3 with {package}: pip install {package}")

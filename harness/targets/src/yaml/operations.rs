@@ -1,4 +1,5 @@
-//! Restricts a client to the operations that its target declares.
+//! Implements the target's key `operations`, which lists for each datatype the operations that its client supports. The
+//! client is wrapped to report only those, so that workloads that need other operations are not run against it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,8 +30,8 @@ pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(),
     let Some(name) = operations.keys().find(|it| !known.contains(&it.as_str())) else {
         return Ok(());
     };
-    let at = steps!["cluster", "target", "operations", name.as_str()];
-    Err(ValidationError::at(at, "is not a datatype")
+    let path = steps!["cluster", "target", "operations", name.as_str()];
+    Err(ValidationError::at(path, "is not a datatype")
         .help(format!("there are: {}", known.join(", "))))
 }
 

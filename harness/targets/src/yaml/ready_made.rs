@@ -1,8 +1,9 @@
-//! Ready-made targets in roles, as in `{ name: db, nodes: [n1, n2, n3], like: postgres }`.
+//! Lets a *role*, a named group of nodes, run a built-in ("ready-made") target, as in
+//! `{ name: db, nodes: [n1, n2, n3], like: postgres }`. That target is the role's *base*.
 //!
-//! Such a role inherits nothing from the suite's target. Its templates see only its own nodes, and the harness asks
-//! these through the role's own client. Workloads use at most one of these roles, and then no other role, because a
-//! checker takes all nodes that serve clients for one database.
+//! Such a role inherits from its base instead of the suite's target. Its templates see only its own nodes, and the
+//! harness queries them with the base's client. If it *serves clients*, meaning that workloads connect to it, no other
+//! role may, because checkers treat all nodes that serve clients as one database.
 
 use itertools::Itertools as _;
 use plan::registry;
@@ -32,18 +33,18 @@ fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
     Ok(Some(base))
 }
 
-/// Returns the target `name`, or why a role cannot run it.
+/// Returns the built-in target `name`, or the reason why it cannot be the base of a role.
 pub fn for_role(name: &str) -> Result<ReadyMadeTarget, String> {
-    let fits = |it: &&ReadyMadeTarget| it.description().roles.is_empty();
+    let has_no_roles = |it: &&ReadyMadeTarget| it.description().roles.is_empty();
     let why = match registry::built_in(name) {
-        Some(base) if fits(&base) => return Ok(*base),
+        Some(base) if has_no_roles(&base) => return Ok(*base),
         Some(_) => format!("{name} has roles of its own"),
         None if registry::target_names().iter().any(|it| it == name) => {
             format!("{name} is not defined in YAML")
         }
         None => format!("there is no target `{name}`"),
     };
-    let known = registry::ready_made().iter().filter(fits).map(|it| it.name).join(", ");
+    let known = registry::ready_made().iter().filter(has_no_roles).map(|it| it.name).join(", ");
     Err(format!("{why}; these can share a cluster: {known}"))
 }
 
@@ -51,13 +52,13 @@ fn refuse(role: usize, key: &str, message: impl Into<String>) -> ValidationError
     ValidationError::at(steps!["cluster", "target", "roles", role, key], message.into())
 }
 
-/// Decides whether a ready-made role serves the workloads. If so, `target` inherits how they use it.
+/// Picks the role with a base that serves clients, if any. `target` inherits that base's client and replica settings.
 pub(super) fn assign_clients(
     target: &mut Description,
     bases: &[Option<ReadyMadeTarget>],
 ) -> Result<(), ValidationError> {
     let roles = &target.roles;
-    // Without a client of the suite, the user's own roles cannot serve.
+    // A role without a base can serve clients only if the suite names a client, or the role sets `clients: true`.
     let also_serves_clients = |it: &NodeRole| {
         it.serves_clients() && (target.client.is_some() || it.clients == Some(true))
     };
@@ -93,7 +94,7 @@ pub(super) fn assign_clients(
     Ok(())
 }
 
-/// Returns the complete description of each role.
+/// Returns each role's description, merged over its base, or over `target` if it has none.
 pub(super) fn describe_roles(
     target: &Description,
     bases: &[Option<ReadyMadeTarget>],
@@ -128,7 +129,7 @@ impl YamlTarget {
         self.ready_made_roles().next().is_some()
     }
 
-    /// Whether the client of a ready-made role with faults reports its leader.
+    /// Whether a role that receives faults has a base whose client can report the leader.
     pub(super) fn has_role_reporting_leader(&self) -> bool {
         self.ready_made_roles().any(|(role, it)| {
             role.kind() == NodeKind::Tested
@@ -136,7 +137,7 @@ impl YamlTarget {
         })
     }
 
-    /// Returns the coverage marks of the ready-made roles with faults, as `postgres-promoted`.
+    /// Returns the coverage marks of the roles with faults, prefixed with their base's name: `postgres-promoted`.
     pub(super) fn marks_of_roles(&self) -> Vec<(String, MarkSource)> {
         let mut marks = Vec::new();
         for (role, description) in self.ready_made_roles() {

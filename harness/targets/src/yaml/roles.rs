@@ -1,4 +1,5 @@
-//! Looks up the settings of a node, which its role may override.
+//! Resolves the *roles* of a YAML target: named groups of nodes, such as routers and shards, that override the target's
+//! keys. Looks up the effective settings (`Description`) of a node, and validates the roles.
 
 use plan::suite::{ValidationError, steps};
 use plan::targets::{
@@ -10,7 +11,7 @@ use workloads::Protocol;
 use super::YamlTarget;
 
 impl YamlTarget {
-    /// Returns a group for each role, or else one of all `nodes`.
+    /// Returns a group for each role. A target without roles has a single group of all `nodes`.
     pub(super) fn node_groups(&self, nodes: &[String]) -> Vec<NodeGroup> {
         let groups = self.node_descriptions().iter().enumerate().map(|(index, description)| {
             let role = self.description.roles.get(index);
@@ -54,7 +55,7 @@ impl YamlTarget {
         }
     }
 
-    /// Returns one node of each role, or else the first node.
+    /// Returns one node of each role, or `n1` if there are no roles, for validating templates.
     pub(super) fn example_nodes(&self) -> impl Iterator<Item = &str> {
         let roles = &self.description.roles;
         let firsts = roles.iter().filter_map(|it| it.nodes.first()).map(String::as_str);
@@ -73,9 +74,9 @@ impl YamlTarget {
         let roles = &self.description.roles;
         for (index, role) in roles.iter().enumerate() {
             if let Some(key) = role.misplaced_key() {
-                let at = steps!["target", "roles", index, key];
+                let path = steps!["target", "roles", index, key];
                 let message = "cannot be combined with `job` or `faults: false`";
-                return Err(ValidationError::at(at, message));
+                return Err(ValidationError::at(path, message));
             }
         }
         if !self.description.promote.is_empty()

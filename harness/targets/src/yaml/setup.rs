@@ -1,9 +1,9 @@
-//! Runs the `setup` command of a target, once its nodes can take it.
+//! Initializes a started cluster: runs the target's `setup` command, creates what the client needs on the servers, and
+//! checks that they support compare-and-set if a workload uses it.
 //!
-//! Behind a subprocess client and without a `ready` check, a node counts as ready when its port is
-//! open, which can be long before it answers. The client's `init` tells more, but may itself need the
-//! setup, or succeed without connecting. So the harness waits for `init` only for a while, and
-//! repeats a setup that fails.
+//! If the client is a subprocess and there is no `ready` check, a node counts as ready once its port is open, possibly
+//! long before it answers. The client's `init` request is a better sign, but may itself depend on `setup`, or succeed
+//! without connecting. So the harness waits for `init` only for a while, and retries a `setup` that fails.
 
 use std::time::Duration;
 
@@ -23,15 +23,15 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// broadcast from it. If one is lost while routes connect, the next can take 10 s, or 30 s in older releases.
 const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
 
-/// Begins a line of output by which `setup` exports a variable.
+/// `setup` exports a variable by printing a line with this prefix, followed by `NAME=VALUE`.
 const EXPORT_PREFIX: &str = "schism-export ";
 
 async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration) -> Result<()> {
     let output = node.machine.run(command, limit).await.map_err(|error| {
-        // The error quotes the output.
+        // The error quotes the command's output, so exported values, which may be secrets, must be masked.
         let message = format!("{error:#}");
         for (_, variable) in message.lines().filter_map(|it| it.split_once(EXPORT_PREFIX)) {
-            // The trace of `sh -x` may quote the value, and has it in other lines too.
+            // Under `sh -x`, the value may be in quotes, and appears in other lines too.
             let (name, value) = variable.split_once('=').unwrap_or_default();
             secrets::add_secret(name, value.trim_matches('\''));
         }
@@ -47,7 +47,7 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
 }
 
 impl YamlTarget {
-    /// Sets up the role that `nodes` have, if they have one: first as its `like` does, and then by its own `setup`.
+    /// If `nodes` belong to a role, runs the setup of the built-in target that it is `like`, and then the role's own.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let Some(index) = nodes.first().and_then(|it| self.role_index(&it.name)) else {
             return Ok(());
@@ -89,14 +89,15 @@ impl YamlTarget {
                 return Ok(());
             }
         }
-        // Later attempts may only complain about what the first one has left.
+        // Report the first error, because retries may fail only on the leftovers of the first attempt.
         first_result.with_context(|| format!("no success within {limit:?} (`timeouts.setup`)"))
     }
 
+    /// Waits until the client's `init` succeeds on every node that serves clients, or the client itself is broken.
     async fn await_init(&self, suite: &Suite, nodes: &[NodeContext]) {
-        let Some(load) = suite.workloads.first() else { return };
+        let Some(config) = suite.workloads.first() else { return };
         let client = self.client_in(&nodes[0].local_home);
-        let Ok(connector) = workloads::connector(&*load.workload.build(), &client, &[]) else {
+        let Ok(connector) = workloads::connector(&*config.workload.build(), &client, &[]) else {
             return;
         };
         for node in nodes.iter().filter(|it| it.group().serves_clients) {
@@ -138,12 +139,12 @@ impl YamlTarget {
         Ok(())
     }
 
-    /// Refuses a workload with compare-and-set on a server that lacks it. One that ignores the
-    /// condition would otherwise be reported for violating a guarantee that it never gave.
+    /// Fails if a workload uses compare-and-set and the server lacks it. A server that ignores the condition would
+    /// otherwise be reported for violating a guarantee that it never gave.
     pub(super) async fn require_cas(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let uses_cas =
-            |load: &&Load| load.workload.build().describe().operations.contains(&Function::Cas);
-        let Some(load) = suite.workloads.iter().find(uses_cas) else {
+            |config: &&Load| config.workload.build().describe().operations.contains(&Function::Cas);
+        let Some(config) = suite.workloads.iter().find(uses_cas) else {
             return Ok(());
         };
         let limit = suite.timeouts.startup.unwrap_or(PREPARE_TIMEOUT);
@@ -155,7 +156,7 @@ impl YamlTarget {
                 Ok(Ok(Some(defect))) => bail!(
                     "`{}` needs conditional writes, which {name} lacks: {defect}. Use the workload \
                      `register` or `set`",
-                    load.workload.build().describe().name
+                    config.workload.build().describe().name
                 ),
                 Ok(Err(error)) if Instant::now() < deadline => reason = format!("{name}: {error}"),
                 _ => bail!(

@@ -1,4 +1,5 @@
-//! Decides whether a host can take a node, before anything on it is changed.
+//! The checks that an agent makes before it runs a node on its remote host: no other run uses the host, the node's
+//! address is unambiguous, and its ports are free. Nothing on the host is changed until they pass.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
@@ -18,16 +19,14 @@ use crate::instance::own_program;
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// A host that has taken a node.
+/// The result of passing the checks: the reply for the harness, and the reservation of the host.
 pub(super) struct Admitted {
     pub(super) welcome: Welcome,
     /// Keeps other agents off the host.
     pub(super) _lock: UnixDatagram,
 }
 
-/// Reserves the host, checks its ports, and enters the sandbox if the server needs one.
-///
-/// *Requires* a single-threaded process.
+/// Reserves the host, checks its ports, and enters namespaces if the server needs them. *Requires* a single thread.
 pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<Admitted> {
     let lock = reserve()?;
     let (ssh_address, ssh_port) = parse_server_endpoint(ssh_connection);
@@ -60,13 +59,13 @@ pub(in crate::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
     Ok(all.filter_map(|it| Some(it.address?.as_sockaddr_in()?.ip())).collect())
 }
 
-/// Parses the server's address and port from `CLIENT PORT SERVER PORT`.
+/// Parses the server's address and port from `SSH_CONNECTION`, whose format is `CLIENT PORT SERVER PORT`.
 fn parse_server_endpoint(ssh_connection: &str) -> (Option<Ipv4Addr>, Option<u16>) {
-    let word = |index| ssh_connection.split(' ').nth(index).unwrap_or_default();
-    (word(2).parse().ok(), word(3).parse().ok())
+    let field = |index| ssh_connection.split(' ').nth(index).unwrap_or_default();
+    (field(2).parse().ok(), field(3).parse().ok())
 }
 
-/// Returns the address of the node: the given one, that which SSH has reached, or the only one.
+/// Picks the node's address among the host's `own`: the suite's, else the one that SSH connected to, else the only one.
 fn choose_address(
     given: Option<Ipv4Addr>,
     ssh: Option<Ipv4Addr>,
@@ -93,8 +92,8 @@ fn ensure_port_free(address: Ipv4Addr, port: u16) -> Result<()> {
     }
 }
 
-/// Requires that connections to `peer` come from `address`. Others would pass a partition, and the store
-/// would be blamed for answering through it.
+/// Fails unless packets to `peer` have `address` as their source. Partitions filter by source address, so other packets
+/// would bypass them, and the server would be blamed for answering during a partition.
 pub(super) fn ensure_source(address: Ipv4Addr, peer: Ipv4Addr) -> Result<()> {
     // This only looks up the route, and sends nothing.
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;

@@ -1,13 +1,14 @@
-//! `schism agent`: runs one node on a host for a harness that speaks to it on standard input and output.
+//! `schism agent`: runs one node on a remote host. The harness controls the agent over standard input and output.
 //!
 //! ```text
 //! stdin ─▶ main thread: heartbeats, partitions ─▶ supervisor: the node ─▶ writer ─▶ stdout
 //! ```
 //!
-//! So partitions are renewed while the node's disk is slow, and nothing waits for a stalled connection.
+//! Separate threads keep a slow disk or a stalled connection from delaying heartbeats. Each heartbeat renews the
+//! *lease* of the firewall rules, the time after which partitions expire if the harness is gone.
 //!
-//! *Invariant*: when the agent ends, the kernel kills its node and deletes its partitions. It ends with its
-//! input. If the input only falls silent, SIGALRM ends it after a lease, whatever its threads wait for.
+//! *Invariant*: when the agent exits, the kernel kills its node and deletes its partitions. The agent exits at the end
+//! of its input, or by SIGALRM if no message arrives for one lease, even if its threads are blocked.
 
 mod admission;
 mod supervisor;
@@ -28,20 +29,18 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 use super::protocol::{AgentCall, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
 
-/// Serves a harness until it leaves. `home` is an empty directory for the node, which is removed at the
-/// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty.
-///
-/// *Requires* a single-threaded process.
+/// Handles the harness's calls until it disconnects. `home` is an empty directory for the node, which is removed at the
+/// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty. *Requires* a single-threaded process.
 pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     writeln!(io::stdout(), "{READY}")?;
-    let Some((number, hello)) = await_hello()? else { return Ok(()) };
+    let Some((id, hello)) = await_hello()? else { return Ok(()) };
     // The sandbox forks, and the parent would keep the alarm.
     alarm::cancel();
     let Admitted { welcome, _lock } = match admission::admit(&hello, home, ssh_connection) {
         Ok(admitted) => admitted,
-        Err(refusal) => return Ok(print(&FromAgent::reply(number, Err(refusal)))?),
+        Err(refusal) => return Ok(print(&FromAgent::reply(id, Err(refusal)))?),
     };
-    print(&FromAgent::reply(number, Ok(serde_json::to_value(&welcome)?)))?;
+    print(&FromAgent::reply(id, Ok(serde_json::to_value(&welcome)?)))?;
     let (outbox, messages) = channel();
     std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
     let (node, calls) = unbounded_channel();
@@ -55,13 +54,13 @@ pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     dispatch_result.and(supervisor_result)
 }
 
-/// Returns the first call with its number, or `None` if the harness has left before it.
+/// Waits for the `Hello` call, and returns its id and content. Returns `None` if the harness disconnects first.
 fn await_hello() -> Result<Option<(u64, Hello)>> {
     loop {
         match receive()? {
             ToAgent::Heartbeat => {}
             ToAgent::Leave => return Ok(None),
-            ToAgent::Call(number, AgentCall::Hello(hello)) => return Ok(Some((number, hello))),
+            ToAgent::Call(id, AgentCall::Hello(hello)) => return Ok(Some((id, hello))),
             ToAgent::Call(..) => bail!("the first call must be `Hello`"),
         }
     }
@@ -83,7 +82,7 @@ fn print(message: &FromAgent) -> io::Result<()> {
     io::stdout().write_all(&line(message))
 }
 
-/// Answers heartbeats and calls about partitions, and passes on those about the node.
+/// Answers heartbeats and firewall calls, and forwards node calls to the supervisor thread.
 struct Dispatcher {
     address: Ipv4Addr,
     firewall: Option<Firewall>,
@@ -102,11 +101,11 @@ impl Dispatcher {
                         .context("failed to renew the partition rules")
                         .map(|()| FromAgent::Alive)?
                 }
-                ToAgent::Call(number, AgentCall::Firewall(call)) => {
-                    FromAgent::reply(number, self.handle_firewall_call(call))
+                ToAgent::Call(id, AgentCall::Firewall(call)) => {
+                    FromAgent::reply(id, self.handle_firewall_call(call))
                 }
-                ToAgent::Call(number, AgentCall::Node(call)) => {
-                    self.node.send((number, call)).context("the thread of the node has ended")?;
+                ToAgent::Call(id, AgentCall::Node(call)) => {
+                    self.node.send((id, call)).context("the thread of the node has ended")?;
                     continue;
                 }
                 ToAgent::Call(_, AgentCall::Hello(_)) => bail!("`Hello` must come only once"),
@@ -141,7 +140,7 @@ impl Dispatcher {
     }
 }
 
-/// Explains why the table for partitions could not be created.
+/// Adds a remedy to the error from creating the nftables table.
 fn explain_firewall_error(error: &io::Error) -> anyhow::Error {
     let remedy = match error.kind() {
         ErrorKind::PermissionDenied => {

@@ -1,4 +1,5 @@
-//! The thread of an agent that supervises its node: it carries out calls, and reports status and log.
+//! The thread that owns the node's process in an agent, the program that runs a node on a remote host. It executes the
+//! harness's calls, and periodically sends the process status and new log output back to the harness.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek};
@@ -20,23 +21,23 @@ use crate::sync_watch::SyncWatch;
 use crate::tasks::block_on;
 use crate::{clocks, tasks};
 
-/// The interval between two statuses: that at which the harness polls nodes.
+/// The interval between status messages. It equals the interval at which the harness polls nodes.
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);
-/// How much of the log one message has, because the harness holds a message in memory.
+/// The most log output in one message, because the harness holds each message in memory.
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
 struct Supervisor {
     home: PathBuf,
     instance: Option<Instance>,
-    disk: Option<SyncWatch>,
-    /// The node's log, positioned after what was read.
+    sync_watch: Option<SyncWatch>,
+    /// The node's log, positioned after the output that was already read.
     log: File,
-    /// The beginning of a character whose other bytes were not written yet.
+    /// The first bytes of a UTF-8 character that the node has not finished writing.
     unsent: Vec<u8>,
     outbox: Sender<FromAgent>,
 }
 
-/// Starts the thread. It kills the node and ends when `calls` is closed.
+/// Starts the thread. `calls` carries each call with its id; closing it kills the node and ends the thread.
 pub(super) fn spawn(
     home: &Path,
     calls: UnboundedReceiver<(u64, NodeCall)>,
@@ -46,7 +47,7 @@ pub(super) fn spawn(
     let log = log.with_context(|| format!("failed to create the log in {}", home.display()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (home, unsent) = (home.to_owned(), Vec::new());
-    let supervisor = Supervisor { home, instance: None, disk: None, log, unsent, outbox };
+    let supervisor = Supervisor { home, instance: None, sync_watch: None, log, unsent, outbox };
     Ok(std::thread::spawn(move || block_on(&runtime, supervisor.run(calls))))
 }
 
@@ -57,7 +58,7 @@ impl Supervisor {
         loop {
             tokio::select! {
                 call = calls.recv() => match call {
-                    Some((number, call)) => self.handle_call(number, call).await,
+                    Some((call_id, call)) => self.handle_call(call_id, call).await,
                     None => return,
                 },
                 _ = ticks.tick() => self.send_status(),
@@ -65,55 +66,57 @@ impl Supervisor {
         }
     }
 
-    async fn handle_call(&mut self, number: u64, call: NodeCall) {
+    async fn handle_call(&mut self, call_id: u64, call: NodeCall) {
         let instance = self.instance.as_mut().context("the node was not created");
         let answer = match call {
             NodeCall::Create(setup) => Instance::create(*setup, None, None).map(|instance| {
                 self.instance = Some(instance);
                 Value::Null
             }),
-            NodeCall::Request(request) => instance.and_then(|it| it.answer(request)),
+            NodeCall::Request(request) => instance.and_then(|it| it.handle_request(request)),
             NodeCall::Order(order) => async { instance?.execute(order).await }.await,
             NodeCall::Run { environment, words, timeout } => {
-                return self.reply_later(number, async move {
+                return self.reply_later(call_id, async move {
                     command::run_with(&words, &environment, timeout).await
                 });
             }
             NodeCall::WatchDisk => {
-                self.disk = Some(SyncWatch::start(&self.home));
+                self.sync_watch = Some(SyncWatch::start(&self.home));
                 Ok(Value::Null)
             }
             NodeCall::SlowestSync => {
-                let watch = self.disk.take().context("the disk has no fault injection layer");
-                return self.reply_later(number, async { watch?.finish().await });
+                let watch = self.sync_watch.take().context("the disk has no fault injection layer");
+                return self.reply_later(call_id, async { watch?.finish().await });
             }
             NodeCall::ReadClock { client, timeout } => {
-                return self.reply_later(number, clocks::read_time(client, timeout));
+                return self.reply_later(call_id, clocks::read_time(client, timeout));
             }
         };
         self.send_status();
-        self.send(FromAgent::reply(number, answer));
+        self.send(FromAgent::reply(call_id, answer));
     }
 
     fn reply_later<T: Serialize>(
         &self,
-        number: u64,
+        call_id: u64,
         work: impl Future<Output = Result<T>> + Send + 'static,
     ) {
         let outbox = self.outbox.clone();
         tasks::spawn(async move {
             let answer = work.await.map(|answer| json!(answer));
-            outbox.send(FromAgent::reply(number, answer))
+            outbox.send(FromAgent::reply(call_id, answer))
         });
     }
 
-    /// Sends the status. The log is read after it, so that an exit comes with the last lines.
+    /// Sends the process status and new log output. The log is read second, so an exit arrives with its last lines.
     fn send_status(&mut self) {
         let Some(instance) = &mut self.instance else { return };
-        // If the process cannot be inspected, the next order for it fails with the cause.
-        let status =
-            ProcessStatus { exit: instance.exit().unwrap_or_default(), waited: instance.waited() };
-        // What cannot be read now is sent later.
+        // If the process cannot be inspected, the next `ProcessOrder` fails and reports the cause.
+        let status = ProcessStatus {
+            exit: instance.exit().unwrap_or_default(),
+            waited: instance.cpu_wait(),
+        };
+        // After a read error, the remaining output is sent with a later status.
         let length = self.log.metadata().map_or(0, |it| it.len());
         while (&self.log)
             .take(OUTPUT_BYTES_MAX)
@@ -134,8 +137,7 @@ impl Supervisor {
     }
 }
 
-/// Takes the text out of `bytes`, but for an end that may become a character. Other invalid bytes are
-/// replaced.
+/// Drains `bytes` as lossy UTF-8, but leaves an incomplete character at the end for the next call.
 fn take_text(bytes: &mut Vec<u8>) -> String {
     let incomplete_bytes = bytes.utf8_chunks().last().map_or(0, |chunk| chunk.invalid().len());
     let complete: Vec<u8> = bytes.drain(..bytes.len() - incomplete_bytes).collect();
