@@ -1,4 +1,5 @@
-//! Derives the findings on a run, or on a server's crash state, from its plan and its history.
+//! Runs the checkers that a plan calls for on a history, and returns their findings. The history is that of a run, or
+//! of a crash state: a single server restarted on the disk contents that a simulated crash left.
 
 use std::path::Path;
 
@@ -18,7 +19,7 @@ pub use crate::history::notes::read_history;
 
 /// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
 ///
-/// This starts no program, because the plan may be another person's: checker commands are unknown.
+/// It starts no program, because the plan may be untrusted. So checker commands (external checkers) yield Unknown.
 pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
     if history.has_note::<CrashState>() {
@@ -34,7 +35,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     let mut findings = checker::check_all(history, &checkers);
     withdraw_unconfirmed_losses(history, &checkers, &mut findings);
     withdraw_failed_commands(history, &mut findings);
-    // Assertions are reported exactly if a node recorded some, which the plan cannot tell.
+    // Report on Antithesis assertions exactly if a node recorded some. Only the history tells that, not the plan.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
     findings.extend(history.has_note::<Assertions>().then_some(assertions));
@@ -46,7 +47,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
     if plan.suite.workloads.is_empty() {
-        // Only these checkers need no requests. They count beside the command of a session.
+        // Without a workload, only these checkers can pass meaningfully, and only if a user's own command ran.
         let has_command = history.has_note::<CommandExit>();
         let names = [checker::Crashes.name(), checker::Assertions::default().name()];
         findings.retain(|it| {
@@ -81,7 +82,7 @@ pub fn run_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding>
     commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 
-/// Checks a run with its checker commands, which it runs unless `known` has their findings.
+/// Checks a history with all checkers. Runs the checker commands on `file`, unless `known` has their findings.
 pub fn check_with_commands(
     plan: &Plan,
     known: Option<&[Finding]>,

@@ -1,4 +1,4 @@
-//! The order of a run's phases, and what is recorded at its end, also at an early one.
+//! Runs the phases of a run in order, and completes its history at the end, even after an error or an interrupt.
 
 use anyhow::Result;
 use checker::Reason;
@@ -12,7 +12,7 @@ use crate::clients::worker::{complete, invoked};
 use crate::clients::workers::setup_operations;
 use crate::final_reads::read_final_state;
 use crate::history::log_patterns::search_logs;
-use crate::probes::probe_service;
+use crate::probes::probe_availability;
 use crate::quiesce::await_quiescence;
 use crate::quiesce::slow_start::await_answers;
 use crate::supervisor::{
@@ -22,12 +22,12 @@ use crate::supervisor::{
 use crate::timeline::container_workloads::ContainerWorkloads;
 use crate::timeline::run_timeline;
 
-/// Runs the phases of a run in order, and holds the state that they share.
+/// Holds the state that the phases share.
 pub struct Conductor<'r> {
     supervisor: Supervisor<'r>,
     machine: MachineLoad,
     leaders: LeaderChanges,
-    /// Whether the history has all its events.
+    /// Whether `stop` has recorded the closing notes, so that `drop` need not.
     is_complete: bool,
 }
 
@@ -59,7 +59,7 @@ impl<'r> Conductor<'r> {
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
         let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
-        // A request that has timed out must not take effect during the final reads.
+        // Restart the shared client process, so that a timed-out request cannot take effect during the final reads.
         drop(client_process);
         let _client_process = clients.keep_process();
         if plan.suite.workloads.is_empty() {
@@ -67,7 +67,7 @@ impl<'r> Conductor<'r> {
             supervisor.elections.record_remaining()?;
             return await_stable_nodes(supervisor).await;
         }
-        if !containers.has_load_ended(supervisor) {
+        if !containers.has_workload_exited(supervisor) {
             await_answers(supervisor, &mut timer, &generators).await?;
         }
         let mut target = await_quiescence(supervisor, &mut timer).await?;
@@ -86,8 +86,8 @@ impl<'r> Conductor<'r> {
 
         if !plan.suite.expects_recovery() {
             recorder.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
-        } else if is_quiescent && !containers.has_load_ended(supervisor) {
-            probe_service(supervisor, &timer, &generators).await?;
+        } else if is_quiescent && !containers.has_workload_exited(supervisor) {
+            probe_availability(supervisor, &timer, &generators).await?;
         }
         await_stable_nodes(supervisor).await?;
         idle_replicas::record(supervisor)?;
@@ -100,7 +100,7 @@ impl<'r> Conductor<'r> {
         supervisor.finish_elections().await
     }
 
-    /// Awaits `work` after the phases, and records the crashes meanwhile.
+    /// Awaits `work` after the phases, and records any node that crashes meanwhile.
     pub async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
         let output = self.supervisor.cluster.supervising(work).await?;
         self.supervisor.record_crashes()?;
@@ -144,9 +144,9 @@ impl Drop for Conductor<'_> {
             return;
         }
         let RunContext { recorder, clients, .. } = self.supervisor.run;
-        // The cause of the early end is the error to report.
+        // Errors are ignored here, so that they do not hide the error that ended the run.
         if let Some(full) = self.supervisor.cluster.space.full() {
-            // What the nodes have logged and asserted about that disk is not their fault.
+            // Skip the nodes' logs and assertions: errors that a full results disk caused are not their fault.
             let _ = recorder.gap(full.gap());
             return;
         }
@@ -157,7 +157,7 @@ impl Drop for Conductor<'_> {
     }
 }
 
-/// Carries out operations one after the other, while there are neither faults nor clients.
+/// Executes and records each workload's operations one at a time on the first member, while no faults or clients run.
 async fn invoke_serially(
     supervisor: &mut Supervisor<'_>,
     phase: &str,

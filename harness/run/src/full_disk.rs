@@ -1,12 +1,11 @@
-//! Withdraws the failures of test commands that a full results disk explains.
-//!
-//! The run ends as soon as the disk is found full, but commands may have met its errors by then. Other violations stand,
-//! because no error excuses a wrong result.
+//! Downgrades failed test commands to Unknown if the disk that holds the run's results filled up at that time. The run
+//! ends as soon as the harness notices the full disk, but commands may already have failed on it. Other violations
+//! stand, because a full disk does not justify a wrong result.
 
 use checker::notes::{Limits, RunNote as _};
 use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
 
-/// How long before the end of the run the disk may have been full.
+/// How long the disk may have been full before the harness noticed.
 const MARGIN_NANOS: u64 = 2_000_000_000;
 
 pub(super) fn withdraw_failed_commands(history: &History, findings: &mut [Finding]) {
@@ -15,13 +14,13 @@ pub(super) fn withdraw_failed_commands(history: &History, findings: &mut [Findin
         Some((event.time, gaps.find(|it| it.reason == Reason::ResultsDiskFull)?))
     });
     let Some((time, gap)) = full else { return };
-    let is_explained = |anomaly: &mut Anomaly| {
+    let is_due_to_disk = |anomaly: &mut Anomaly| {
         let mut ends = anomaly.witness.iter().map(|it| it.ended.unwrap_or(time));
         anomaly.kind == AnomalyKind::FailedTestCommand
             && ends.all(|end| end.saturating_add(MARGIN_NANOS) >= time)
     };
     for finding in findings {
-        if finding.anomalies.extract_if(.., is_explained).count() > 0 {
+        if finding.anomalies.extract_if(.., is_due_to_disk).count() > 0 {
             finding.undecided.push(gap.clone());
         }
     }

@@ -4,10 +4,10 @@
 //! cluster up -> warm-up -> faults -> recovery -> clients stop -> quiesce -> final reads -> probes
 //! ```
 //!
-//! The conductor calls the phases in this order. Each phase keeps its own state, reaches the nodes through
-//! the supervisor, and records what it finds as [notes](checker::notes). None decides a verdict: [`judge`]
-//! derives that from the plan and the history. So a crash of a node never ends a run, while a history that
-//! cannot be written does.
+//! The conductor calls the phases in this order. Each phase keeps its own state, reaches the nodes through the
+//! supervisor, and records what it finds as [notes](checker::notes) in the history. None decides a verdict:
+//! [`checking`] derives that from the plan and the history. So a node's crash never ends a run, but a failure to write
+//! the history does.
 //!
 //! Each folder imports only those above it, which `cargo ci tidy` checks:
 //!
@@ -67,8 +67,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The user gets a note if the nodes leave at least this much data on the disk.
 const LARGE_MEGABYTES: u64 = 100;
 
-/// Executes `plan`, and leaves its history and logs in `directory`. With a `session`, the steps of its
-/// scenario arrive on a socket.
+/// Executes `plan`, and leaves its history and logs in `directory`. With a `session`, faults are not planned but
+/// requested interactively on a control socket.
 async fn execute(
     plan: &Plan,
     directory: &RunDirectory,
@@ -82,7 +82,7 @@ async fn execute(
     cluster.launch().await?;
     let agents = cluster.agents();
     let result = tokio::select! {
-        // A lost host takes its node along, which must not be reported as a silent node.
+        // Check for a lost host first, so that its node is not reported as unresponsive.
         biased;
         loss = cluster.lost_host() => Err(loss),
         result = run_phases(plan, directory, progress, cluster, &journal, session) => result,
@@ -109,7 +109,7 @@ pub fn start_journal(
     Ok(journal)
 }
 
-/// Takes a cluster that was started through all phases, and stops it.
+/// Takes a launched cluster through all phases, and stops it.
 async fn run_phases(
     plan: &Plan,
     directory: &RunDirectory,
@@ -153,7 +153,7 @@ async fn run_phases(
     Ok(())
 }
 
-/// Waits until the cluster serves clients.
+/// Waits until the cluster is available, and returns the means to connect its clients.
 pub async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
     if let Err(error) = cluster.supervising(cluster.caught_up()).await? {
         cluster.check_exits()?;

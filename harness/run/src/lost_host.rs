@@ -1,7 +1,6 @@
-//! Ends the history of a failed run at the last moment at which all its hosts worked.
-//!
-//! A lost host is an unplanned fault that never heals, so it may explain any later anomaly. It explains
-//! no earlier one. What remains is the history of a run that was interrupted at that moment.
+//! Truncates the history of a failed run on remote hosts at the last moment at which all those hosts worked. Losing a
+//! host is an unplanned fault that never heals, so it may explain any later anomaly, but no earlier one. What remains
+//! is the history of a run that was interrupted at that moment.
 
 use std::fs::OpenOptions;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -15,13 +14,12 @@ use cluster::hosts::Agent;
 
 use crate::progress::ProgressDisplay;
 
-/// A host that shuts down may end its node this long before its agent.
+/// A host that shuts down may stop its node this long before the harness's agent on it stops answering.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
 
-/// The copy of the history that has all events.
 const UNTRUNCATED: &str = "history-untruncated.jsonl";
 
-/// Finishes and truncates the history of a run that has failed, if it had the `agents` of hosts.
+/// Finishes and truncates the history of a failed run. Does nothing without `agents`, which run on remote hosts.
 pub(super) fn end_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
     let Some(until) = agents.iter().filter_map(Agent::worked_until).min() else { return Ok(()) };
     let Some(recorder) = progress.recorder() else { return Ok(()) };
@@ -34,10 +32,9 @@ pub(super) fn end_history(agents: &[Agent], progress: &ProgressDisplay) -> Resul
     failure.truncate(path).with_context(|| format!("failed to truncate {}", path.display()))
 }
 
-/// When the hosts of a run last worked.
 #[derive(Clone, Copy, Debug)]
 struct HostFailure {
-    /// On the history's clock.
+    /// The last time at which all hosts worked, since the start of the history.
     worked_until: Duration,
     /// The longest time by which a host answered a heartbeat late.
     longest_delay: Duration,
@@ -68,7 +65,7 @@ impl HostFailure {
         Duration::from_nanos(event.time) + margin > self.worked_until
     }
 
-    /// Returns a note that is recorded at the end of a run, but describes the time before.
+    /// Returns `event` if it must survive truncation: a note that is recorded last, but describes the whole run.
     fn as_summary_note(self, event: Event) -> Option<Event> {
         if let Some(mut note) = Starved::from_event(&event) {
             let delay_ms = u64::try_from(self.longest_delay.as_millis()).ok();

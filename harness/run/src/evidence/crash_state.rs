@@ -1,21 +1,21 @@
-//! The evidence of a crash test on a single server.
-//!
-//! A crash state may precede the first update, so it is the recording that must have had something to lose.
-//! Each state needs final reads, and [`checker::Recovery`] requires that the server served to the end.
+//! Decides whether a crash test of a single server tested anything. Such a test records a run, and restarts the server
+//! on each "crash state": disk contents that a crash at some point could have left. A state may precede the first
+//! update, so only the recording as a whole needs an acknowledged update. But each state needs final reads, and
+//! [`checker::Recovery`] requires that the server stayed available to the end.
 
 use checker::{Budget, Finding, History, Reason};
 use workloads::{Datatype, OperationKind, Workload};
 
 use crate::evidence::workload_history::WorkloadHistory;
 
-/// Returns an unknown finding if the check of a state did not end with reads of its data.
+/// Returns an Unknown finding if the data of a crash state was never read back.
 pub(crate) fn missing_reads(history: &History) -> Option<Finding> {
     let summary = "the data was not checked, because it could not be read back";
     let reason = Reason::UnansweredFinalReads.because(summary);
     history.start_of_final_reads().is_none().then(|| Finding::unknown("evidence", &reason))
 }
 
-/// Returns the index of the event that acknowledges the first update after the `setup` events.
+/// Returns the index of the event that acknowledges the first update, not counting the first `setup` events.
 pub fn first_acknowledgement(
     workload: &dyn Workload,
     history: &History,
@@ -26,7 +26,7 @@ pub fn first_acknowledgement(
     updates.filter_map(|it| it.operation.completed).filter(|&index| index >= setup).min()
 }
 
-/// Whether the checkers of `workload` notice lost updates. An empty bank is as consistent as a used one.
+/// Whether the checkers of `workload` notice lost updates. A bank that lost all transfers still balances, for example.
 pub fn checks_durability(workload: &dyn Workload) -> bool {
     let checkers = || workload.checkers(1, &Budget::default());
     workload.describe().datatype != Datatype::Transactional

@@ -1,6 +1,6 @@
-//! Draws operations of a wanted kind from a workload's generator.
-//!
-//! A generator may wait for the outcome of each operation, so it sees those that are skipped as failed.
+//! Takes operations of a wanted kind, such as a read or an update, from a workload's generator, for use outside the
+//! clients' normal loop. Other operations are skipped. A generator may wait for the outcome of each operation, so it is
+//! told that the skipped ones have failed.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -13,10 +13,10 @@ use crate::clients::workers::new_generator;
 use crate::evidence::workload_history::can_substitute;
 use crate::lock;
 
-/// A kind that does not come up in this many operations counts as absent.
+/// If the generator yields no operation of a kind in this many draws, it is assumed to have none.
 const DRAWS_MAX: usize = 5_000;
 
-/// A generator, with the workers on whose behalf operations are drawn.
+/// A generator, with the ids of the workers on whose behalf operations are drawn in turn.
 pub(crate) struct OperationSampler {
     workload: Arc<dyn Workload>,
     generator: SharedGenerator,
@@ -25,7 +25,7 @@ pub(crate) struct OperationSampler {
 }
 
 impl OperationSampler {
-    /// Continues with `generator`, or begins a new one, for the workload with this index.
+    /// Continues with `generator`, or creates a new one, for the workload with this `index`.
     pub(crate) fn new(
         plan: &Plan,
         index: usize,
@@ -49,7 +49,7 @@ impl OperationSampler {
         kinds
     }
 
-    /// Returns the next operation of one kind or function. Its outcome belongs in [`OperationSampler::report`].
+    /// Returns the next operation of the `wanted` kind or function. Pass its outcome to [`OperationSampler::report`].
     pub(crate) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A custom operation may be refused by design, such as the second write of an immutable key.
@@ -70,7 +70,7 @@ impl OperationSampler {
         self.find(|kind, next| is_call_of(next, function) || kind != Some(&OperationKind::Read))
     }
 
-    /// Shows the outcome of the last operation to the generator.
+    /// Tells the generator the outcome of the last operation.
     pub(crate) fn report(&self, invocation: &Invocation, completion: Completion) {
         let (mut generator, mut event) =
             (lock(&self.generator), invoked(self.workers[0], "", invocation));

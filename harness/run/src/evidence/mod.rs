@@ -3,12 +3,12 @@
 //! Checkers look for violations, and find none in a run that tested nothing. So a run must also show:
 //!
 //! 1. There was something to lose: each workload had an update acknowledged before the first fault.
-//! 2. The faults reached the servers. Each fault measures that itself, and [`checker::Faults`] sums it up.
-//! 3. The cluster served afterwards: each workload completed a read and an update after the last fault,
-//!    and so did each function and each of several nodes that had worked before the first.
+//! 2. The faults took effect. Each fault measures that itself, and [`checker::Faults`] sums it up.
+//! 3. The cluster was available afterwards: each workload completed a read and an update after the last fault, and so
+//!    did each function (such as `cas`) and each of several nodes that had served clients before the first.
 //!
-//! Missing evidence makes a run Unknown. The decision depends only on the plan and the history;
-//! `warm_up`, `recovery_phase` and `probes` wait for the evidence during the run.
+//! Missing evidence (a "gap") makes a run Unknown. The decision depends only on the plan and the history; `warm_up`,
+//! `recovery_phase` and `probes` wait for the evidence during the run.
 
 pub mod crash_state;
 pub(crate) mod draws;
@@ -54,8 +54,8 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     findings
 }
 
-/// Returns what a run without a workload lacks. In a session, the user's command takes the place of the workload. It
-/// need not meet the faults that it injects, but these must complete.
+/// Returns an Unknown finding for a run without a workload, unless a user's own command took its place. The
+/// faults that such a command injects need not affect any request, but they must complete.
 fn assess_without_workload(history: &History) -> Option<Finding> {
     if !history.has_note::<CommandExit>() {
         let idle = Reason::NoWorkload.because("no workload ran, so there is no history to check");
@@ -73,7 +73,7 @@ pub fn fault_checker(plan: &Plan) -> checker::Faults {
 
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     let mut faults = fault_checker(plan);
-    // Such workloads report the faults that affected no request, and are unknown if none did.
+    // Workloads that track recoveries report ineffective faults themselves, and are Unknown if no fault hit a request.
     let mut workloads = plan.suite.workloads.iter().map(|it| it.workload.build());
     if workloads.all(|it| it.hooks().and_then(RunHooks::recovery_tracker).is_some()) {
         faults = faults.allowing_idle_partitions();
@@ -92,7 +92,7 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     checkers
 }
 
-/// Returns a finding for each reason among the gaps that the run has recorded.
+/// Returns one Unknown finding for each distinct reason among the gaps that were recorded during the run.
 fn recorded_gaps(history: &History) -> Vec<Finding> {
     let gaps = history.notes_of::<Limits>().flat_map(|it| it.undecided);
     // `NoLocalReads` is reported as the finding of `convergence`.
@@ -128,7 +128,7 @@ fn had_something_to_lose(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
     }
     let (acknowledged, missing): (Vec<_>, Vec<_>) =
         required.iter().partition(|kind| workload.before_faults(kind).any(Attempt::succeeded));
-    // Of several operations with unknown effects, a rare one may not have had its turn.
+    // If several functions of unknown effect are required, a rare one may not have been tried, which is accepted.
     let was_tried = |kind: &OperationKind| workload.before_faults(kind).next().is_some();
     let Some(kind) = missing.into_iter().find(|kind| acknowledged.is_empty() || was_tried(kind))
     else {
@@ -180,7 +180,7 @@ fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
     Err(missing(&kind.to_string(), cause.as_deref().unwrap_or("none was sent"), remedy))
 }
 
-/// Reports a key that no checker has seen, because another crate's generator has left its keyspace.
+/// Reports a key that no checker has seen, because a third-party workload generated it outside its keyspace.
 fn stray_key(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
     specs().find(|it| matches!(it.without_command(), WorkloadSpec::Registered(_)))?;
@@ -191,7 +191,7 @@ fn stray_key(plan: &Plan, history: &History) -> Option<String> {
     ))
 }
 
-/// Reports a member that has clients of its own, and to which the user's client program never connected.
+/// Reports a node that has clients pinned to it, but to which the user's client program never connected.
 fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
     let is_subprocess =
         matches!(plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
@@ -210,7 +210,7 @@ fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
     ))
 }
 
-/// Names an entry whose faults of client links met only the harness's own checks, which use these links too.
+/// Reports a fault of client connections that hit only nodes without clients, and so only the harness's health checks.
 fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
     // Such clients may send to other nodes than the history names.
     let may_route = matches!(

@@ -1,7 +1,7 @@
-//! Follows which nodes serve which operations, before the first fault and since the last.
-//!
-//! It observes events as they are recorded, so it can be asked while the clients work. It decides
-//! what a run waits for and probes; the verdict depends only on the history.
+//! Tracks availability: which nodes served which kinds of operations before the first fault, and since the last.
+//! "Peers" are nodes that served concurrently before the faults, as opposed to one leader after another. All peers must
+//! serve again after the faults. This observes events as they are recorded, and only decides what a run waits for and
+//! probes. The verdict depends on the history alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -14,49 +14,49 @@ use crate::evidence::workload_history::{is_in_keyspace, is_test_command};
 use crate::history::recorder::{Observer, Recorder};
 use crate::lock;
 
-/// A node with fewer successes for each refusal may serve only the keys that it leads.
+/// A node with fewer successes per error is not a peer, because it may serve only the keys that it leads.
 const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
-/// This many errors in a row are a new outage, on a node that had none before the faults.
+/// This many consecutive errors after a recovery are a relapse, on a node that had no errors before the faults.
 const RELAPSE_ERRORS: u64 = 3;
-/// Further outages of a node do not prolong the run.
+/// Further relapses of a node are ignored, so that they do not prolong the run for ever.
 const RELAPSES_MAX: u64 = 3;
 
-/// The service that each workload of a run has got.
-pub struct ServiceLog(Arc<Mutex<Vec<WorkloadService>>>);
+/// The availability of the cluster to each workload of a run.
+pub struct ServiceLog(Arc<Mutex<Vec<WorkloadStats>>>);
 
-/// The service that one workload has got. Times are nanoseconds since the run began.
+/// The availability of the cluster to one workload. Times are nanoseconds since the run began.
 #[derive(Clone)]
-pub(crate) struct WorkloadService {
+pub(crate) struct WorkloadStats {
     workload: Arc<dyn Workload>,
     keyspace: String,
     has_faults: bool,
     /// When the last fault ended.
     pub(crate) healed_at: u64,
-    /// All operations that have a kind.
+    /// All operations that the workload can classify, taken together.
     pub(crate) all: OperationSeries,
-    /// Reads, updates, and each function as [`OperationKind::Named`].
+    /// A series for reads, one for updates, and one for each function, as [`OperationKind::Named`].
     pub(crate) by_kind: BTreeMap<OperationKind, OperationSeries>,
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
-    /// The processes whose operations in flight began before the last fault ended.
-    pub(crate) stranded: BTreeSet<Process>,
+    /// The processes that still wait for the reply to a request from before the last fault ended.
+    pub(crate) blocked: BTreeSet<Process>,
 }
 
-/// The operations of one kind.
+/// The outcomes of one kind of operation, for the whole cluster and for each node.
 #[derive(Clone, Default)]
 pub(crate) struct OperationSeries {
     pub(crate) cluster: OperationsAfterFaults,
-    nodes: BTreeMap<String, NodeService>,
+    nodes: BTreeMap<String, NodeStats>,
     last_serving_node: String,
 }
 
-/// What one node did before the faults, and since.
+/// One node's counts from before the first fault, and its state since the last.
 #[derive(Clone, Default)]
-struct NodeService {
+struct NodeStats {
     successes: u64,
-    /// Successes that did not follow one of its own. Successive leaders have one turn each.
+    /// How often a success on this node followed one on another node. Successive leaders have one turn each.
     turns: u64,
-    /// Errors after its first success.
+    /// The number of errors after the node's first success.
     refusals: u64,
     has_refused_last: bool,
     after_faults: OperationsAfterFaults,
@@ -78,34 +78,34 @@ pub(crate) struct OperationsAfterFaults {
 impl ServiceLog {
     /// Creates a log without any operations of `workloads`.
     pub fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
-        let services = workloads.iter().cloned().map(WorkloadService::new).collect();
+        let services = workloads.iter().cloned().map(WorkloadStats::new).collect();
         ServiceLog(Arc::new(Mutex::new(services)))
     }
 
     /// Observes all further events.
     pub(crate) fn follow(&self, recorder: &Recorder) {
-        recorder.observe(Arc::<Mutex<Vec<WorkloadService>>>::downgrade(&self.0));
+        recorder.observe(Arc::<Mutex<Vec<WorkloadStats>>>::downgrade(&self.0));
     }
 
-    /// Returns a snapshot. *Panics* if `workload` is not one of the run.
-    pub(crate) fn of(&self, workload: &dyn Workload) -> WorkloadService {
+    /// Returns a snapshot of the availability of `workload`. *Panics* if it is not a workload of this run.
+    pub(crate) fn of(&self, workload: &dyn Workload) -> WorkloadStats {
         let all = lock(&self.0);
-        let service = all.iter().find(|it| it.keyspace == workload.describe().keyspace);
-        service.expect("every workload is observed").clone()
+        let stats = all.iter().find(|it| it.keyspace == workload.describe().keyspace);
+        stats.expect("every workload is observed").clone()
     }
 }
 
-impl Observer for Vec<WorkloadService> {
+impl Observer for Vec<WorkloadStats> {
     fn observe(&mut self, event: &Event) {
-        for service in self {
-            service.observe(event);
+        for stats in self {
+            stats.observe(event);
         }
     }
 }
 
-impl WorkloadService {
-    pub(crate) fn new(workload: Arc<dyn Workload>) -> WorkloadService {
-        WorkloadService {
+impl WorkloadStats {
+    pub(crate) fn new(workload: Arc<dyn Workload>) -> WorkloadStats {
+        WorkloadStats {
             keyspace: workload.describe().keyspace.to_owned(),
             workload,
             has_faults: false,
@@ -113,7 +113,7 @@ impl WorkloadService {
             all: OperationSeries::default(),
             by_kind: BTreeMap::new(),
             in_flight: BTreeMap::new(),
-            stranded: BTreeSet::new(),
+            blocked: BTreeSet::new(),
         }
     }
 
@@ -130,9 +130,10 @@ impl WorkloadService {
         }
     }
 
+    /// Forgets the operations since the previous fault, because another fault has ended.
     fn restart_at(&mut self, healed_at: u64) {
         self.healed_at = healed_at;
-        self.stranded.extend(std::mem::take(&mut self.in_flight).into_keys());
+        self.blocked.extend(std::mem::take(&mut self.in_flight).into_keys());
         for series in self.by_kind.values_mut().chain([&mut self.all]) {
             series.cluster = OperationsAfterFaults::default();
             for node in series.nodes.values_mut() {
@@ -144,14 +145,14 @@ impl WorkloadService {
     fn observe_operation(&mut self, key: &str, event: &Event) {
         let kind = if event.kind == Kind::Invoke {
             let kind = self.workload.classify(&event.f, key, &event.value);
-            // A test command chooses its nodes, and checks its results itself.
+            // An Antithesis test command chooses its own nodes, and checks its results itself.
             if kind.as_ref().is_some_and(is_test_command) {
                 return;
             }
             self.in_flight.insert(event.process, kind.clone());
             kind
         } else {
-            self.stranded.remove(&event.process);
+            self.blocked.remove(&event.process);
             let Some(kind) = self.in_flight.remove(&event.process) else { return };
             kind
         };
@@ -174,17 +175,17 @@ impl WorkloadService {
         })
     }
 
-    /// Whether `kind` is a custom operation that the healthy server both served and refused.
+    /// Whether `kind` is a custom operation that sometimes failed before the faults too, so that errors are normal.
     pub(crate) fn is_refused_by_design(&self, kind: &OperationKind) -> bool {
         self.workload.describe().datatype == Datatype::Custom
             && self.by_kind.get(kind).is_some_and(OperationSeries::has_refusals)
     }
 
-    /// Returns the nodes that served `kind` side by side before the faults. Where only a leader serves
-    /// there are none, and a node that refuses later may just be a follower.
+    /// Returns the nodes that served `kind` concurrently before the faults. If only a leader serves, there are none,
+    /// and a node that rejects requests later may just be a follower.
     pub(crate) fn peers(&self, kind: &OperationKind) -> BTreeSet<&str> {
         let series = self.by_kind.get(kind);
-        // Reads may be too rare to tell, and a node that takes updates takes reads unless it refuses one.
+        // Reads may be too rare to show turns, so any operation counts, as long as the node does not reject reads.
         let turns = if *kind == OperationKind::Read { Some(&self.all) } else { series };
         turns.map_or_default(|it| it.peers(series))
     }
@@ -216,7 +217,7 @@ impl OperationSeries {
         }
     }
 
-    /// Returns the nodes that took turns in this series, and seldom refused an operation of `refusals`.
+    /// Returns the nodes that alternated in serving this series, and seldom failed an operation of `refusal_series`.
     pub(crate) fn peers(&self, refusal_series: Option<&OperationSeries>) -> BTreeSet<&str> {
         let is_reliable = |name: &str| {
             refusal_series.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
@@ -242,7 +243,7 @@ impl OperationSeries {
         self.nodes.is_empty()
     }
 
-    pub(crate) fn through(&self, node: &str) -> OperationsAfterFaults {
+    pub(crate) fn on_node(&self, node: &str) -> OperationsAfterFaults {
         self.nodes.get(node).map_or_default(|it| it.after_faults)
     }
 }

@@ -1,8 +1,7 @@
-//! Decides whether a failed probe shows a silent node.
-//!
-//! A follower may refuse every request, but it must answer. A timeout is never an answer. A prompt failure
-//! without a reply is one only if the healthy cluster gave the same error, because some clients report a
-//! follower's refusal as indeterminate.
+//! Decides whether a request that failed at the end of a run shows a "silent" node, one that no longer responds. A
+//! follower may reject every request, but it must reply. A timeout always counts as silence. A lost connection counts
+//! unless the cluster gave the same error before the faults, because some clients report a follower's rejection as an
+//! indeterminate error.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -13,7 +12,6 @@ use checker::{Event, History, Operation, Reason};
 use super::workload_history::is_in_keyspace;
 use crate::history::notes::gap_note;
 
-/// How a request has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestFailure {
     /// The node replied with an error.
@@ -26,26 +24,26 @@ pub(crate) enum RequestFailure {
 
 /// How the nodes responded to a workload earlier in the run.
 pub(crate) struct ResponseBaseline {
-    /// The nodes that have served any workload, or refused this one while the cluster was healthy.
+    /// The nodes that have served any workload, or promptly rejected this one before the faults.
     answering: BTreeSet<String>,
-    /// The nodes that are expected to answer because their peers did, even if they had no client.
+    /// The nodes that must respond because others in the workload's placement did, even if they had no client.
     peers: BTreeSet<String>,
-    /// The last error of each function and node while the cluster was healthy, without its numbers.
+    /// The last error of each function on each node before the faults, with digits removed.
     usual_errors: BTreeSet<String>,
-    /// Whether a node only let requests time out even then, as a standby may.
+    /// Whether some node let all requests time out even before the faults, as a standby may.
     has_standby: bool,
 }
 
-/// A node that does not answer.
+/// A node that no longer responds, with the request that showed it.
 pub(crate) struct Silence {
     request: Unserved,
     has_answered: bool,
-    /// Whether neither the protocol nor the client can explain it.
+    /// Whether this is certainly an outage: a node that used to respond now times out, and no node is a standby.
     is_outage: bool,
 }
 
 impl ResponseBaseline {
-    /// `timeout` is that of the clients of `keyspace`.
+    /// Derives the baseline for `keyspace` from `history`. `timeout` is the request timeout of its clients.
     pub(crate) fn of(history: &History, keyspace: &str, timeout: Duration) -> ResponseBaseline {
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
         let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
@@ -74,7 +72,7 @@ impl ResponseBaseline {
         }
     }
 
-    /// Expects an answer from all nodes that the clients may use, if several of them have answered.
+    /// Expects a response from all `placed` nodes, those that clients may use, if several of them have responded.
     pub(crate) fn with_placement(self, placed: &BTreeSet<String>) -> ResponseBaseline {
         let are_alike = !self.has_standby && placed.intersection(&self.answering).count() > 1;
         ResponseBaseline { peers: if are_alike { placed.clone() } else { BTreeSet::new() }, ..self }
@@ -97,7 +95,7 @@ impl ResponseBaseline {
 }
 
 impl Silence {
-    /// Returns the note that makes the run unknown, or invalid if it `must_recover`.
+    /// Returns the note that makes the run Unknown, or Invalid if this is an outage and the suite sets `must-recover`.
     pub(crate) fn note(&self, must_recover: bool) -> Event {
         if self.is_outage && must_recover {
             return self.request.to_event(0);
@@ -109,7 +107,7 @@ impl Silence {
     }
 }
 
-/// A refusal often names the leader or its term.
+/// Removes digits so that errors can be compared, because a rejection often names the current leader or its term.
 fn without_numbers(error: &str) -> String {
     error.replace(|it: char| it.is_ascii_digit(), "")
 }

@@ -1,4 +1,5 @@
-//! The operations of one workload by kind, before the first fault and after the last.
+//! A view of one workload's operations by kind (read, update, and so on), before the first fault and after the last. It
+//! tells whether there was data to lose, and whether the cluster was available again afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,20 +8,20 @@ use checker::notes::{Probe, Quiesce};
 use checker::{History, Operation, Outcome};
 use workloads::{Invocation, OperationKind, Workload};
 
-/// Fewer failures in a row may be chance.
+/// How many attempts must all have failed to count as a partial outage. Fewer may be chance.
 const PARTIAL_OUTAGE_MIN: usize = 3;
 
-/// The part of a history that one workload has made.
 pub(crate) struct WorkloadHistory<'h> {
     pub(crate) keyspace: String,
+    /// The outcomes of the requests that the harness itself sent at the end of the run to test availability.
     pub(crate) probes: Vec<Probe>,
     history: &'h History,
     attempts: Vec<Attempt<'h>>,
-    /// From the begin of the first fault to the end of the last, in nanoseconds.
+    /// From the start of the first fault to the end of the last, in nanoseconds.
     faults: Option<Range<u64>>,
 }
 
-/// An operation whose success would be evidence.
+/// An operation of the history, with the kind that its workload assigns to it.
 pub(crate) struct Attempt<'h> {
     pub(crate) operation: &'h Operation,
     pub(crate) kind: OperationKind,
@@ -35,7 +36,7 @@ impl Attempt<'_> {
         self.operation.node.as_deref().unwrap_or("a node")
     }
 
-    /// Says why it did not succeed, in the server's words.
+    /// Returns the node and the error with which the operation failed.
     pub(crate) fn describe(&self) -> String {
         let fallback = if self.operation.is_ok() { "it changed nothing" } else { "no reply" };
         format!("{}: {}", self.node(), self.operation.error.as_deref().unwrap_or(fallback))
@@ -68,7 +69,7 @@ impl<'h> WorkloadHistory<'h> {
         self.history.has_note::<Quiesce>()
     }
 
-    /// Returns the kinds that the workload's generator has produced. A setup does not count.
+    /// Returns the kinds of operations that the workload's generator has produced. Setup operations do not count.
     pub(crate) fn kinds(&self) -> BTreeSet<OperationKind> {
         let start = self.history.phases().first().map_or(0, |&(_, begin, _)| begin);
         let ended =
@@ -111,7 +112,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     fn is_after_faults(&self, Attempt { operation, kind }: &Attempt<'_>) -> bool {
-        // A singleton driver spans all faults.
+        // A singleton driver is a test command that spans all faults, so its end counts instead of its start.
         let is_singleton = *kind == OperationKind::SingleCommand;
         let time = operation.ended.filter(|_| is_singleton).unwrap_or(operation.began);
         self.faults.as_ref().is_none_or(|faults| time >= faults.end)
@@ -121,8 +122,8 @@ impl<'h> WorkloadHistory<'h> {
         self.probes.iter().any(|it| it.operation == kind.to_string())
     }
 
-    /// Returns the kinds that must have succeeded after the last fault. A generator need not repeat
-    /// every named operation, so these are left to the probes if any of them has succeeded.
+    /// Returns the kinds that must have succeeded after the last fault. A generator need not repeat every named
+    /// function, so once any kind has succeeded, the functions that have not are left to the final probes.
     pub(crate) fn required_after_faults(&self) -> Vec<OperationKind> {
         let mut kinds = probed_after_faults(&self.kinds());
         if kinds.iter().any(|kind| self.was_served_after_faults(kind)) {
@@ -144,8 +145,8 @@ impl<'h> WorkloadHistory<'h> {
         latest.into_keys().collect()
     }
 
-    /// Whether the client can do `kind`, as far as the history tells. One that cannot parse values
-    /// still reads nil, and a short warm-up may have had no read at all.
+    /// Whether the client has shown that it can perform `kind`. A read must have returned a value, because a client
+    /// that cannot parse values still reads nil. It also suffices that no read failed before the faults.
     pub(crate) fn has_worked(&self, kind: &OperationKind) -> bool {
         let mut successes = self.successes().filter(|it| it.kind == *kind);
         if *kind != OperationKind::Read {
@@ -155,13 +156,12 @@ impl<'h> WorkloadHistory<'h> {
             || self.before_faults(kind).all(Attempt::succeeded)
     }
 
-    /// Whether `node` has ever served this workload.
     pub(crate) fn was_served_by(&self, node: &str) -> bool {
         self.successes().any(|it| it.node() == node)
     }
 
-    /// Describes an operation that only failed, on one key or on all, while updates succeeded again after the faults.
-    /// Also returns its first attempt.
+    /// Finds an update function that always failed after the faults, on one key or on all, although other updates
+    /// succeeded on the same nodes. Returns a description and the first failed operation.
     pub(crate) fn partial_outage(&self) -> Option<(String, &'h Operation)> {
         let update = OperationKind::Update;
         let updates = self.after_faults(&update).skip_while(|it| !it.succeeded());
@@ -194,16 +194,16 @@ pub(crate) fn is_test_command(kind: &OperationKind) -> bool {
     matches!(kind, OperationKind::Driver | OperationKind::SingleCommand | OperationKind::Monitor)
 }
 
-/// Whether a success of `kind` after the faults is as good as one of `wanted`. A monitor may succeed
-/// while all drivers hang.
+/// Whether a success of `kind` after the faults is as good as one of `wanted`. Test commands substitute for each other,
+/// except that a monitor (`anytime_`) may succeed while all drivers, which generate the load, hang.
 pub(crate) fn can_substitute(kind: &OperationKind, wanted: &OperationKind) -> bool {
     let are_commands = is_test_command(kind) && is_test_command(wanted);
     kind == wanted
         || are_commands && (kind, wanted) != (&OperationKind::Monitor, &OperationKind::Driver)
 }
 
-/// Returns those of a workload's `kinds` that must succeed before the first fault: the update, or
-/// else everything that may be one.
+/// Returns those of a workload's `kinds` that must succeed before the first fault: updates if it has any, and otherwise
+/// every kind that might change data.
 pub(crate) fn required_before_faults(kinds: &BTreeSet<OperationKind>) -> Vec<OperationKind> {
     if kinds.contains(&OperationKind::Update) {
         return vec![OperationKind::Update];

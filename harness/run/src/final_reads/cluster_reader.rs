@@ -1,4 +1,5 @@
-//! Sends the rounds of a run to its nodes, and keeps supervising them meanwhile.
+//! Sends the final reads to a live cluster, and keeps supervising its nodes meanwhile. The `FinalReadRule` requests
+//! them in rounds: a round sends one workload's reads to each node. `request.load` is that workload's index.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::supervisor::Supervisor;
 
 const NODE_IS_DOWN: &str = "not sent, because the node is down";
 const READS_PER_LANE_MIN: u32 = 16;
-/// A longer wait is announced.
+/// A longer wait is announced in the progress output.
 const SILENT_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// A node has exited on a corrupted file and was restarted, so the cluster must converge again.
@@ -28,7 +29,7 @@ const SILENT_WAIT_MAX: Duration = Duration::from_secs(1);
 #[error("a node was restarted during the final reads")]
 pub(super) struct NodeRestarted;
 
-/// The reason is recorded, and no further read could be a violation.
+/// The target's repair command has failed, so differing replicas are no violation and further reads are pointless.
 #[derive(Debug, thiserror::Error)]
 #[error("the repair failed during the final reads")]
 pub(super) struct RepairFailed;
@@ -36,16 +37,17 @@ pub(super) struct RepairFailed;
 pub(super) struct ClusterReader<'a, 'r> {
     supervisor: &'a mut Supervisor<'r>,
     workloads: &'a [CheckedWorkload],
+    /// The state of the cluster when the final reads began.
     facts: &'a FinalReadsBegin,
     /// The history before the final reads.
     before: &'a History,
-    /// The longest latency with which a server began to answer again.
+    /// The longest latency of a node's first successful reply after the faults.
     slowest_answer: Duration,
     start: Instant,
-    lost: LostTime,
+    stalls: LostTime,
     announced: Vec<String>,
     pub(super) has_isolated: bool,
-    /// The reads that the latest round gave up, by the index of the workload and the kind of round.
+    /// The reads that the latest round left unanswered, by workload index and kind of round.
     pub(super) unanswered: BTreeMap<(usize, RoundKind), Vec<Unanswered>>,
 }
 
@@ -58,7 +60,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         slowest_answer: Duration,
     ) -> Self {
         ClusterReader {
-            lost: LostTime::start(&supervisor.cluster),
+            stalls: LostTime::start(&supervisor.cluster),
             supervisor,
             workloads,
             facts,
@@ -75,8 +77,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let run = self.supervisor.run;
         let suite = &run.plan.suite;
         let timeout = suite.workloads[request.load].timeout;
-        // Clients have waited for all of `timeouts.recovery`, and the rule repeats a round that fails. So
-        // workloads, which may take turns, need not each wait for the same nodes.
+        // If the clients have used up `timeouts.recovery`, wait only briefly for silent nodes: the rule repeats a
+        // failed round anyway, and workloads that are read in turn would each wait for the same nodes.
         let has_not_recovered = request.round.reads == RoundKind::Ordinary
             && !self.has_isolated
             && Duration::from_millis(self.facts.recovery_ms) <= suite.recovery_timeout() / 10;
@@ -95,7 +97,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         }
     }
 
-    /// Returns the nodes whose refusals are not worth retrying within a round.
+    /// Returns the nodes that seem to refuse reads because they do not lead. Their refusals are retried only briefly.
     fn followers(&mut self, request: &RoundRequest) -> Result<Vec<String>> {
         let checked = &self.workloads[request.load];
         let is_direct = self.supervisor.run.clients.driver.is_direct();
@@ -111,8 +113,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         })
     }
 
-    /// Returns how many connections to each node a round asks for. Ordinary reads wait for other nodes, so
-    /// many of them get as many as the workload had clients, unless each connection is a process.
+    /// Returns how many connections to open to each node, or 0 for the default. Ordinary reads wait for other nodes, so
+    /// they get up to one connection per client of the workload, unless each connection costs a process.
     fn lanes(&self, request: &RoundRequest) -> u32 {
         let run = self.supervisor.run;
         if request.round.reads != RoundKind::Ordinary || !run.clients.driver.is_direct() {
@@ -139,7 +141,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         Ok(request.nodes.iter().map(options).collect())
     }
 
-    /// Returns the work of one round, which yields the reads that were given up.
+    /// Returns a future that executes one round, and yields the reads that were never answered.
     fn round<'q>(
         &mut self,
         request: &'q RoundRequest,
@@ -181,7 +183,7 @@ impl FinalReader for ClusterReader<'_, '_> {
     }
 
     fn now(&mut self) -> CurrentTime {
-        let lost = self.lost.total(&self.supervisor.cluster);
+        let lost = self.stalls.total(&self.supervisor.cluster);
         CurrentTime { time: self.supervisor.run.recorder.clock().now(), lost }
     }
 
@@ -224,7 +226,7 @@ impl FinalReader for ClusterReader<'_, '_> {
         Ok(())
     }
 
-    /// Many client processes that start at once would take the CPUs from the nodes.
+    /// Only in-process clients do: many client processes that start at once would take the CPUs from the nodes.
     fn reads_concurrently(&self) -> bool {
         self.supervisor.run.clients.driver.is_direct()
     }
@@ -233,7 +235,7 @@ impl FinalReader for ClusterReader<'_, '_> {
         let rounds = requests.iter().map(|it| self.round(it)).collect::<Result<_>>()?;
         let unanswered = self.supervisor.cluster.supervising(try_join_all(rounds)).await??;
         for (RoundRequest { load, round, .. }, reads) in requests.iter().zip(unanswered) {
-            // The rule and the checkers of a drain know which of these other reads were needed.
+            // For other kinds of rounds, the rule or the checkers report the unanswered reads that matter.
             if matches!(round.reads, RoundKind::Local | RoundKind::Transactions) {
                 self.unanswered.insert((*load, round.reads), reads);
             }

@@ -1,4 +1,5 @@
-//! Compares the nodes' replies to the final transactions, without recording these.
+//! Checks convergence by sending a workload's final read-only transactions to every node and comparing the replies.
+//! They stay out of the history, because the checkers would reject the stale reply of a replica that merely lags.
 
 use anyhow::Result;
 use checker::notes::Comparison;
@@ -10,7 +11,7 @@ use super::FinalReads;
 use super::rule::differences;
 use crate::clients::slot::Node;
 
-/// A node's reply to each read, up to the loss of its connection.
+/// One node's reply to each read (`None` if it failed). The list ends early if the connection was lost.
 pub(super) type Replies = Vec<Option<Value>>;
 
 /// Sends the reads of `round` to its nodes, over one connection each, and returns their replies.
@@ -35,7 +36,7 @@ pub(super) async fn collect_replies(round: &FinalReads) -> Result<Vec<(String, R
     try_join_all(nodes.iter().map(ask_node).collect()).await
 }
 
-/// Compares the replies of `nodes`, given the `history` of the updates.
+/// Compares the replies of `nodes`. `history` tells which updates are indeterminate, and so may explain a difference.
 pub(super) fn compare(
     workload: &dyn Workload,
     history: &History,

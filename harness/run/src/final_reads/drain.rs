@@ -1,12 +1,12 @@
-//! One pass of the final drain of a workload's queues or logs.
+//! Drains a workload's queues or logs at the end of a run: a pass reads from each node until nothing is left.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use checker::Value;
 use workloads::{Invocation, Workload};
 
-/// Begins a pass over `nodes`, after a test with this many `operations`. The returned function gives the
-/// operation that follows a successful one.
+/// Begins a pass over `nodes` nodes, after a test of `operations` operations. The returned function maps a successful
+/// read and its result to the next read to send, or to `None` when the drain is over.
 pub fn begin_pass(
     workload: &dyn Workload,
     operations: usize,

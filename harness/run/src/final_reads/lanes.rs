@@ -1,14 +1,12 @@
-//! Sends one round of final reads: every read to every node, over a few connections to each.
+//! Sends one round of final reads: every read to every node, over a few concurrent connections ("lanes") per node.
 //!
-//! Final reads are ordinary operations in the history, by new processes. A node that does not
-//! answer is asked again until the deadline, and each attempt is recorded. Replicas that could not
-//! be read cannot be checked, and the history must show that: if there was never a connection, the
-//! read is recorded as failed. A refusal counts as an answer (usually it means that the node is no
-//! replica of the key).
+//! Final reads are recorded in the history as operations of new processes. If a node does not answer, the read is
+//! retried until a deadline, and each attempt is recorded. A read for which there was never a connection is recorded as
+//! failed, so that the checkers see that the replica was not read. An error reply is not retried: it usually means that
+//! the node is not a replica of the key.
 //!
-//! The default of `timeouts.final-reads` is the shorter of 15 s and `phases.quiesce`, at least the workload's
-//! timeout, plus eight times a client's startup time. A read that times out is retried with twice the timeout,
-//! up to half of that limit.
+//! The deadline, `timeouts.final-reads`, defaults to the shorter of 15 s and `phases.quiesce`, at least the workload's
+//! timeout, plus eight times a client's startup time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
@@ -28,20 +26,20 @@ use crate::lock;
 
 /// Number of connections to each node: enough to hide the round trip, too few to cause load.
 const LANES: u32 = 4;
-/// How long a node that seems to be a follower may go without a successful read, once it has refused one.
+/// How long to keep retrying a presumed follower, once it has rejected a read.
 const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The parameters of final reads, which [`FinalReads::run`] executes.
 pub struct FinalReads {
-    /// The nodes. Each is asked for every key.
+    /// The nodes to read. Each is asked for every key.
     pub nodes: Vec<Node>,
-    /// The reads.
+    /// The reads to send to each node.
     pub invocations: Vec<Invocation>,
     /// Opens the connections.
     pub connector: Arc<dyn Connector>,
     /// Records the operations.
     pub recorder: Recorder,
-    /// Timeout of the first attempt. It doubles after each that times out, up to half of `silence_max`.
+    /// Timeout of the first attempt of a read. It doubles after each timeout, up to half of `silence_max`.
     pub timeout: Duration,
     /// How long a node may go without a successful read.
     pub silence_max: Duration,
@@ -56,27 +54,25 @@ pub struct UnansweredRead {
     pub key: String,
 }
 
-/// A read that was never answered, with the node's last error.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Unanswered {
     pub(crate) read: UnansweredRead,
     pub(crate) cause: String,
 }
 
-/// How one node is read.
 #[derive(Clone, Default)]
 pub(crate) struct NodeOptions {
-    /// Whether it is expected to refuse, and is not waited for if it does.
+    /// Whether the node is expected to reject reads, so that they are retried only for [`FOLLOWER_TIMEOUT`].
     pub(crate) is_follower: bool,
     /// The number of connections, if more than [`LANES`].
     pub(crate) lanes: u32,
     /// If set, no read is sent, and each is recorded with this error.
     pub(crate) abandoned: Option<String>,
-    /// If set, its reads are recorded as replica reads with this version.
+    /// If set, the node's ordinary reads are recorded as replica reads, marked with this `version`.
     pub(crate) ordinary_version: Option<&'static str>,
 }
 
-/// Reads of one node, shared by its lanes.
+/// The reads that remain to be sent to one node, shared by its lanes.
 type Queue = Arc<Mutex<VecDeque<Invocation>>>;
 
 /// Returns the operation that follows a successful one on the same node, given its result.
@@ -90,7 +86,7 @@ impl FinalReads {
         Ok(unanswered.into_iter().map(|it| it.read).collect())
     }
 
-    /// Sends every read and its follow-ups to every node, under the contract of [`FinalReads::run`].
+    /// Like [`FinalReads::run`], but also sends the reads that `follow_up` returns, and takes options for each node.
     pub(crate) async fn run_with(
         self,
         follow_up: FollowUp<'_>,
@@ -109,7 +105,7 @@ impl FinalReads {
         Ok(unanswered)
     }
 
-    /// Executes reads from the queue until it is empty. Returns those that were not answered.
+    /// Sends reads from `queue` over one connection until the queue is empty. Returns the reads that got no answer.
     async fn lane(
         &self,
         node: Node,
@@ -135,7 +131,7 @@ impl FinalReads {
                 let in_time = Instant::now() < deadline;
                 client = answered.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
             }
-            // No other lane runs between this and the record, which takes the number.
+            // Recording the event reserves the process number, and there is no `await` before that, so it is unique.
             let number = *process.get_or_insert_with(|| self.recorder.fresh_process());
             let mut event = invoked(number, &name, &invocation);
             if options.ordinary_version.is_some() {
@@ -185,7 +181,7 @@ impl FinalReads {
         Ok(unanswered)
     }
 
-    /// Says why a node was given up.
+    /// Explains why the reads of a node were abandoned.
     fn cause(&self, last_error: Option<&str>) -> String {
         match last_error {
             Some(error) => format!("the node kept failing (`timeouts.final-reads`): {error}"),

@@ -1,7 +1,8 @@
-//! The phase of final reads: rounds of reads that show whether the cluster converged, and kept its data.
-//!
-//! `rule` decides what to read and when to stop, from the plan and the history alone. `shell` carries
-//! that out through a reader: of a run's cluster here, of a crash state in the crate `search`, or of a simulation.
+//! The final reads: once faults and clients have stopped, every key is read from every node, in repeated rounds, to
+//! show whether the replicas have converged and kept all acknowledged writes. `rule` decides what to read and when to
+//! stop, from the plan and the history alone. `shell` executes its decisions through a reader: of a live cluster here,
+//! of a server restarted on a simulated crash (crate `search`), or of a simulation. A "local" or "replica" read returns
+//! one node's own copy of a key, without coordination with other nodes.
 
 mod cluster_reader;
 mod comparison;
@@ -71,6 +72,7 @@ pub(crate) async fn read_final_state(
     Ok(Some(summary.is_quiescent))
 }
 
+/// Collects what the rule needs to know about the cluster. "Peers" served reads concurrently before the faults.
 fn gather_facts(
     supervisor: &Supervisor<'_>,
     timer: &RecoveryTimer,
@@ -91,8 +93,8 @@ fn gather_facts(
     facts
 }
 
-/// After a partition from its clients, a server holds their messages until TCP retransmits, which can take
-/// as long again.
+/// Returns how long a server may need to notice that partitioned clients are gone. It withholds their unacknowledged
+/// messages until TCP retransmits, and that backoff can be as long as the partition was.
 fn tcp_backoff(run: RunContext<'_>) -> Duration {
     let partitions = run.plan.faults.iter().filter(|it| it.act.has(FaultTag::BlocksClients));
     let is_unplanned = run.session.is_some_and(|it| it.has_started(FaultTag::BlocksClients));
@@ -109,7 +111,7 @@ fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
     Ok(())
 }
 
-/// Says how a client declines local reads, if the last ones have failed.
+/// Tells the author of a client program how to report local reads as unsupported, if the latest ones have failed.
 fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
     let rounds = Rounds::of(history);
     let local = rounds.all().iter().rev().filter(|it| {
@@ -129,8 +131,7 @@ fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
     }
 }
 
-/// Lists final reads that were refused, unless a checker notices that. `start` is the number of earlier
-/// operations.
+/// Lists keys whose final reads failed as "not checked". The final reads begin at the operation index `start`.
 fn record_refusals(run: RunContext<'_>, history: &History, start: usize) -> Result<()> {
     if run.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
         return Ok(());

@@ -1,4 +1,5 @@
-//! Carries out the actions of the [`FinalReadRule`], for a run, a crash state or a simulation.
+//! The I/O loop of the final reads: asks the pure [`FinalReadRule`] for its next action, and executes that through a
+//! [`FinalReader`]. A round is one batch of a workload's reads, sent to each node.
 
 use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Repaired, RunNote as _};
@@ -8,7 +9,7 @@ use super::rule::{
     CurrentTime, FinalReadAction, FinalReadRule, FinalReadSummary, RoundRequest, WaitReason,
 };
 
-/// The nodes to read, and the history that records them.
+/// Gives access to the nodes to read, and to the history that records the reads.
 #[expect(async_fn_in_trait, reason = "no caller needs a bound on the futures")]
 pub trait FinalReader {
     /// Returns the history so far.
@@ -17,13 +18,13 @@ pub trait FinalReader {
     fn now(&mut self) -> CurrentTime;
     /// Appends `note` to the history.
     fn record(&mut self, note: Event) -> Result<()>;
-    /// Waits until the time that `wait` names.
+    /// Sleeps until `wait.until`.
     async fn wait(&mut self, wait: WaitReason) -> Result<()>;
     /// Whether the rounds of several workloads may be sent at once.
     fn reads_concurrently(&self) -> bool {
         false
     }
-    /// Partitions every node from all others, or heals that.
+    /// Partitions every node from all others if `is_active`, and otherwise heals that partition.
     fn isolate(&mut self, _is_active: bool) -> Result<()> {
         unreachable!("a single server is never isolated")
     }
@@ -35,7 +36,7 @@ pub trait FinalReader {
     async fn read(&mut self, requests: &[RoundRequest]) -> Result<()>;
 }
 
-/// Reads until every obligation is met, violated or out of reach. *Requires* that no client works.
+/// Reads until the expected data has appeared or its deadlines have passed. *Requires* that all clients have stopped.
 pub async fn execute(
     rule: &FinalReadRule<'_>,
     facts: &FinalReadsBegin,

@@ -1,29 +1,34 @@
-//! Withdraws the losses that a run reported before they were due.
+//! Downgrades "lost write" findings to Unknown if the run ended before the deadline for convergence. An eventually
+//! consistent system may show a write late, so the final reads are repeated in rounds until that deadline. Data that is
+//! missing from an earlier round, as in an interrupted run, may still have been on its way.
 
 use checker::notes::Limits;
 use checker::{AwaitedData, Checker, Finding, History, Reason, Rounds};
 use itertools::Itertools as _;
 
-/// Makes missing data unknown if it was not due yet, for checkers that check only the latest reads.
+/// Downgrades the `findings` that report nothing but such missing data. `findings[i]` comes from `checkers[i]`.
 pub(crate) fn withdraw_unconfirmed_losses(
     history: &History,
     checkers: &[Box<dyn Checker>],
     findings: &mut [Finding],
 ) {
     let rounds = Rounds::of(history);
-    let latest = rounds.all().iter().rev().unique_by(|it| &it.note.keyspace);
-    let mut pending =
-        latest.filter(|it| !it.is_due()).map(|it| it.note.keyspace.clone()).collect_vec();
-    pending.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
+    let last_rounds = rounds.all().iter().rev().unique_by(|it| &it.note.keyspace);
+    // A round "is due" if it began after the deadline. Histories without rounds name the keyspace in `awaits_data`.
+    let mut unconfirmed =
+        last_rounds.filter(|it| !it.is_due()).map(|it| it.note.keyspace.clone()).collect_vec();
+    unconfirmed.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
     for (checker, finding) in checkers.iter().zip(findings) {
         let needs = checker.needs();
-        let is_pending =
-            pending.iter().any(|it| finding.keyspace.as_ref().is_none_or(|checked| checked == it))
-                && (rounds.all().is_empty() || needs.obligations.is_none());
-        // The last reads of clients may only have lagged.
-        let is_unread = needs.awaited_data == Some(AwaitedData::Elements)
+        // A checker with `obligations` tracks a deadline for each key in the rounds itself, and needs no correction.
+        let is_before_deadline = unconfirmed
+            .iter()
+            .any(|it| finding.keyspace.as_ref().is_none_or(|checked| checked == it))
+            && (rounds.all().is_empty() || needs.obligations.is_none());
+        // Without any final reads, a missing set element may only mean that the clients' last reads were stale.
+        let lacks_final_reads = needs.awaited_data == Some(AwaitedData::Elements)
             && history.start_of_final_reads().is_none();
-        if (is_pending || is_unread)
+        if (is_before_deadline || lacks_final_reads)
             && finding.verdict() == checker::Verdict::Invalid
             && needs.is_missing_data(finding)
         {

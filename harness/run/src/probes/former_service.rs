@@ -1,6 +1,7 @@
-//! Probes each function that worked before the faults, and each node that served beside another.
-//!
-//! Probes that follow unrecorded updates stay out of the history.
+//! Checks, at the end of a run, that everything that worked before the faults works again: each function of the
+//! workload (such as `cas`), and each "peer", a node that served clients concurrently with other nodes and so is no
+//! mere follower. A probe is a request that the harness sends for this purpose. Most probes here stay out of the
+//! history, because they follow writes that the checkers have not seen; only their failures are noted.
 
 use anyhow::Result;
 use checker::{CorruptValues, Reason};
@@ -14,21 +15,21 @@ use crate::evidence::draws::is_call_of;
 use crate::evidence::service_log::OperationSeries;
 use crate::supervisor::ProbeClient;
 
-/// How many other updates are sent at most to make a function come up, as a `release` needs an `acquire`.
-const PREPARATIONS_MAX: usize = 20;
+/// How many other updates may be sent before the generator yields the wanted call: a `release` needs an `acquire`.
+const SETUP_UPDATES_MAX: usize = 20;
 
 impl Prober<'_, '_> {
-    /// Records `reads` through the nodes that clients might have used and did not. `must-recover` takes their
-    /// answers for a recovery, so those must be checked.
+    /// With `must-recover`, sends `reads` to the nodes that clients were allowed to use but never did. Their answers
+    /// count as a recovery, so they are recorded in the history, where the checkers verify them.
     pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
         let suite = &self.run.plan.suite;
         let keyspace = self.workload.describe().keyspace;
-        let load = suite.workloads.iter().find(|it| it.workload.keyspace() == keyspace);
-        let Some(load) = load.filter(|_| suite.must_recover) else { return Ok(()) };
-        let (mut unused, _) = self.supervisor.members_by_placement(load);
-        unused.retain(|(name, _)| !self.service.all.has_reached(name));
+        let config = suite.workloads.iter().find(|it| it.workload.keyspace() == keyspace);
+        let Some(config) = config.filter(|_| suite.must_recover) else { return Ok(()) };
+        let (mut unused, _) = self.supervisor.members_by_placement(config);
+        unused.retain(|(name, _)| !self.stats.all.has_reached(name));
         for node in &unused {
-            // The first read is a trial, because a follower's refusal must not look like an outage.
+            // The first read is an unrecorded trial, because a follower's refusal must not look like an outage.
             self.set_recording(false);
             for read in reads.iter().take(1).chain(reads) {
                 if !matches!(self.send(node, read).await?, Completion::Ok(..)) {
@@ -40,12 +41,13 @@ impl Prober<'_, '_> {
         Ok(())
     }
 
-    /// Probes until something is not served. Some node has served each of `requests`.
-    pub(super) async fn probe_former_service(&mut self, requests: &[Request<'_>]) -> Result<()> {
+    /// Probes each function, and then each node, until a probe fails. Some node has already served each of `requests`.
+    pub(super) async fn probe_in_detail(&mut self, requests: &[Request<'_>]) -> Result<()> {
         self.set_recording(false);
-        let service = self.service.clone();
+        let stats = self.stats.clone();
         let mut requests = requests.to_vec();
-        for (kind, series) in service.required() {
+        for (kind, series) in stats.required() {
+            // These kinds of operations worked before the faults. A `Named` kind is a single function.
             if matches!(kind, OperationKind::Named(_)) && self.workload_history.has_faults() {
                 let request = Request::Function(kind);
                 if !series.cluster.is_serving && !self.probe(request).await? {
@@ -56,32 +58,32 @@ impl Prober<'_, '_> {
         }
         self.probe_partial_outage().await?;
         let suite = &self.run.plan.suite;
-        let serves_everywhere = suite.cluster.supports(Capability::ReplicaReads);
+        let all_nodes_serve = suite.cluster.supports(Capability::ReplicaReads);
         self.probe_silent_nodes(&requests, |this, node, request| {
-            serves_everywhere
-                && this.is_worth_asking(node, request)
-                && this.must_serve(node, request)
+            all_nodes_serve && this.needs_probe(node, request) && this.must_serve(node, request)
         })
         .await?;
-        if serves_everywhere {
+        if all_nodes_serve {
             self.probe_each_node(&requests).await
         } else if suite.must_recover {
-            let gap = "whether every node serves clients again: only the primary does";
-            self.run.recorder.not_checked(gap)
+            let subject = "whether every node serves clients again: only the primary does";
+            self.run.recorder.not_checked(subject)
         } else {
             Ok(())
         }
     }
 
-    /// Repeats an update that has only failed since the faults, although others succeeded.
+    /// Retries an update that has always failed since the faults although others succeed, as if one shard were down.
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
-        if self.service.by_kind.get(&function).is_some_and(OperationSeries::has_refusals) {
-            let gap = format!("whether all of the cluster recovered: {outage}, as some did before");
-            return self.run.recorder.not_checked(gap);
+        if self.stats.by_kind.get(&function).is_some_and(OperationSeries::has_refusals) {
+            let subject =
+                format!("whether all of the cluster recovered: {outage}, as some did before");
+            return self.run.recorder.not_checked(subject);
         }
         let (f, key) = (failed.f.clone(), failed.key.clone().unwrap_or_default());
+        // `restore` rebuilds the request as the generator made it, from the form that the history records.
         let update = self.workload.restore(Invocation { f, key, value: failed.argument.clone() });
         let mut retries = self.timer.retries(self.supervisor);
         loop {
@@ -96,20 +98,20 @@ impl Prober<'_, '_> {
         }
     }
 
-    /// Records an outage if a node that must serve keeps refusing one of `requests`.
+    /// Sends `requests` to each member, and records an outage if a node that must serve one keeps rejecting it.
     async fn probe_each_node(&mut self, requests: &[Request<'_>]) -> Result<()> {
         let mut members = self.supervisor.members();
         if members.len() == 1 {
             return Ok(());
         }
-        members.retain(|(name, _)| !self.silent.contains(name));
+        members.retain(|(name, _)| !self.silent_nodes.contains(name));
         let served = self.read_concurrently(&members, requests).await?;
         for (node @ (name, _), served) in members.iter().zip(served) {
             let node = std::slice::from_ref(node);
             let mut may_be_follower = false;
             for &request in &requests[served..] {
                 let must_serve = self.must_serve(name, request);
-                if !self.is_worth_asking(name, request) || may_be_follower && !must_serve {
+                if !self.needs_probe(name, request) || may_be_follower && !must_serve {
                     continue;
                 }
                 let Outcome::Refused(refusal) = self.try_each(node, request).await? else {
@@ -138,7 +140,7 @@ impl Prober<'_, '_> {
         Ok(())
     }
 
-    /// Sends the reads at the start of `requests` to all `nodes` at once, and returns how many each has served.
+    /// Sends the leading reads of `requests` to all `nodes` at once, and returns how many succeeded on each node.
     async fn read_concurrently(
         &mut self,
         nodes: &[Node],
@@ -146,10 +148,10 @@ impl Prober<'_, '_> {
     ) -> Result<Vec<usize>> {
         let clients = self.run.clients;
         let read_through = |node: &Node| {
-            // Starting a process for each node would take longer than the reads.
-            let is_wanted = |it| clients.driver.is_direct() && self.is_worth_asking(&node.0, it);
+            // Only in-process ("direct") clients do this: starting a process per node would outlast the reads.
+            let is_wanted = |it| clients.driver.is_direct() && self.needs_probe(&node.0, it);
             let reads = requests.iter().map_while(|&request| match request {
-                Request::Repeat(read) if is_wanted(request) => Some(read),
+                Request::Reread(read) if is_wanted(request) => Some(read),
                 _ => None,
             });
             let reads: Vec<_> = reads.collect();
@@ -169,34 +171,34 @@ impl Prober<'_, '_> {
         self.supervisor.cluster.supervising(reads).await?
     }
 
-    /// `must-recover` has every node asked for reads and updates. Otherwise a node is asked only for
-    /// what it must serve, and was not serving when the clients stopped.
-    fn is_worth_asking(&self, node: &str, request: Request<'_>) -> bool {
+    /// Whether to send `request` to `node`. With `must-recover`, every node gets the reads and updates. Otherwise, only
+    /// a node that served this kind before the faults does, unless its latest such request succeeded.
+    fn needs_probe(&self, node: &str, request: Request<'_>) -> bool {
         if self.run.plan.suite.must_recover && !matches!(request, Request::Function(_)) {
             return true;
         }
-        let series = self.service.by_kind.get(request.kind());
-        self.service.peers(request.kind()).contains(node)
-            && !series.is_some_and(|it| it.through(node).is_serving)
+        let series = self.stats.by_kind.get(request.kind());
+        self.stats.peers(request.kind()).contains(node)
+            && !series.is_some_and(|it| it.on_node(node).is_serving)
     }
 
-    /// The built-in clients read through any node. Otherwise only the history tells which nodes serve.
+    /// Whether a rejection is an outage. Built-in clients can read from any node; otherwise only `peers` must serve.
     fn must_serve(&self, node: &str, request: Request<'_>) -> bool {
         let is_built_in = self.run.clients.are_built_in && self.run.clients.driver.is_direct();
-        is_built_in && matches!(request, Request::Repeat(_))
-            || self.service.peers(request.kind()).contains(node)
+        is_built_in && matches!(request, Request::Reread(_))
+            || self.stats.peers(request.kind()).contains(node)
     }
 
-    /// Returns the generator's next call of `function`, and sends the updates before it to `node`.
-    pub(super) async fn draw_function(
+    /// Returns the generator's next call of `function`, after sending the updates that it generates first to `node`.
+    pub(super) async fn generate_call(
         &mut self,
         node: &Node,
         function: &OperationKind,
     ) -> Result<Option<Invocation>> {
-        // A custom operation may instead need an untouched key, so attempts alternate on each node.
+        // A custom operation may need an untouched key instead, so every other attempt on a node skips the updates.
         let needs_new_key =
             self.workload.describe().datatype == Datatype::Custom && self.prepared.remove(&node.0);
-        for _ in (0..PREPARATIONS_MAX).filter(|_| !needs_new_key) {
+        for _ in (0..SETUP_UPDATES_MAX).filter(|_| !needs_new_key) {
             self.prepared.insert(node.0.clone());
             let Some(next) = self.sampler.next_of_or_update(function) else { break };
             if is_call_of(&next, function) {

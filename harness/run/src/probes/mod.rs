@@ -1,9 +1,9 @@
-//! Probes whether the cluster serves each workload at the end of a run, and records the results.
+//! Checks at the end of a run that the cluster is available again. A probe is a read or update that the harness sends
+//! for this purpose, and retries until `timeouts.recovery`. Its outcome is noted in the history.
 //!
-//! Probes follow the final reads, because an update could overwrite the trace of a lost write, and a
-//! read could repair a replica. For the same reason, updates enter the history only if the workload
-//! has no final reads. Otherwise a probe is recorded, and so checked, whenever the clients have
-//! completed nothing like it since the last fault.
+//! Probes follow the final reads, because an update could overwrite the trace of a lost write, and a read could repair
+//! a replica. The probe itself is recorded as an operation, and so checked, only if the clients have completed none of
+//! its kind since the last fault. An update is recorded only if the workload also has no final reads.
 
 mod former_service;
 mod silent_nodes;
@@ -23,7 +23,7 @@ use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::{all_final_reads, final_transactions, start_drain};
 use crate::evidence::draws::OperationSampler;
-use crate::evidence::service_log::{WorkloadService, shows_function};
+use crate::evidence::service_log::{WorkloadStats, shows_function};
 use crate::evidence::workload_history::{
     WorkloadHistory, is_in_keyspace, is_test_command, probed_after_faults, repeatable,
 };
@@ -31,11 +31,11 @@ use crate::final_reads::unanswered_reads;
 use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
 /// How many keys of each workload are read again, so that several sets of replicas take part.
-const KEYS: usize = 8;
-/// How often the nodes are asked after the deadline, if they have served clients since the faults.
+const REREAD_KEYS: usize = 8;
+/// How often the nodes are retried after the deadline, if they have served clients since the faults.
 const EXTRA_ROUNDS: usize = 8;
 
-/// The probes of one workload.
+/// Sends the probes of one workload.
 struct Prober<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
@@ -43,37 +43,36 @@ struct Prober<'a, 'r> {
     workload: Arc<dyn Workload>,
     history: &'a History,
     workload_history: WorkloadHistory<'a>,
-    service: WorkloadService,
+    stats: WorkloadStats,
     client: ProbeClient,
     sampler: OperationSampler,
-    /// The nodes of which one must serve.
+    /// The nodes to probe, of which at least one must succeed.
     nodes: Vec<Node>,
-    /// The members outside the workload's placement.
+    /// The members that the workload's `placement` keeps its clients from using.
     others: Vec<Node>,
-    /// The members within the workload's placement.
+    /// The members that the workload's clients may use.
     placed: BTreeSet<String>,
-    /// The nodes whose last probe of a function followed other updates.
+    /// The nodes whose last probe of a function was preceded by setup updates.
     prepared: BTreeSet<String>,
-    /// The nodes that the probes of any workload have found silent.
-    silent: &'a mut BTreeSet<String>,
-    /// The timeout of the workload's clients.
+    /// The nodes that have not answered the probes of this or an earlier workload at all.
+    silent_nodes: &'a mut BTreeSet<String>,
     timeout: Duration,
 }
 
-/// What a probe sends.
+/// What a probe sends: an earlier read again, or a new operation of some kind from the workload's generator.
 #[derive(Clone, Copy)]
 enum Request<'a> {
-    Repeat(&'a Invocation),
-    Draw(&'a OperationKind),
-    /// A call of the function that an [`OperationKind::Named`] names.
+    Reread(&'a Invocation),
+    Generate(&'a OperationKind),
+    /// A new call of one function, such as `cas`, given as an [`OperationKind::Named`].
     Function(&'a OperationKind),
 }
 
 impl<'a> Request<'a> {
     fn kind(self) -> &'a OperationKind {
         match self {
-            Request::Repeat(_) => &OperationKind::Read,
-            Request::Draw(kind) | Request::Function(kind) => kind,
+            Request::Reread(_) => &OperationKind::Read,
+            Request::Generate(kind) | Request::Function(kind) => kind,
         }
     }
 }
@@ -100,14 +99,14 @@ impl Refusal {
 }
 
 /// Probes every workload. *Requires* that the final reads are over.
-pub(crate) async fn probe_service(
+pub(crate) async fn probe_availability(
     supervisor: &mut Supervisor<'_>,
     timer: &RecoveryTimer,
     generators: &[SharedGenerator],
 ) -> Result<()> {
     let run @ RunContext { plan, .. } = supervisor.run;
     let history = &run.recorder.history()?;
-    let mut silent = BTreeSet::new();
+    let mut silent_nodes = BTreeSet::new();
     for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
         let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
         let placed = nodes.iter().map(|(name, _)| name.clone()).collect();
@@ -115,7 +114,7 @@ pub(crate) async fn probe_service(
         if plan.suite.cluster.supports(Capability::Leader) {
             nodes.append(&mut others);
         }
-        // A script has no operations left.
+        // A scripted run has used up its operations, so its probes need a new generator.
         let generator = plan.script.is_empty().then(|| Arc::clone(&generators[index]));
         let workload_history = WorkloadHistory::new(&*workload, history);
         let mut kinds = workload_history.kinds();
@@ -124,11 +123,11 @@ pub(crate) async fn probe_service(
                 kinds.extend(OperationSampler::new(plan, index, None).kinds_until(&kind));
             }
         }
-        // Without faults there is nothing to recover from, so the clients' last successes are evidence.
-        let service = run.service.of(&*workload);
+        // Without faults there is nothing to recover from, so the clients' last successes make most probes needless.
+        let stats = run.service.of(&*workload);
         let is_served = |kind| {
             workload_history.was_served_after_faults(kind)
-                && service.by_kind.get(kind).is_none_or(|it| it.cluster.is_serving)
+                && stats.by_kind.get(kind).is_none_or(|it| it.cluster.is_serving)
         };
         let has_evidence = !workload_history.has_faults()
             && !plan.suite.must_recover
@@ -143,14 +142,14 @@ pub(crate) async fn probe_service(
             workload,
             history,
             workload_history,
-            service,
+            stats,
             client,
             sampler,
             nodes,
             others,
             placed,
             prepared,
-            silent: &mut silent,
+            silent_nodes: &mut silent_nodes,
             timeout: plan.suite.workloads[index].timeout,
         };
         let (reads, kinds) = (probes.earlier_reads(), probed_after_faults(&kinds));
@@ -163,22 +162,22 @@ pub(crate) async fn probe_service(
     supervisor.record_crashes()
 }
 
-/// Returns what single nodes are asked for: `reads`, and then new operations of the other `kinds`.
+/// Returns the probes to send to each individual node: `reads`, and then new operations of the other `kinds`.
 fn requests<'a>(reads: &'a [Invocation], kinds: &'a [OperationKind]) -> Vec<Request<'a>> {
-    let is_drawn = |kind: &&OperationKind| {
+    let is_generated = |kind: &&OperationKind| {
         !is_test_command(kind) && (**kind != OperationKind::Read || reads.is_empty())
     };
-    let drawn = kinds.iter().filter(is_drawn).map(Request::Draw);
-    reads.iter().map(Request::Repeat).chain(drawn).collect()
+    let generated = kinds.iter().filter(is_generated).map(Request::Generate);
+    reads.iter().map(Request::Reread).chain(generated).collect()
 }
 
 impl Prober<'_, '_> {
-    /// Probes until something is not served.
+    /// Probes reads, then updates, then individual functions and nodes. Stops at the first probe that fails.
     async fn probe_all(&mut self, reads: &[Invocation], kinds: &[OperationKind]) -> Result<()> {
         let has_read = self.workload_history.was_served_after_faults(&OperationKind::Read);
         self.set_recording(!has_read);
         for read in reads {
-            if !self.probe(Request::Repeat(read)).await? {
+            if !self.probe(Request::Reread(read)).await? {
                 return Ok(());
             }
         }
@@ -186,12 +185,12 @@ impl Prober<'_, '_> {
             self.record_result(OperationKind::Read.to_string(), None, None)?;
         } else if !has_read
             && kinds.contains(&OperationKind::Read)
-            && !self.probe(Request::Draw(&OperationKind::Read)).await?
+            && !self.probe(Request::Generate(&OperationKind::Read)).await?
         {
             return Ok(());
         }
         self.read_through_unused_nodes(reads).await?;
-        // A test command checks for itself, and may not follow a destructive `finally_`.
+        // An Antithesis test command checks its own results, and must not run after a destructive `finally_` command.
         let was_served = |kind: &OperationKind| self.workload_history.was_served_after_faults(kind);
         let may_run = |kind| {
             !is_test_command(kind)
@@ -202,14 +201,14 @@ impl Prober<'_, '_> {
             kinds.iter().filter(|it| **it != OperationKind::Read && may_run(it)).collect_vec();
         self.set_recording(!updates.iter().all(|it| was_served(it)) && !self.has_final_reads());
         for kind in updates {
-            if !self.probe(Request::Draw(kind)).await? {
+            if !self.probe(Request::Generate(kind)).await? {
                 return Ok(());
             }
         }
-        self.probe_former_service(&requests(reads, kinds)).await
+        self.probe_in_detail(&requests(reads, kinds)).await
     }
 
-    /// A script's history must stay minimal, and its probes repeat values that it has written.
+    /// Sets whether probes enter the history. They never do in a scripted run, whose written values they would repeat.
     fn set_recording(&mut self, is_wanted: bool) {
         self.client.is_recording = is_wanted && self.run.plan.script.is_empty();
     }
@@ -219,8 +218,7 @@ impl Prober<'_, '_> {
             || !start_drain(&*self.workload, self.history).is_empty()
     }
 
-    /// Returns reads of data that should be there: first those that no node answered in the final
-    /// phase, then some that once succeeded.
+    /// Returns reads to repeat: first the final reads that no node answered, then some reads that once succeeded.
     fn earlier_reads(&self) -> Vec<Invocation> {
         let reads =
             || self.workload_history.successes().filter(|it| it.kind == OperationKind::Read);
@@ -240,14 +238,14 @@ impl Prober<'_, '_> {
         });
         let answered = reads().rev().unique_by(|it| &it.operation.key);
         let answered = answered.filter_map(|it| repeatable(&*self.workload, it.operation));
-        unanswered.take(KEYS).chain(answered.take(KEYS)).collect()
+        unanswered.take(REREAD_KEYS).chain(answered.take(REREAD_KEYS)).collect()
     }
 
     /// Sends `request` until a node serves it. Returns false, and records why, if none does in time.
     async fn probe(&mut self, request: Request<'_>) -> Result<bool> {
         let (kind, operation) = match request {
-            Request::Repeat(read) => (&OperationKind::Read, format!("read of {}", read.key)),
-            Request::Draw(kind) | Request::Function(kind) => (kind, kind.to_string()),
+            Request::Reread(read) => (&OperationKind::Read, format!("read of {}", read.key)),
+            Request::Generate(kind) | Request::Function(kind) => (kind, kind.to_string()),
         };
         let mut outcome = self.retry(&self.nodes.clone(), request).await?;
         if matches!(outcome, Outcome::Refused(Refusal { error: Some(_), .. })) {
@@ -258,7 +256,7 @@ impl Prober<'_, '_> {
             Outcome::Refused(refusal) => refusal,
             Outcome::ServedBy(node) => {
                 self.nodes.sort_by_key(|(name, _)| *name != node);
-                if matches!(request, Request::Draw(_)) {
+                if matches!(request, Request::Generate(_)) {
                     self.record_result(operation, None, None)?;
                 }
                 return Ok(true);
@@ -269,11 +267,11 @@ impl Prober<'_, '_> {
             Outcome::ServedBy(node) => Some(node),
             _ => None,
         };
-        // What has never worked says more about the client or the suite than about recovery. So does
-        // a custom operation that the healthy server refused too.
+        // An operation that never worked points to the client or the suite, not to an outage. So does a custom
+        // operation that the server also rejected before the faults.
         let has_worked =
             matches!(request, Request::Function(_)) || self.workload_history.has_worked(kind);
-        if served_by.is_none() && has_worked && !self.service.is_refused_by_design(kind) {
+        if served_by.is_none() && has_worked && !self.stats.is_refused_by_design(kind) {
             self.record_outage(kind, &refusal)?;
         }
         self.record_result(operation, Some(refusal.describe()), served_by)?;
@@ -281,7 +279,7 @@ impl Prober<'_, '_> {
     }
 
     async fn retry(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
-        // `slow_start` has repeated the drivers of a template already.
+        // Test commands get a single attempt, because `quiesce::slow_start` has retried them already.
         if is_test_command(request.kind()) {
             return self.try_each(&nodes[..nodes.len().min(1)], request).await;
         }
@@ -292,7 +290,7 @@ impl Prober<'_, '_> {
         let mut retries = self.timer.retries(self.supervisor);
         let mut last: Option<Refusal> = None;
         loop {
-            // Between its errors, a broken function may not come up, or find nothing to change.
+            // Keep a function's last error: in other attempts it may not be generated, or find nothing to change.
             let error =
                 last.filter(|it| it.error.is_some() && matches!(request, Request::Function(_)));
             let refusal = match (self.try_each(nodes, request).await?, error) {
@@ -310,8 +308,8 @@ impl Prober<'_, '_> {
         }
     }
 
-    /// Gives a cluster that has served `request` since the faults a few more rounds, and returns a success.
-    /// Other steps may have left time for only one, which says little about a server that is slow at times.
+    /// Retries `request` a few more times if it has succeeded since the faults, and returns any success. Earlier steps
+    /// may have left time for only one attempt, which says little about an intermittently slow server.
     async fn retry_intermittent(&mut self, request: Request<'_>) -> Result<Option<Outcome>> {
         if is_test_command(request.kind())
             || !self.workload_history.was_served_after_faults(request.kind())
@@ -333,13 +331,13 @@ impl Prober<'_, '_> {
         let mut refusals = Vec::new();
         for node @ (name, _) in nodes {
             let invocation = match request {
-                Request::Repeat(read) => Some(read.clone()),
-                Request::Draw(kind) => self.sampler.next_of(kind),
-                Request::Function(function) => self.draw_function(node, function).await?,
+                Request::Reread(read) => Some(read.clone()),
+                Request::Generate(kind) => self.sampler.next_of(kind),
+                Request::Function(function) => self.generate_call(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
             let completion = self.send(node, &invocation).await?;
-            if !matches!(request, Request::Repeat(_)) {
+            if !matches!(request, Request::Reread(_)) {
                 self.sampler.report(&invocation, completion.clone());
             }
             let is_evidence = |reply: &Value| match request {
@@ -355,7 +353,7 @@ impl Prober<'_, '_> {
             };
             refusals.push(Refusal { node: name.clone(), key: invocation.key, error });
         }
-        // The first node is the one that served last, so its error says more than a follower's.
+        // Among errors, report the first: that node served most recently, so its error says more than a follower's.
         let refusal = refusals.into_iter().min_by_key(|it| it.error.is_some());
         Ok(refusal.map_or(Outcome::NothingToSend, Outcome::Refused))
     }

@@ -1,4 +1,5 @@
-//! Probes whether each node answers, even if only with a refusal. [`ResponseBaseline`] decides what counts.
+//! Checks at the end of a run that every node responds to requests, even if only with an error, as a follower may. A
+//! node that does not is "silent". [`ResponseBaseline`] decides which failures count, from the nodes' earlier behavior.
 
 use anyhow::Result;
 use checker::CorruptValues;
@@ -9,19 +10,19 @@ use super::{Outcome, Prober, Refusal, Request};
 use crate::clients::slot::Node;
 use crate::evidence::silence::{ResponseBaseline, Silence};
 
-/// Other steps may have used up `timeouts.recovery`, and one timeout may be chance.
+/// Attempts before a node counts as silent: `timeouts.recovery` may be used up, and one timeout may be chance.
 const ATTEMPTS_MIN: usize = 2;
 
 impl Prober<'_, '_> {
-    /// Sends each kind of `requests` to the nodes that were not serving it when the clients stopped, and
-    /// records those that stay silent. `is_probed_later` selects what a node must even serve.
+    /// Sends each kind of `requests` to the nodes whose latest operation of that kind did not succeed, and records the
+    /// silent ones. Skips a request if `is_probed_later` says that a stricter probe will send it to that node.
     pub(super) async fn probe_silent_nodes(
         &mut self,
         requests: &[Request<'_>],
         is_probed_later: impl Fn(&Self, &str, Request<'_>) -> bool,
     ) -> Result<()> {
         let members = self.supervisor.members();
-        // A crash has decided the verdict, and ends all waiting.
+        // After an unplanned crash the run is invalid anyway, so nothing is waited for.
         if members.len() == 1 || self.supervisor.scheduler.has_seen_crash() {
             return Ok(());
         }
@@ -32,22 +33,22 @@ impl Prober<'_, '_> {
         let requests = requests.iter().filter(|it| !matches!(it, Request::Function(_)));
         let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
-            let series = self.service.by_kind.get(request.kind());
-            if series.is_some_and(|it| it.through(name).is_serving)
-                || self.silent.contains(name)
+            let series = self.stats.by_kind.get(request.kind());
+            if series.is_some_and(|it| it.on_node(name).is_serving)
+                || self.silent_nodes.contains(name)
                 || is_probed_later(self, name, request)
             {
                 continue;
             }
             if let Some(silence) = self.await_answer(node, request, &baseline).await? {
                 self.run.recorder.record(&mut silence.note(self.run.plan.suite.must_recover))?;
-                self.silent.insert(name.clone());
+                self.silent_nodes.insert(name.clone());
             }
         }
         Ok(())
     }
 
-    /// Sends `request` to `node` until it answers, or its time is over.
+    /// Sends `request` to `node` until it responds or the recovery timeout expires. Returns `None` if it responded.
     async fn await_answer(
         &mut self,
         node: &Node,
@@ -60,7 +61,7 @@ impl Prober<'_, '_> {
             let Outcome::Refused(Refusal { node, key, error: Some(error) }) = outcome else {
                 return Ok(None);
             };
-            // That is an answer, and is recorded as a violation already.
+            // A corrupt value is still a response, and is recorded as a violation already.
             if error.starts_with(CorruptValues::ERROR_PREFIX) {
                 return Ok(None);
             }

@@ -1,8 +1,7 @@
-//! The phase `quiesce`: waits until the target reports that its nodes are ready and, if it can tell, that
-//! their replicas have converged. A membership change that still goes on gets the same time before that,
-//! and then the target's repair command runs.
-//!
-//! Its time is a deadline for the store, and a miss can be a violation. So `CpuCredit` extends it.
+//! The phase `quiesce`, between the clients' last operations and the final reads. It waits for unfinished membership
+//! changes, runs the target's repair command, and waits until the target reports that its nodes are ready and, if it
+//! can compare digests, that the replicas have converged. Each wait gets `phases.quiesce`. Missing that deadline can be
+//! a violation, so `CpuCredit` extends it by the time for which an overloaded machine stalled the nodes.
 
 pub(crate) mod repair;
 pub(crate) mod slow_start;
@@ -21,8 +20,8 @@ use crate::supervisor::{CpuCredit, RecoveryTimer, Supervisor};
 /// How long the replicas must be quiescent before the final reads.
 pub const SETTLE_TIME: Duration = Duration::from_millis(500);
 
-/// Waits for the target's report, and returns it. Without digests, the final reads record whether the
-/// replicas have converged. `None`: the repair has failed.
+/// Runs the phase, and returns the state that the target reached, or `None` if its repair command failed. If the target
+/// has no digests, it is left to the final reads to record whether the replicas have converged.
 pub(crate) async fn await_quiescence(
     supervisor: &mut Supervisor<'_>,
     timer: &mut RecoveryTimer,
@@ -37,7 +36,7 @@ pub(crate) async fn await_quiescence(
     if !repair::repair_after_background_work(supervisor).await? {
         return Ok(None);
     }
-    // A membership change is a fault, so the time for the recovery begins after it.
+    // A membership change is a fault, so the time spent up to here does not count against `timeouts.recovery`.
     timer.exclude_time(before_changes);
     let start = Instant::now();
     let mut pending_reason = within_phase(supervisor, await_convergence).await?;
@@ -69,7 +68,7 @@ pub(crate) async fn await_quiescence(
     Ok(Some(state))
 }
 
-/// Asks how many tombstones were removed. Nodes that do not answer are left out.
+/// Asks each node how many tombstones it has removed. Nodes that do not answer are left out.
 async fn count_reaped(supervisor: &Supervisor<'_>) -> Reaped {
     let mut reaped = Reaped::default();
     for (name, probe) in supervisor.cluster.probes() {
@@ -79,7 +78,7 @@ async fn count_reaped(supervisor: &Supervisor<'_>) -> Reaped {
     reaped
 }
 
-/// Gives `wait` the time of the phase and its extensions. Returns what it still waits for then.
+/// Runs `wait` for `phases.quiesce`, extended after stalls. Returns what it was still waiting for, or `None` if done.
 async fn within_phase<'r>(
     supervisor: &mut Supervisor<'r>,
     wait: impl AsyncFn(&mut Supervisor<'r>, Duration) -> Result<Option<String>>,
@@ -109,7 +108,7 @@ async fn await_convergence(
     Ok(supervisor.cluster.supervising(quiesce(&probes, timeout, SETTLE_TIME)).await?.err())
 }
 
-/// Whether the target compares replicas. A target of another crate must show a digest for that.
+/// Whether the target compares replicas by digests. A third-party target must also return one to be believed.
 async fn has_digests(supervisor: &Supervisor<'_>) -> bool {
     let is_claimed = supervisor.run.plan.suite.cluster.supports(Capability::Digests);
     if !is_claimed || supervisor.run.clients.are_built_in {

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 
 use crate::supervisor::{RecoveryTimer, Supervisor};
 
-/// Waits for `background-work`, which may still bring updates to some replicas, and then repairs.
+/// Waits out the suite's `background-work`, which may still update replicas, and then repairs. False if that fails.
 pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     if !run.plan.suite.cluster.supports(Capability::Repair) {
@@ -21,8 +21,8 @@ pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>
     repair_members(supervisor).await
 }
 
-/// Repairs each member in turn, and gives each all of `timeouts.recovery`. Returns false if one has failed:
-/// replicas that differ then violate nothing.
+/// Repairs each member in turn, with retries for `timeouts.recovery` each. Returns false if a repair has failed, which
+/// makes the run Unknown: differing replicas are then no violation.
 pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     let suite = &run.plan.suite;

@@ -1,8 +1,7 @@
-//! Waits for servers that look ready after a fault, but still refuse requests, as during a log replay.
-//!
-//! This precedes quiescence and the final reads, which would otherwise miss such a server. It sends
-//! reads, which are not recorded, and ordinary ones, which may repair, only without local reads. Queues
-//! and test templates have no harmless read, so they get recorded operations that overwrite nothing.
+//! Waits for servers that look ready after a fault, but still reject requests, as during a log replay. Otherwise the
+//! final reads would miss them. It polls with reads that stay out of the history: local reads of a node's own copy if
+//! the client has them, because ordinary reads may trigger read repair. Queues and Antithesis test templates have no
+//! read without side effects, so they are polled with recorded operations that overwrite nothing.
 
 use anyhow::Result;
 use checker::{Function, History};
@@ -18,7 +17,7 @@ use crate::evidence::draws::OperationSampler;
 use crate::evidence::workload_history::{WorkloadHistory, repeatable};
 use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
-/// Waits until the nodes that the final reads need answer them, for at most `timeouts.recovery`.
+/// Waits until the nodes that the final reads need respond, for at most `timeouts.recovery`.
 pub(crate) async fn await_answers(
     supervisor: &mut Supervisor<'_>,
     timer: &mut RecoveryTimer,
@@ -52,7 +51,7 @@ impl SlowStart<'_, '_> {
             {
                 self.await_success(index, &driver).await?;
             } else if !is_script && is_drained && workload_history.serving_nodes().is_empty() {
-                // Each dequeue that timed out would excuse a lost value.
+                // Poll with enqueues, because each dequeue that timed out could explain away a lost message.
                 self.await_success(index, &OperationKind::Update).await?;
             } else {
                 self.await_reads(&*workload, &workload_history, &history).await?;
@@ -61,7 +60,7 @@ impl SlowStart<'_, '_> {
         Ok(())
     }
 
-    /// Sends further operations of the workload with this index, until one succeeds.
+    /// Sends new operations of `kind` from the workload with this `index`, until one succeeds or time runs out.
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
         let mut sampler =
             OperationSampler::new(self.run.plan, index, Some(self.generators[index].clone()));
@@ -77,7 +76,7 @@ impl SlowStart<'_, '_> {
             let completion =
                 self.supervisor.cluster.supervising(client.send(node, &invocation)).await??;
             sampler.report(&invocation, completion.clone());
-            // A driver that fails has found a violation.
+            // A test template's driver command that fails has found a violation, so it is not retried.
             let is_decided =
                 matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
             let (Completion::Fail(error) | Completion::Info(error)) = completion else { break };
@@ -91,6 +90,7 @@ impl SlowStart<'_, '_> {
         Ok(())
     }
 
+    /// Polls with reads until some node answers, or until all do if the checkers need every replica.
     async fn await_reads(
         &mut self,
         workload: &dyn Workload,
@@ -129,7 +129,7 @@ impl SlowStart<'_, '_> {
         Ok(())
     }
 
-    /// Waits until one of `nodes` answers one of `reads`. Returns false if the client has no local reads.
+    /// Waits until one of `nodes` answers one of `reads`, or time runs out. False if local reads are not supported.
     async fn await_any_answer(
         &mut self,
         workload: &dyn Workload,
@@ -157,7 +157,7 @@ impl SlowStart<'_, '_> {
                     last_error = Some(format!("{name}: {error}"));
                 }
             }
-            // A node that joins or leaves answers only when its change is carried on.
+            // Do not wait during an unfinished membership change: its node answers only once `quiesce` completes it.
             let Some(error) =
                 last_error.filter(|_| !self.supervisor.scheduler.has_overdue_change())
             else {

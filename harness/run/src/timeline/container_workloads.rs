@@ -1,4 +1,6 @@
-//! Workloads that run in containers of the target: their test templates, or their own commands.
+//! Finds and awaits workloads that run inside the target's containers, in the style of Antithesis. Such a workload is
+//! either a test template (a directory of test commands, of which "drivers" generate load), or a "self-driven"
+//! container, whose own command is the test. Anything skipped is recorded as a gap, which makes the run Unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,15 +26,13 @@ use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
 use crate::timeline::template_choice::{TemplateCandidate, TemplateChoice};
 
-/// What a run knows of its containers once they have started.
+/// The workloads that were found in a run's containers after these started.
 #[derive(Default)]
 pub struct ContainerWorkloads {
-    /// The plan with the directory of the test commands, if it lacked one.
+    /// A copy of the plan that points to the containers' test commands, if the suite named no `directory` for them.
     pub(crate) plan: Option<Plan>,
     pub(crate) not_checked: Vec<String>,
-    /// The containers whose own command is the workload.
     self_driven: Vec<String>,
-    /// Whether test commands run during the faults.
     has_drivers: bool,
     has_final_checks: bool,
     /// Describes the skipped commands and lost assertions that were known at the start.
@@ -56,8 +56,8 @@ impl ContainerWorkloads {
         }
         let (candidates, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
-        for load in &mut plan.suite.workloads {
-            if let WorkloadSpec::TestTemplate(options) = &mut load.workload
+        for config in &mut plan.suite.workloads {
+            if let WorkloadSpec::TestTemplate(options) = &mut config.workload
                 && options.is_in_containers()
             {
                 found.choose_commands(&candidates, plan.seed, &mut manifest)?;
@@ -70,7 +70,7 @@ impl ContainerWorkloads {
         for TemplateCandidate { name, .. } in
             candidates.iter().filter(|it| it.commands().next().is_some())
         {
-            // A target that only takes its program from an image has no mounts with which to hide them.
+            // A target that only takes its binary from an image cannot hide the commands by a mount, so this is no gap.
             if cluster.node(name)?.launch.container.is_none() {
                 found.not_checked.push(format!("the test commands in the image of {name}"));
                 continue;
@@ -123,7 +123,7 @@ impl ContainerWorkloads {
     /// Records skipped commands and lost assertions, which prevent a valid verdict.
     pub(crate) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
         let lost = lost_assertions(&mut supervisor.cluster);
-        // A waiver of one reason must not accept the other.
+        // Record one gap per reason, so that a suite that waives one reason does not waive the others.
         let by_reason = self.gaps.union(&lost).into_group_map_by(|it| it.reason);
         for (reason, gaps) in by_reason.into_iter().sorted() {
             let details = gaps.iter().map(|it| &it.detail).join(". ");
@@ -132,16 +132,16 @@ impl ContainerWorkloads {
         Ok(())
     }
 
-    /// Whether the only workload runs on its own and has ended, so that waiting for its requests is futile.
-    pub(crate) fn has_load_ended(&self, supervisor: &mut Supervisor<'_>) -> bool {
+    /// Whether the only workload is self-driven and has exited, so that no more requests will come.
+    pub(crate) fn has_workload_exited(&self, supervisor: &mut Supervisor<'_>) -> bool {
         let is_alone = supervisor.run.plan.suite.workloads.len() == 1
             && !self.has_drivers
             && !self.self_driven.is_empty();
         is_alone && !self.self_driven.iter().any(|it| supervisor.cluster.is_running(it))
     }
 
-    /// Gives workloads that run on their own the time for a final check. One that neither ends nor asserts anything has
-    /// checked nothing.
+    /// Waits for self-driven containers to exit, since they may end with a check. One that neither exits nor evaluates
+    /// an assertion has checked nothing.
     pub(crate) async fn await_self_driven(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
         let Supervisor { run, cluster, .. } = supervisor;
         let deadline = Instant::now() + self.timeout;
@@ -173,7 +173,7 @@ impl ContainerWorkloads {
     }
 }
 
-/// Returns the nodes that run in images, and a manifest without commands.
+/// Returns the nodes that run from images, and a manifest that says how to run commands in them, but lists none yet.
 fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, Manifest)> {
     let mut candidates = Vec::new();
     let mut manifest = Manifest::default();
@@ -182,20 +182,20 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, 
             continue;
         }
         let node = cluster.node(&name)?;
-        let home = std::path::absolute(&node.directory)?;
+        let node_dir = std::path::absolute(&node.directory)?;
         let is_workload = node.launch.is_workload;
         let container = Container {
-            exec: home.join(EXEC_SCRIPT),
-            pid_file: home.join(PID_FILE),
-            pause_flag: pause_flag(&home),
-            shared: shared_directory(&home),
+            exec: node_dir.join(EXEC_SCRIPT),
+            pid_file: node_dir.join(PID_FILE),
+            pause_flag: pause_flag(&node_dir),
+            shared: shared_directory(&node_dir),
             mount_point: MOUNT_POINT.into(),
             must_keep_running: is_workload && !node.receives_faults(),
         };
         manifest.containers.insert(name.clone(), container);
-        // The commands of a workload that has exited give an error.
+        // An exited workload container stays a candidate, so that running its commands reports an error.
         let has_ended = !is_workload && !cluster.is_running_or_restarting(&name);
-        let programs = programs_of(&home);
+        let programs = programs_of(&node_dir);
         candidates.push(TemplateCandidate { name, programs, is_workload, has_ended });
     }
     Ok((candidates, manifest))

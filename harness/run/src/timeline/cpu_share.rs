@@ -1,7 +1,6 @@
-//! Tells whether other programs kept a run from the CPUs.
-//!
-//! A cluster can starve itself by using every CPU. That does not count: the clients' time must be starved while the
-//! run got less than half of the CPUs.
+//! Tells whether other programs on the machine "crowded out" a run, by taking the CPUs that it needed. A cluster can
+//! also starve itself by using every CPU. So a run counts as crowded out only if its processes were stalled while they
+//! got less than half of the machine's CPU time.
 
 use std::time::Duration;
 
@@ -9,7 +8,7 @@ use checker::notes::Period;
 use procfs::process::Process;
 use sandbox::process::descendants::{self, descendants};
 
-/// The CPU time of a run when its clients began.
+/// The CPU time that the run had used when its clients started.
 pub(super) struct CpuShare(Duration);
 
 impl CpuShare {
@@ -17,7 +16,7 @@ impl CpuShare {
         CpuShare(cpu_time())
     }
 
-    /// Whether other programs have starved the `period` since the start.
+    /// Whether other programs starved the run during `period`, which began at [`CpuShare::start`].
     pub(super) fn was_crowded_out(self, period: Period) -> bool {
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
         is_crowded_out(period, cpu_time().saturating_sub(self.0) / cpus as u32)

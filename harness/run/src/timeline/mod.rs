@@ -1,8 +1,7 @@
-//! The phases in which clients work: follows the plan's timeline from the warm-up to the recovery.
-//!
-//! The timeline stands still while its next step has to wait, for the first acknowledged updates, an
-//! election or the end of a quiet period. So all later steps keep their distances. After its last step, clients
-//! continue until the cluster has served them for the length of the phase `recovery`.
+//! Runs the clients through the phases warm-up, faults and recovery, and executes the plan's timeline: the schedule of
+//! phase changes and of each fault's start and end. The timeline's clock pauses while its next step has to wait, for
+//! example for the first acknowledged update or for an election, so all later steps keep their spacing. After the last
+//! step, the clients continue until the cluster has been available for the length of `phases.recovery`.
 
 pub mod container_workloads;
 mod cpu_share;
@@ -43,23 +42,22 @@ use crate::timeline::warm_up::WarmUp;
 
 /// Interval between two checks while a fault waits for operations or a scenario runs.
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// A longer delay of the timeline is announced.
+/// A longer pause of the timeline is announced in the progress output.
 const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
-/// Bounds the history of clients without a rate, while they wait for the cluster to serve.
+/// How many operations clients may add while the run is extended. This bounds the history if they have no rate limit.
 const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 
-/// Executes the timeline while the clients work.
 struct TimelineRunner<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
     machine: &'a mut MachineLoad,
     leaders: &'a mut LeaderChanges,
-    /// When the clients began.
+    /// When the clients started.
     start: Instant,
-    /// For how long the timeline has stood still.
+    /// For how long the timeline has been paused in total.
     delay: Duration,
     last_poll: Option<Instant>,
-    /// How many operations have succeeded, and since when that has been so.
+    /// The number of successful operations, and the time at which it last grew.
     successes: (u64, Instant),
     timeline: Timeline,
     workers: Workers,
@@ -67,12 +65,11 @@ struct TimelineRunner<'a, 'r> {
     warm_up: WarmUp,
     gate: RecoveryGate,
     quiet: QuietPeriods,
-    /// `None`: the number of members does not depend on the load.
+    /// `None` unless the suite scales the cluster with its load.
     scaling: Option<Scaling>,
 }
 
-/// Runs the clients while the timeline is executed. Returns the workloads' generators, and the timer of
-/// the recovery.
+/// Runs the clients and the timeline. Returns the workloads' generators, and the timer for `timeouts.recovery`.
 pub(crate) async fn run_timeline(
     supervisor: &mut Supervisor<'_>,
     machine: &mut MachineLoad,
@@ -116,7 +113,7 @@ pub(crate) async fn run_timeline(
         runner.supervisor.cluster.supervising(runner.workers.await_script()).await??;
     }
     runner.abandonment.record_gaps(plan, recorder)?;
-    runner.await_stranded_clients().await?;
+    runner.await_blocked_clients().await?;
     let mut timer = RecoveryTimer::start(runner.supervisor);
     let has_recovered = runner.extend_recovery(&timer).await?;
     if has_recovered {
@@ -133,8 +130,8 @@ pub(crate) async fn run_timeline(
     }
     open_loops.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
     machine.record(delays.finish().await?, recorder)?;
-    let serves_again = has_recovered && plan.suite.expects_recovery();
-    let recovery = if serves_again { plan.suite.phases.recovery } else { Duration::ZERO };
+    let is_available = has_recovered && plan.suite.expects_recovery();
+    let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
     let was_crowded_out = cpu.was_crowded_out(machine.period());
     WorkingTime { period, recovery, machine: machine.period(), was_crowded_out }
         .record_gaps(plan, recorder)?;
@@ -150,7 +147,7 @@ pub(crate) async fn run_timeline(
 impl<'r> TimelineRunner<'_, 'r> {
     async fn stop(self) -> Result<Vec<SharedGenerator>> {
         self.workers.request_stop();
-        // A test command may be waiting for a quiet period.
+        // Release any test command that is waiting for a pause in the faults.
         drop(self.quiet);
         self.supervisor.cluster.supervising(self.workers.finish()).await?
     }
@@ -158,12 +155,12 @@ impl<'r> TimelineRunner<'_, 'r> {
     /// Whether the clients may work for longer than planned.
     fn may_extend(&self) -> bool {
         let suite = &self.run.plan.suite;
-        // `liveness` has a deadline of its own, and any later success would satisfy it.
+        // The `liveness` checker has its own deadline, which a success during an extension would wrongly satisfy.
         let checkers = plan::suite_checkers(suite, &Budget::default());
         !suite.phases.recovery.is_zero() && checkers.iter().all(|it| it.name() != "liveness")
     }
 
-    /// Lets the clients work until restarted nodes stay up, because a crash loop may need requests.
+    /// Keeps the clients running until restarted nodes stay up, because a crash loop may only show under load.
     async fn await_stable_nodes(&mut self) -> Result<()> {
         if !self.may_extend() || self.supervisor.scheduler.has_overdue_change() {
             return Ok(());
@@ -187,7 +184,6 @@ impl<'r> TimelineRunner<'_, 'r> {
         self.start.elapsed().saturating_sub(self.delay)
     }
 
-    /// Executes every step of the timeline at its time.
     async fn run_steps(&mut self) -> Result<()> {
         while self.await_next_step().await? {
             self.postpone_next_step().await?;
@@ -203,7 +199,7 @@ impl<'r> TimelineRunner<'_, 'r> {
             self.abandonment.set_active(*phase == Phase::Faults);
         }
         match step {
-            // The recovery may have to be extended first.
+            // `run_timeline` ends the last phase itself, because it may have to extend the recovery first.
             TimelineStep::Phase(Phase::Over) => Ok(()),
             TimelineStep::Phase(phase) => {
                 if phase == Phase::Faults {
@@ -232,7 +228,7 @@ impl<'r> TimelineRunner<'_, 'r> {
         }
     }
 
-    /// Takes steps from the control socket until the session ends. The timeline stands still meanwhile.
+    /// Serves fault requests from the control socket until the interactive session ends. The timeline pauses meanwhile.
     async fn serve(&mut self, session: &LiveSession) -> Result<()> {
         let position = self.position();
         let mut controller = Controller::start(session, self.supervisor)?;
@@ -253,8 +249,8 @@ impl<'r> TimelineRunner<'_, 'r> {
         loop {
             self.poll().await?;
             self.supervisor.scheduler.advance_scenario(&mut self.supervisor.cluster).await?;
-            let waits = self.timeline.waits();
-            if waits {
+            let awaits_operations = self.timeline.waits();
+            if awaits_operations {
                 self.timeline.reached(self.run.recorder.tally().invoked, self.position());
             }
             let Some(at) = self.timeline.next() else { return Ok(false) };
@@ -262,16 +258,16 @@ impl<'r> TimelineRunner<'_, 'r> {
             if Instant::now() >= due {
                 return Ok(true);
             }
-            let is_urgent = waits || self.supervisor.scheduler.runs_scenario();
+            let is_urgent = awaits_operations || self.supervisor.scheduler.runs_scenario();
             let interval = if is_urgent { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
             sleep_until(due.min(Instant::now() + interval)).await;
         }
     }
 
-    /// Stops the timeline for as long as its next step, which is due, has to wait.
+    /// Pauses the timeline for as long as its next step, whose time has come, has to wait for something.
     async fn postpone_next_step(&mut self) -> Result<()> {
         let (due, earlier_delay, mut was_announced) = (Instant::now(), self.delay, false);
-        while let Some(awaited) = self.awaited(due.elapsed())? {
+        while let Some(awaited) = self.wait_reason(due.elapsed())? {
             if due.elapsed() > SILENT_DELAY_MAX && !std::mem::replace(&mut was_announced, true) {
                 self.run.progress.note(&format!("the faults wait for {awaited}"));
             }
@@ -285,8 +281,8 @@ impl<'r> TimelineRunner<'_, 'r> {
         Ok(())
     }
 
-    /// Describes what the next step waits for, which has been due for `waited`.
-    fn awaited(&self, waited: Duration) -> Result<Option<String>> {
+    /// Describes what the next step still waits for, if anything. Its planned time was `waited` ago.
+    fn wait_reason(&self, waited: Duration) -> Result<Option<String>> {
         let is_futile = self.workers.is_empty() || self.supervisor.scheduler.has_seen_crash();
         Ok(match self.timeline.next_step() {
             Some(TimelineStep::Phase(Phase::Faults)) => {
@@ -317,17 +313,17 @@ impl<'r> TimelineRunner<'_, 'r> {
         })
     }
 
-    /// Whether `fault` has to last beyond its planned end, which was `waited` ago.
+    /// Whether `fault` must outlast its planned end, `waited` ago, for an election or a scenario's first iteration.
     fn awaits_election(&self, fault: &PlannedFault, waited: Duration) -> bool {
         let Supervisor { elections, scheduler, .. } = &*self.supervisor;
-        // A cluster that has served nothing for the longest wait has had that wait already.
+        // If no operation has succeeded for the whole election timeout, do not wait that long again for the scenario.
         let may_finish = elections.may_wait(self.successes.1.elapsed());
         fault.needs_leader()
             && elections.may_wait(waited)
             && (elections.is_pending() || may_finish && scheduler.lacks_round(fault.fault))
     }
 
-    /// Does the periodic work, if it is time to.
+    /// Supervises the nodes and clients, and handles scaling and quiet periods, at most once per `POLL_INTERVAL`.
     async fn poll(&mut self) -> Result<()> {
         if self.last_poll.is_some_and(|last| last.elapsed() < POLL_INTERVAL) {
             return Ok(());
@@ -352,7 +348,7 @@ impl<'r> TimelineRunner<'_, 'r> {
         self.workers.poll()
     }
 
-    /// Ends all faults. The wait for restarted nodes does not count on the timeline.
+    /// Heals all faults for a quiet period. The timeline pauses while nodes restart.
     async fn heal_early(&mut self) -> Result<()> {
         let start = Instant::now();
         self.supervisor.heal().await?;

@@ -1,8 +1,7 @@
-//! Grants the quiet periods that test templates request with `$ANTITHESIS_STOP_FAULTS`.
-//!
-//! A request heals all faults, and those that are due within its period are cancelled. A template
-//! that asks all the time would then meet no fault. So the first fault of each suite entry waits for
-//! the period to end, and no further test command starts until then.
+//! Grants quiet periods: pauses in the faults, which Antithesis test commands request with `$ANTITHESIS_STOP_FAULTS`. A
+//! request heals all faults, and cancels those planned within its period. A test that asks all the time would then meet
+//! no fault. So the first fault of each entry in the suite's `faults` is postponed until the period ends instead, and
+//! no further test command starts until then.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,18 +14,18 @@ use tokio::time::Instant;
 use workloads::Workload;
 use workloads::test_template::{QuietRequest, QuietRequests};
 
-/// How long a request leaves a fault to take effect.
+/// How long a fault may last before a request heals it, so that it can take effect.
 const FAULT_LENGTH_MIN: Duration = Duration::from_secs(1);
 /// How long the first fault of an entry waits for a quiet period to end, before it is cancelled too.
 const WAIT_MAX: Duration = Duration::from_mins(2);
 
-/// The quiet periods of a run. Dropping it releases all test commands.
+/// The quiet periods of a run. Dropping this releases all test commands that wait for one.
 pub(crate) struct QuietPeriods {
     workloads: Vec<Arc<dyn Workload>>,
     quiet_until: Instant,
     /// Before this time no request is granted.
     faulty_until: Instant,
-    /// The suite entries of which a fault has begun.
+    /// The indexes of the entries in the suite's `faults` that have injected a fault.
     begun: BTreeSet<usize>,
 }
 
@@ -48,7 +47,7 @@ impl QuietPeriods {
         requests.context("failed to read the requests of ANTITHESIS_STOP_FAULTS")
     }
 
-    /// Whether all faults should be healed now, for [`QuietPeriods::grant`].
+    /// Whether a request is waiting, so that the caller should heal all faults and call [`QuietPeriods::grant`].
     pub(crate) fn is_requested(&self) -> Result<bool> {
         Ok(Instant::now() >= self.faulty_until && !self.pending()?.is_empty())
     }
@@ -62,7 +61,7 @@ impl QuietPeriods {
         Ok(())
     }
 
-    /// Returns whether `fault`, which has been due for `waited`, should wait for the period to end.
+    /// Whether `fault`, planned for `waited` ago, should wait for the period to end. If so, holds back test commands.
     pub(crate) fn postpones(&self, fault: &PlannedFault, waited: Duration) -> bool {
         let left = self.quiet_until.saturating_duration_since(Instant::now());
         let waits =

@@ -1,4 +1,6 @@
-//! Delays each fault, and the end of the run, until the workloads that check every recovery have decided.
+//! Holds back the next fault, and the end of the run, until it is known whether the application recovered from the
+//! previous fault. Otherwise a fault that restarts the application could hide that it never reconnected to its
+//! database. Only workloads with a `RecoveryTracker`, which follows their requests after each fault, close this gate.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,27 +14,30 @@ use crate::lock;
 
 pub(crate) struct RecoveryGate {
     trackers: Vec<Arc<Mutex<RecoveryTracker>>>,
+    /// The longest request timeout of the tracked workloads.
     request_timeout: Duration,
 }
 
 impl RecoveryGate {
-    /// Begins to watch. *Requires* that no worker has started.
+    /// Starts to feed the recorded events to the workloads' trackers. *Requires* that no worker has started.
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> RecoveryGate {
         let mut gate = RecoveryGate { trackers: Vec::new(), request_timeout: Duration::ZERO };
-        for load in &plan.suite.workloads {
-            let Some(tracker) = load.workload.build().hooks().and_then(RunHooks::recovery_tracker)
+        for config in &plan.suite.workloads {
+            let Some(tracker) =
+                config.workload.build().hooks().and_then(RunHooks::recovery_tracker)
             else {
                 continue;
             };
             let tracker = Arc::new(Mutex::new(tracker));
             recorder.observe(Arc::<Mutex<RecoveryTracker>>::downgrade(&tracker));
             gate.trackers.push(tracker);
-            gate.request_timeout = gate.request_timeout.max(load.timeout);
+            gate.request_timeout = gate.request_timeout.max(config.timeout);
         }
         gate
     }
 
-    /// Whether a step that has been due for `waited` must wait longer.
+    /// Whether a step that was planned for `waited` ago must wait longer: a tracker has seen neither a recovery nor an
+    /// outage yet ("is undecided"), and the time that it may need for that has not passed.
     pub(crate) fn is_closed(&self, waited: Duration) -> bool {
         self.trackers.iter().any(|tracker| {
             let tracker = lock(tracker);

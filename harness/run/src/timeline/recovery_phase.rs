@@ -1,8 +1,8 @@
-//! Finds out since when the cluster serves again, from which time on the phase `recovery` counts.
-//!
-//! Each workload needs a success after the last fault, and so does each node that served beside
-//! another and has clients of its own. Any other node, and each kind of operation, is waited for only
-//! while clients keep trying it: it may be rare, or they may have moved on. The final probes cover those.
+//! Keeps the clients running after the last fault until the cluster has been available for all of `phases.recovery`.
+//! The cluster is available again when each workload has had a success since the last fault, and so has each node that
+//! clients are pinned to, if it is a "peer": one of several that served concurrently before the faults. Other peers,
+//! and individual kinds of operations, are waited for only while clients keep trying them, because they may be rarely
+//! used. The probes at the end of the run cover the rest.
 
 use std::time::Duration;
 
@@ -15,41 +15,41 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::{EXTRA_OPERATIONS_MAX, TimelineRunner};
 use crate::POLL_INTERVAL;
 use crate::clients::workers::Workers;
-use crate::evidence::service_log::{OperationsAfterFaults, WorkloadService};
+use crate::evidence::service_log::{OperationsAfterFaults, WorkloadStats};
 use crate::supervisor::{RecoveryTimer, Supervisor};
 
-/// Clients have stopped trying an operation if they send none for this long, beyond their timeout.
-const RETRY_GAP_MAX: Duration = Duration::from_secs(2);
+/// Clients count as no longer trying an operation if they have sent none for their timeout plus this long.
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// The state of a cluster after its last fault. A later recovery is greater.
+/// Whether the cluster is available after its last fault. The order makes `max` pick the later recovery.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RecoveryState {
-    /// In nanoseconds since the run began.
+    /// It has been available since this time, in nanoseconds since the run began.
     ServingSince(u64),
-    /// Describes what has not succeeded yet.
+    /// It is not available yet. The text names the operation that has not succeeded, such as "read of bank".
     Awaiting(String),
 }
 
-/// What one workload's clients can be expected to reach.
+/// Which nodes and operations one workload's clients can be expected to use.
 pub(crate) struct ExpectedTraffic<'a> {
-    /// The members that are running.
     pub(crate) nodes: &'a [String],
-    /// Those with clients that use no other node.
+    /// The nodes that have a client that uses no other node.
     pub(crate) pinned: Vec<&'a str>,
-    /// Clients have given up what they have not tried since this time.
+    /// A node or operation that clients have not tried since this time is not waited for.
     pub(crate) recent_since: u64,
 }
 
 impl TimelineRunner<'_, '_> {
-    /// Waits while the cluster has not served again, and clients wait for replies that a power loss may have taken.
-    /// Only their own timeout ends that wait, so it must not count against `timeouts.recovery`.
-    pub(super) async fn await_stranded_clients(&mut self) -> Result<()> {
+    /// Waits while the cluster is unavailable and clients are blocked on requests from before the last heal, whose
+    /// replies a simulated power loss may have dropped. Only their timeout frees them, so this is not recovery time.
+    pub(super) async fn await_blocked_clients(&mut self) -> Result<()> {
         let run = self.run;
-        let may_strand = run.plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
-        if !(may_strand && run.plan.suite.expects_recovery() && self.may_extend()) {
+        // Only faults that intercept the disk simulate a power loss.
+        let loses_replies = run.plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
+        if !(loses_replies && run.plan.suite.expects_recovery() && self.may_extend()) {
             return Ok(());
         }
-        while run.clients.workloads.iter().any(|it| !run.service.of(&**it).stranded.is_empty())
+        while run.clients.workloads.iter().any(|it| !run.service.of(&**it).blocked.is_empty())
             && !self.workers.is_empty()
             && !self.supervisor.scheduler.has_seen_crash()
             && let RecoveryState::Awaiting(_) = RecoveryState::of(self.supervisor, &self.workers)
@@ -60,8 +60,8 @@ impl TimelineRunner<'_, '_> {
         Ok(())
     }
 
-    /// Lets the clients work until the cluster has served them for the whole phase `recovery`.
-    /// Returns false if it has not served them in time.
+    /// Keeps the clients running until the cluster has been available for `phases.recovery`. Returns false if it did
+    /// not become available in time. Stops early after a crash, or if a membership change outlasts its planned end.
     pub(super) async fn extend_recovery(&mut self, timer: &RecoveryTimer) -> Result<bool> {
         let suite = &self.run.plan.suite;
         let length = suite.phases.recovery;
@@ -88,9 +88,9 @@ impl TimelineRunner<'_, '_> {
                     sleep_until(end.min(Instant::now() + POLL_INTERVAL)).await;
                 }
                 RecoveryState::Awaiting(operation) => {
-                    let gap = format!("no {operation} has succeeded since the last fault");
+                    let why = format!("no {operation} has succeeded since the last fault");
                     let has_room = self.run.recorder.tally().invoked < operations_max;
-                    if !(may_wait && has_room && retries.may_retry(self.supervisor, &gap).await?) {
+                    if !(may_wait && has_room && retries.may_retry(self.supervisor, &why).await?) {
                         self.record_missing_traffic(&operation, may_wait && has_room)?;
                         return Ok(false);
                     }
@@ -101,25 +101,25 @@ impl TimelineRunner<'_, '_> {
         Ok(true)
     }
 
-    /// Records that the clients stop before `operation` has succeeded again. If they have waited for all of
-    /// `timeouts.recovery`, a probe that succeeds a moment later must not make the run valid.
+    /// Records that the clients stop before `operation` has succeeded again. If `timeouts.recovery` ran out, this is an
+    /// evidence gap, which makes the run Unknown, unless the clients may just be unable to reach a new leader.
     fn record_missing_traffic(&self, operation: &str, has_timed_out: bool) -> Result<()> {
         let suite = &self.run.plan.suite;
-        let is_restricted = |load| !self.supervisor.members_by_placement(load).1.is_empty();
+        let is_restricted = |config| !self.supervisor.members_by_placement(config).1.is_empty();
         let may_miss_leader =
             suite.cluster.supports(Capability::Leader) && suite.workloads.iter().any(is_restricted);
-        let gap = format!("the clients stopped before any {operation} succeeded again");
+        let text = format!("the clients stopped before any {operation} succeeded again");
         if has_timed_out && !may_miss_leader {
-            let detail = format!("`timeouts.recovery` ran out, and {gap}");
+            let detail = format!("`timeouts.recovery` ran out, and {text}");
             self.run.recorder.gap(Reason::NotRecovered.because(detail))
         } else {
-            self.run.recorder.not_checked(format!("traffic after the recovery: {gap}"))
+            self.run.recorder.not_checked(format!("traffic after the recovery: {text}"))
         }
     }
 }
 
 impl RecoveryState {
-    /// Returns the state of the workload that recovers last.
+    /// Returns the state of the workload that recovers last. `run.service` has each workload's availability.
     pub(crate) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> RecoveryState {
         let run = supervisor.run;
         let members = supervisor.members().into_iter().map(|(name, _)| name);
@@ -132,8 +132,8 @@ impl RecoveryState {
             }
             let clients = run.plan.clients.iter().filter(|it| it.workload == index);
             let pinned = clients.filter(|it| it.nodes.len() == 1).map(|it| &*it.nodes[0]).collect();
-            let gap = run.plan.suite.workloads[index].timeout + RETRY_GAP_MAX;
-            let recent_since = run.recorder.clock().now().saturating_sub(gap.as_nanos() as u64);
+            let window = run.plan.suite.workloads[index].timeout + RETRY_PAUSE_MAX;
+            let recent_since = run.recorder.clock().now().saturating_sub(window.as_nanos() as u64);
             let traffic = ExpectedTraffic { nodes: &nodes, pinned, recent_since };
             latest = latest
                 .max(traffic.recovery(workload.describe().keyspace, &run.service.of(&**workload)));
@@ -143,34 +143,35 @@ impl RecoveryState {
 }
 
 impl ExpectedTraffic<'_> {
-    pub(crate) fn recovery(&self, keyspace: &str, service: &WorkloadService) -> RecoveryState {
+    /// Returns the state of one workload. If several operations are awaited, it names the most general.
+    pub(crate) fn recovery(&self, keyspace: &str, metrics: &WorkloadStats) -> RecoveryState {
         let mut states = Vec::new();
-        if !service.all.is_empty() {
-            states.push(required_recovery(service.all.cluster, format!("operation of {keyspace}")));
+        if !metrics.all.is_empty() {
+            states.push(required_recovery(metrics.all.cluster, format!("operation of {keyspace}")));
         }
-        for node in service.all.peers(Some(&service.all)) {
-            let after_faults = service.all.through(node);
+        for node in metrics.all.peers(Some(&metrics.all)) {
+            let after_faults = metrics.all.on_node(node);
             // Clients that a fault has driven to other nodes return after a moment.
             let is_expected = self.pinned.contains(&node)
                 || after_faults.first_success.is_some()
-                || after_faults.last_event.unwrap_or(service.healed_at) >= self.recent_since;
+                || after_faults.last_event.unwrap_or(metrics.healed_at) >= self.recent_since;
             if self.is_running(node) && is_expected {
                 let operation = format!("operation of {keyspace} through {node}");
                 states.push(required_recovery(after_faults, operation));
             }
         }
-        for (kind, series) in service.required() {
-            states.extend(self.if_tried(service, series.cluster, format!("{kind} of {keyspace}")));
-            for node in service.peers(kind).into_iter().filter(|node| self.is_running(node)) {
+        for (kind, series) in metrics.required() {
+            states.extend(self.if_tried(metrics, series.cluster, format!("{kind} of {keyspace}")));
+            for node in metrics.peers(kind).into_iter().filter(|node| self.is_running(node)) {
                 let operation = format!("{kind} of {keyspace} through {node}");
-                states.extend(self.if_tried(service, series.through(node), operation));
+                states.extend(self.if_tried(metrics, series.on_node(node), operation));
             }
         }
         let awaited = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_)));
         match awaited {
-            Some(broadest) => states.swap_remove(broadest),
+            Some(first) => states.swap_remove(first),
             None => {
-                states.into_iter().fold(RecoveryState::ServingSince(service.healed_at), Ord::max)
+                states.into_iter().fold(RecoveryState::ServingSince(metrics.healed_at), Ord::max)
             }
         }
     }
@@ -179,10 +180,11 @@ impl ExpectedTraffic<'_> {
         self.nodes.iter().any(|it| it == node)
     }
 
-    /// The time before the first attempt is not the cluster's, so it does not delay the recovery.
+    /// Returns the state of `operation`, unless clients have stopped trying it. The delay until their first attempt is
+    /// subtracted, because it is not the cluster's fault.
     fn if_tried(
         &self,
-        service: &WorkloadService,
+        metrics: &WorkloadStats,
         after_faults: OperationsAfterFaults,
         operation: String,
     ) -> Option<RecoveryState> {
@@ -190,7 +192,7 @@ impl ExpectedTraffic<'_> {
             return (after_faults.last_event? >= self.recent_since)
                 .then_some(RecoveryState::Awaiting(operation));
         };
-        let idle = after_faults.first_attempt?.saturating_sub(service.all.cluster.first_success?);
+        let idle = after_faults.first_attempt?.saturating_sub(metrics.all.cluster.first_success?);
         Some(RecoveryState::ServingSince(success - idle))
     }
 }
@@ -210,11 +212,11 @@ mod tests {
 
     /// Each operation takes two ticks, the start of a fault one, and its end two.
     fn recovery(steps: &str, pinned: &[&str], recent_since: u64) -> RecoveryState {
-        let mut service = WorkloadService::new(RegisterOptions::default().build());
-        history_of(steps).events().iter().for_each(|event| service.observe(event));
+        let mut metrics = WorkloadStats::new(RegisterOptions::default().build());
+        history_of(steps).events().iter().for_each(|event| metrics.observe(event));
         let nodes = ["n1", "n2"].map(String::from);
         ExpectedTraffic { nodes: &nodes, pinned: pinned.to_vec(), recent_since }
-            .recovery("r", &service)
+            .recovery("r", &metrics)
     }
 
     #[test]

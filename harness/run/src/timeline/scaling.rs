@@ -1,8 +1,6 @@
-//! Lets the cluster of a run grow and shrink with its load, by the policy of its suite.
-//!
-//! A [`Scaler`] decides, as for `schism scale`. Each decision is recorded with its reason and the load, and
-//! carried out like a fault: a spare node joins, or a member leaves, and the history has the evidence.
-//! Members change only in the phase in which faults do, so that the run ends quiescent.
+//! Autoscaling: grows and shrinks the cluster with its load, by the suite's `cluster.scale` policy. A [`Scaler`] makes
+//! the decisions. Each is recorded with its reason and the measured load, and is executed like a `join` or `leave`
+//! fault. Membership changes only during the fault phase, so that the cluster can quiesce at the end.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -21,27 +19,26 @@ use serde_json::json;
 use crate::nemesis::FaultScheduler;
 use crate::supervisor::Supervisor;
 
-/// How long a change may wait for other faults before it is cancelled. One that has begun goes on.
+/// How long a membership change may wait for other faults before it is cancelled. A change that has begun continues.
 const CHANGE_WAIT_MAX: Duration = Duration::from_secs(20);
 
-/// Watches the load of a run, and changes the members.
 pub(crate) struct Scaling {
     meter: Meter,
     scaler: Scaler,
-    /// The interval between two surveys of the load.
-    every: Duration,
+    /// The interval between two measurements of the load.
+    interval: Duration,
     next_survey: Duration,
-    /// When members may change.
+    /// The fault phase, as times since the clients started.
     phase: Range<Duration>,
     /// All nodes, in the order in which they join. They leave in the opposite one.
     nodes: Vec<String>,
     /// A pending query for the load of all members.
     load_query: Option<JoinHandle<LoadSurvey>>,
-    /// The change under way: its number as a fault, and when it was decided.
+    /// The membership change in progress: its fault number, and when it was decided.
     change: Option<(u64, Duration)>,
-    /// The number of the next change, above those of all planned faults.
+    /// The fault number for the next change, above those of all planned faults.
     next_fault: u64,
-    /// The index that stands for scaling among the entries of the suite's faults.
+    /// The index under which changes are recorded, one past the entries of the suite's `faults`.
     entry: usize,
 }
 
@@ -53,7 +50,7 @@ impl Scaling {
         let last = plan.faults.iter().map(|fault| fault.fault).max();
         Some(Scaling {
             meter: Meter::new(nodes.iter().cloned()),
-            every: policy.every,
+            interval: policy.every,
             scaler: Scaler::new(policy),
             next_survey: phases.warm_up,
             phase: phases.warm_up..phases.warm_up + phases.faults,
@@ -77,7 +74,7 @@ impl Scaling {
         if self.load_query.is_none() && now >= self.next_survey && self.phase.contains(&now) {
             let nodes = cluster.addresses().into_values().collect();
             self.load_query = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
-            self.next_survey = now + self.every;
+            self.next_survey = now + self.interval;
         }
         let Some(load_query) = self.load_query.take_if(|load_query| load_query.is_finished())
         else {
@@ -117,7 +114,7 @@ impl Scaling {
         scheduler.end(cluster, number).await
     }
 
-    /// Returns the change that carries out `action`.
+    /// Returns the `join` or `leave` fault that carries out `action`.
     fn plan_change(&self, action: ScalingAction, at: Duration) -> PlannedFault {
         let act = match action {
             ScalingAction::Grow => membership_act("join", &self.nodes),
@@ -150,7 +147,7 @@ impl Scaling {
     }
 }
 
-/// Returns the act by which the first possible one of `candidates` joins or leaves.
+/// Returns a fault of this `kind`, `join` or `leave`, which applies to the first eligible node of `candidates`.
 fn membership_act(kind: &str, candidates: &[String]) -> Act {
     let entry = json!({ kind: candidates });
     parse_entry(&entry).expect("`join` and `leave` take a list of nodes")

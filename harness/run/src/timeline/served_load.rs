@@ -1,7 +1,7 @@
-//! Reports a workload of which less than half succeeded outside the faults, and that so tested little.
-//!
-//! Two periods count: from the first success to the first fault, and the phase `recovery`, once the cluster serves
-//! again. Between faults, it may rightly still recover.
+//! Reports a workload that tested little, because less than half of its intended operations ("demand") succeeded while
+//! no fault was active. The report is a gap in the evidence, which usually makes the run Unknown. Two periods count:
+//! from the first success to the first fault, and the recovery phase once the cluster is available again. The time
+//! between faults does not, because the cluster may still be recovering.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -19,23 +19,23 @@ use crate::history::recorder::Recorder;
 
 /// Fewer operations allow no conclusion.
 const DEMAND_MIN: usize = 20;
-/// Lost time lowers the demand, but like a deadline by a factor of four at most.
+/// Stalls of the machine lower the expected number of operations, but at most to this fraction.
 const USABLE_MIN: f64 = 0.25;
-/// A shorter period may lie within one burst of other work, and so lose more than the average.
+/// A shorter period may lie within one burst of other programs' work, and so be stalled more than the average.
 const BURST: Duration = Duration::from_secs(10);
 
-/// What the timeline knows of the clients' time, in the nanoseconds of the history.
+/// The period in which the clients ran. `period` is in nanoseconds since the run began.
 pub(super) struct WorkingTime {
     pub(super) period: Range<u64>,
-    /// For how long the cluster had to serve at its end. Zero if it did not recover, or need not.
+    /// For how long the cluster was available at the end of `period`. Zero if it did not recover, or need not.
     pub(super) recovery: Duration,
-    /// The time that the nodes and the harness have lost meanwhile.
+    /// For how long the machine stalled the nodes and the harness in that period.
     pub(super) machine: Period,
     /// Whether other programs kept the run from the CPUs.
     pub(super) was_crowded_out: bool,
 }
 
-/// The operations of one workload outside the faults.
+/// The operations of one workload outside the faults. Times are in nanoseconds.
 #[derive(Default)]
 struct LoadCounts<'h> {
     /// Whether a definite error may be the right answer to any operation.
@@ -48,7 +48,7 @@ struct LoadCounts<'h> {
 }
 
 impl WorkingTime {
-    /// Records a gap for each workload that did not get its load.
+    /// Records a gap for each workload of which too few operations succeeded.
     pub(super) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> Result<()> {
         // A script is sent completely, however long that takes.
         if !plan.script.is_empty() || plan.suite.workloads.is_empty() {
@@ -79,7 +79,7 @@ impl WorkingTime {
         for period in self.periods_without_faults(history) {
             counts.add(&operations, period);
         }
-        // Idle clients had nothing to send. A ramp may rise beyond the server's limit on purpose.
+        // The configured rate counts only if clients were held up, and only its minimum: a ramp may aim to overload.
         let were_held_up =
             self.was_crowded_out || counts.waited * 2 > counts.length * u64::from(load.clients);
         let rate = load.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
@@ -108,7 +108,7 @@ impl WorkingTime {
         })
     }
 
-    /// Returns the share of a measured `length` of time that the machine has left to the run.
+    /// Returns the fraction of a period of this `length` in which the machine did not stall the run.
     fn usable_share(&self, length: Duration) -> f64 {
         let share = (1.0 - self.machine.lost.div_duration_f64(self.machine.length)).max(USABLE_MIN);
         if self.was_crowded_out { share * length.div_duration_f64(BURST).min(1.0) } else { share }
@@ -126,7 +126,7 @@ impl WorkingTime {
 }
 
 impl<'h> LoadCounts<'h> {
-    /// Adds the part of `period` from the first request that succeeded.
+    /// Counts the operations of `period`, starting at the first one that succeeded.
     fn add(&mut self, operations: &[&'h Operation], Range { start, end }: Range<u64>) {
         let begins_in = |it: &Operation| (start..end).contains(&it.began);
         let Some(first) = operations.iter().find(|it| it.is_ok() && begins_in(it)) else { return };
@@ -135,7 +135,7 @@ impl<'h> LoadCounts<'h> {
         let ended = || sent().filter(|it| it.ended.is_some_and(|at| at <= end));
         let working: BTreeSet<_> =
             ended().filter(|it| it.is_ok()).map(|it| (&it.node, &it.f)).collect();
-        // A follower may refuse all writes, and transactions abort because they conflict.
+        // Expected errors are no failures: a follower may reject all writes, and conflicting transactions abort.
         let may_refuse = self.may_refuse;
         let is_failure = |it: &&Operation| {
             !it.is_ok()

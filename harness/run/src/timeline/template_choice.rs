@@ -1,4 +1,5 @@
-//! Chooses the test template of a run, and merges its commands across containers, as Antithesis does.
+//! Chooses a run's test template by its seed, and merges the template's commands across containers, as Antithesis does.
+//! A template is a directory of test commands in an image. Its drivers and `anytime_` commands run during faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -8,17 +9,15 @@ use itertools::Itertools as _;
 use sandbox::antithesis::templates::{Program, TEMPLATES};
 use workloads::test_template::containers::{Command, is_command, runs_under_faults};
 
-/// A container and the programs in its templates.
 pub(crate) struct TemplateCandidate {
     pub(crate) name: String,
     pub(crate) programs: Vec<Program>,
-    /// Whether it exists to test the others.
+    /// Whether the container exists to test the others.
     pub(crate) is_workload: bool,
-    /// Whether it has ended for good, as a job has.
+    /// Whether the container has exited and will not restart, like a one-off setup job.
     pub(crate) has_ended: bool,
 }
 
-/// The test commands of one run.
 #[derive(Default)]
 pub(crate) struct TemplateChoice {
     pub(crate) commands: BTreeMap<String, Command>,

@@ -1,4 +1,4 @@
-//! Extends the warm-up until each workload has had an update acknowledged, so that faults find data.
+//! Extends the warm-up until each workload has had an update acknowledged, so that the faults have data to lose.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -23,7 +23,7 @@ pub(crate) struct WarmUp {
     timeout: Duration,
 }
 
-/// A workload that has nothing to lose yet.
+/// A workload that still lacks a successful operation of each kind in `missing`.
 struct PendingWorkload {
     workload: Arc<dyn Workload>,
     keyspace: String,
@@ -33,7 +33,7 @@ struct PendingWorkload {
 }
 
 impl WarmUp {
-    /// Begins to watch. *Requires* that no worker has started.
+    /// Starts to observe the recorded events. *Requires* that no worker has started.
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> WarmUp {
         let loads = plan.suite.workloads.iter().enumerate().filter(|_| plan.awaits_updates());
         let pending = loads.map(|(index, load)| {
@@ -58,9 +58,9 @@ impl WarmUp {
     /// Describes what the faults still wait for, when the warm-up has been extended by `extension`.
     pub(crate) fn awaited(&self, extension: Duration) -> Option<String> {
         let pending = lock(&self.pending);
-        // A first operation always gets its own timeout, which is long for a test command.
-        let is_at_first = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();
-        let first = pending.iter().find(|it| extension < self.timeout || is_at_first(it))?;
+        // Even after `timeouts.warm-up`, wait for a workload's first operation to end: a test command may take long.
+        let is_starting = |it: &PendingWorkload| !it.has_completions && !it.in_flight.is_empty();
+        let first = pending.iter().find(|it| extension < self.timeout || is_starting(it))?;
         Some(format!("a successful {} of {}", first.missing[0], first.keyspace))
     }
 }
@@ -92,7 +92,7 @@ impl PendingWorkload {
     }
 }
 
-/// Lists a workload as not checked if the plan kept its timing, and the first fault found no data.
+/// Lists a workload as "not checked" if the plan does not extend the warm-up, and a fault preceded its first update.
 pub(crate) fn record_early_faults(
     run: RunContext<'_>,
     workload: &dyn Workload,

@@ -1,4 +1,5 @@
-//! Which nodes answered in one round, and which of the answers that it needed are missing.
+//! Evaluates one round of final reads, in which a workload's reads were sent to each node: which nodes answered, and
+//! which required answers are missing. "Local" reads return a node's own copy; "ordinary" ones are those of clients.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,18 +15,16 @@ use crate::evidence::workload_history::WorkloadHistory;
 
 const NO_REPLY: &str = "no reply";
 
-/// The answers of one round.
 pub(super) struct RoundAnswers<'a> {
     pub(super) round: &'a RecordedRound,
-    /// When its last read ended.
+    /// When the round's last read ended, in nanoseconds since the run began.
     pub(super) ended: u64,
     pub(super) keys: BTreeSet<String>,
-    /// The nodes that were asked, and answered nothing, each with an error of its own. After a sample, they
-    /// must have been silent before too, because it has just the keys that have failed.
+    /// The nodes that answered no read, each with one of its errors. If the round read only a sample, which consists of
+    /// keys that have failed before, a node must also have been silent in the previous round.
     pub(super) silent: BTreeMap<String, String>,
-    /// The answers that the round needs and lacks.
     pub(super) missing_answers: Vec<MissingAnswer>,
-    /// Whether a node that it needs is silent, and so may still be starting.
+    /// Whether a required node is silent, and so may still be starting.
     pub(super) awaits_recovery: bool,
     /// The largest number of nodes that answered the same read.
     pub(super) copies: usize,
@@ -33,11 +32,11 @@ pub(super) struct RoundAnswers<'a> {
     pub(super) has_declined: bool,
     /// Whether a node has said that it is no replica of a key.
     pub(super) has_non_replica: bool,
-    /// How the replies to the final transactions differ, if only they can show that replicas agree.
+    /// How the replies to the final transactions differ, if the target cannot compare its replicas itself.
     pub(super) comparison: Option<Comparison>,
 }
 
-/// A read that lacks an answer.
+/// A required read that a node did not answer.
 #[derive(Clone)]
 pub struct MissingAnswer {
     pub(crate) node: String,
@@ -54,7 +53,7 @@ enum Quorum<'a> {
     Nobody,
     /// This many replicas. With 0, every node that does not answer that it is no replica of the key.
     Replicas(usize),
-    /// This many replicas, unless the missing ones answer no read at all.
+    /// This many replicas, but nodes that answer no read at all are tolerated.
     Responding(usize),
     /// Each of these nodes, and at least one.
     Nodes(&'a [String]),
@@ -118,7 +117,7 @@ impl<'a> RoundAnswers<'a> {
         answers
     }
 
-    /// Returns why each node with missing answers keeps the run from being valid.
+    /// Returns a reason for the verdict Unknown for each node with missing answers.
     pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
         let first_of_each_node = self.missing_answers.iter().unique_by(|it| &it.node);
         first_of_each_node.map(|MissingAnswer { node, key, error, .. }| {
@@ -133,6 +132,7 @@ impl<'a> RoundAnswers<'a> {
         })
     }
 
+    /// A `Comparison` round records a summary note instead of its reads, so this takes the answers from that note.
     fn add_comparison(&mut self, quorum: &Quorum<'_>) {
         let Some((ended, comparison)) = &self.round.comparison else { return };
         self.ended = *ended;
@@ -153,6 +153,7 @@ impl<'a> RoundAnswers<'a> {
 }
 
 impl<'a> Quorum<'a> {
+    /// Returns who must answer a round of this `kind`. `checked` is the workload, with its checkers.
     fn of(cx: &'a RuleContext<'_>, checked: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
         let is_awaited = checked.has_obligations(kind) || checked.awaiting(kind).next().is_some();
         let is_only_view =
@@ -177,7 +178,7 @@ impl<'a> Quorum<'a> {
         }
     }
 
-    /// Returns the failed reads without which the answers of the nodes are too few.
+    /// Given each node's attempt of one read, returns the failed attempts that keep this quorum from being reached.
     fn missing<'o>(
         &self,
         reads: &BTreeMap<&str, &'o Operation>,
@@ -195,7 +196,7 @@ impl<'a> Quorum<'a> {
                 let (needed, others): (Vec<_>, Vec<_>) =
                     failures.partition(|it| nodes.iter().any(|name| name == node(it)));
                 if needed.is_empty() && answers == 0 {
-                    // The error of a node that serves other keys says more than a follower's.
+                    // Report one failure, preferably of a node that answers other keys: its error says more.
                     return Vec::from_iter(others.into_iter().min_by_key(|it| is_silent(it)));
                 }
                 needed
@@ -216,7 +217,7 @@ impl MissingAnswer {
     }
 }
 
-/// Returns what was sent to several nodes, and the replies of those that answered.
+/// Given each node's attempt of one read, returns the read and the successful replies.
 fn replies<'o>(reads: &BTreeMap<&str, &'o Operation>) -> Option<(Invocation, Vec<&'o Value>)> {
     let Operation { f, key, argument, .. } = reads.values().next()?;
     let read = Invocation { f: f.clone(), key: key.clone()?, value: argument.clone() };
@@ -227,7 +228,7 @@ fn node(read: &Operation) -> &str {
     read.node.as_deref().unwrap_or_default()
 }
 
-/// Whether asking again cannot change the result.
+/// Whether `read` succeeded or was definitely declined, so that a retry cannot change the result.
 fn is_answered(read: &Operation) -> bool {
     read.is_ok()
         || !read.is_coordinated()

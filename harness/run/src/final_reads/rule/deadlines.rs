@@ -1,9 +1,10 @@
-//! When the obligations of a run are due, and how long nodes may take to answer.
+//! The deadlines of the final reads: when missing data becomes a violation ("is due"), and how long nodes may take to
+//! answer. All times are in nanoseconds, and instants count from the start of the run.
 //!
-//! All times are nanoseconds since the run began. They count from the start of the final reads, which
-//! follows every fault and every acknowledged write, or from the end of an isolation or a further repair. A node that answers only later is still recovering, and
-//! may hold data that the others lack, so `quiesce` then counts from its first answer. Time that the machine
-//! takes from the nodes counts against no deadline.
+//! Deadlines run from the start of the final reads, or from the end of the latest isolation of the nodes or repair. A
+//! node that answers only later was still recovering, and may hold data that the others lack, so `quiesce` then runs
+//! from its first answer. Stall time, in which an overloaded machine kept the nodes from running, extends the
+//! deadlines, up to `EXTENSIONS_MAX` times their length. A stage is a workload's rounds of one kind of read.
 
 use std::time::Duration;
 
@@ -18,21 +19,21 @@ const NANOS_PER_MS: u64 = 1_000_000;
 
 pub(super) struct Deadlines {
     start: u64,
-    lost: u64,
+    stalled: u64,
     target: TargetState,
     /// How long an update may take to reach every replica.
     quiesce: u64,
     /// How long a message may take to be delivered again.
     redelivery: u64,
-    /// How long nodes may take to serve again.
+    /// How long nodes may take to become available again.
     recovery: u64,
     /// How long a read may go unanswered, whatever the other deadlines are.
     pub(super) silence: u64,
-    /// Before this time, rounds that hold do not end a stage.
+    /// The end of the suite's `background-work`. Rounds that pass before this time do not end a stage.
     pub(super) background_end: u64,
 }
 
-/// How far the nodes that a stage needs have recovered.
+/// Whether the nodes that a stage needs have recovered.
 #[derive(Clone, Copy)]
 pub(super) enum NodeRecovery {
     /// They have all answered, from this time on.
@@ -40,11 +41,11 @@ pub(super) enum NodeRecovery {
     Awaited,
 }
 
-/// When the obligations of one stage are due.
+/// When data that a stage misses becomes a violation.
 #[derive(Clone, Copy)]
 pub(super) struct StageDeadlines {
     pub(super) time: u64,
-    /// When the stage is given up, if lost time still keeps them from being due.
+    /// When the stage is abandoned, if stalls keep postponing `time`.
     pub(super) limit: u64,
 }
 
@@ -54,15 +55,15 @@ impl Deadlines {
         history: &History,
         facts: &FinalReadsBegin,
         start: u64,
-        lost: Duration,
+        stalled: Duration,
     ) -> Deadlines {
         let suite = &plan.suite;
         let background = nanos(suite.background_work.unwrap_or_default());
         let recovery = facts.recovery_ms.saturating_mul(NANOS_PER_MS);
         let quiesce = nanos(suite.phases.quiesce);
-        let of_run = Deadlines {
+        let base = Deadlines {
             start,
-            lost: nanos(lost),
+            stalled: nanos(stalled),
             target: facts.target,
             quiesce,
             redelivery: quiesce + facts.backoff_ms * NANOS_PER_MS,
@@ -70,16 +71,16 @@ impl Deadlines {
             silence: nanos(suite.final_reads_timeout()),
             background_end: start + background,
         };
-        // A crash has decided the verdict.
+        // After an unplanned crash the run is invalid anyway, so nodes get no time to recover.
         let may_recover = suite.expects_recovery() && !history.has_note::<Crash>();
         match facts.target {
-            // One server replicates nothing, and a search cannot wait on each of its many states.
+            // A single server on a crash state replicates nothing, and there are too many states to wait on each.
             TargetState::Restarted => {
-                Deadlines { quiesce: background, redelivery: recovery, silence: recovery, ..of_run }
+                Deadlines { quiesce: background, redelivery: recovery, silence: recovery, ..base }
             }
-            TargetState::Unsettled => Deadlines { quiesce: 0, background_end: start, ..of_run },
-            _ if may_recover => Deadlines { recovery, ..of_run },
-            _ => of_run,
+            TargetState::Unsettled => Deadlines { quiesce: 0, background_end: start, ..base },
+            _ if may_recover => Deadlines { recovery, ..base },
+            _ => base,
         }
     }
 
@@ -88,28 +89,28 @@ impl Deadlines {
         Deadlines { start: self.start.max(time.unwrap_or_default()), ..self }
     }
 
-    /// Gives nodes this time to serve again, unless they get none.
+    /// Gives nodes `time` to become available again, unless these deadlines allow no recovery time at all.
     pub(super) fn with_recovery(self, time: Duration) -> Deadlines {
         Deadlines { recovery: if self.recovery == 0 { 0 } else { nanos(time) }, ..self }
     }
 
-    /// Returns the earliest time from which the `quiesce` of something that is `due` may have counted.
+    /// Returns the earliest time at which the `quiesce` period that ends at `due` may have begun.
     pub(super) fn start_of(&self, due: u64) -> u64 {
-        due.saturating_sub(self.quiesce + self.lost)
+        due.saturating_sub(self.quiesce + self.stalled)
     }
 
     /// Returns until when nodes that were isolated at `began` may leave reads unanswered.
     pub(super) fn end_of_isolation(&self, began: u64) -> u64 {
         let limit = self.recovery.max(self.silence);
-        began + limit + self.lost.min(limit * EXTENSIONS_MAX)
+        began + limit + self.stalled.min(limit * EXTENSIONS_MAX)
     }
 
-    /// Returns a due time for a round at `time` that cannot be due, even if it begins late.
+    /// Returns a deadline so far after `time` that a round planned for `time` precedes it, even if it begins late.
     pub(super) fn never_due(&self, time: u64) -> u64 {
         time + self.quiesce.max(self.silence).max(self.recovery)
     }
 
-    /// Returns when local reads are due, if all nodes have answered from the start.
+    /// Returns the deadline for local reads, assuming that all nodes have answered from the start.
     pub(super) fn due_after_start(&self) -> StageDeadlines {
         self.due(RoundKind::Local, self.recovered_from_start())
     }
@@ -118,11 +119,12 @@ impl Deadlines {
         NodeRecovery::Since(self.start)
     }
 
+    /// Returns the deadline for a stage of this `kind`, given when its nodes recovered.
     pub(super) fn due(&self, kind: RoundKind, recovery: NodeRecovery) -> StageDeadlines {
         let wait = match (kind, self.target) {
-            // A report on replicas says nothing about messages that consumers have not acknowledged.
+            // The target's report that it is idle says nothing about messages that await redelivery.
             (RoundKind::Drain, _) => self.redelivery,
-            // Nor about the route of a read: a busy coordinator may still ask a fallback replica.
+            // Nor does it cover the routing of client reads: a busy coordinator may still ask a fallback replica.
             (RoundKind::Ordinary, _) => self.quiesce,
             (_, TargetState::Idle) => 0,
             _ => self.quiesce,
@@ -134,17 +136,17 @@ impl Deadlines {
             NodeRecovery::Since(time) => time.max(self.start) + wait,
             NodeRecovery::Awaited => self.start + wait.max(self.recovery),
         };
-        StageDeadlines { time: planned + self.lost, limit: planned + wait * EXTENSIONS_MAX }
+        StageDeadlines { time: planned + self.stalled, limit: planned + wait * EXTENSIONS_MAX }
     }
 
     /// Returns until when nodes that do not answer may still be recovering.
     pub(super) fn end_of_recovery(&self) -> u64 {
-        self.start + self.recovery + self.lost.min(self.recovery * EXTENSIONS_MAX)
+        self.start + self.recovery + self.stalled.min(self.recovery * EXTENSIONS_MAX)
     }
 
     pub(super) fn starvation_note(&self, end: u64) -> StarvedDeadline {
         let mut note = StarvedDeadline::default();
-        note.waited_ms = self.lost / NANOS_PER_MS;
+        note.waited_ms = self.stalled / NANOS_PER_MS;
         note.elapsed_ms = (end - self.start) / NANOS_PER_MS;
         note
     }

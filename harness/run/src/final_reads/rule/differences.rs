@@ -1,4 +1,5 @@
-//! How the nodes' replies to the final transactions differ, and until when indeterminate updates excuse that.
+//! Compares the nodes' replies to a workload's final transactions. An indeterminate update, such as a timed-out write,
+//! may take effect late, so differences that such updates explain get extra time to spread to all replicas.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -39,7 +40,7 @@ pub(crate) fn differences<'v>(
             comparison.is_unexplained |= !remainders.all_equal();
             let effects = partial_effects(&parts).map(|it| hash(&format!("{index} {object} {it}")));
             let effects = effects.unique().collect_vec();
-            // Unless replies are itemized, one effect may hide others, so they share the deadline of the newest.
+            // Unless the reply lists each update separately, one effect may hide others, so they form one group.
             let group_size = if parts.iter().all(|it| it.is_itemized) { 1 } else { usize::MAX };
             comparison.spreading.extend(effects.chunks(group_size).map(<[_]>::to_vec));
         }
@@ -58,9 +59,9 @@ fn hash(text: &str) -> String {
     format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(text))
 }
 
-/// Returns until when indeterminate updates explain the differences in the latest of `rounds`. Each group of
-/// effects has `quiesce` after its newest one was first observed.
-pub(super) fn excused_until(
+/// Returns until when indeterminate updates may explain the differences in the latest of `rounds`, if they can. Each
+/// group of effects has `phases.quiesce` to reach all nodes, from when its newest effect was first observed.
+pub(super) fn spread_deadline(
     cx: &RuleContext<'_>,
     checked: &CheckedWorkload,
     rounds: &[RoundAnswers<'_>],
@@ -77,7 +78,7 @@ pub(super) fn excused_until(
         }
         late_observations += usize::from(round.is_due() && due.len() > known);
     }
-    // In an opaque reply, any new value passes for an effect. But each update changes each node only once.
+    // In a reply that cannot be parsed, any new value looks like an effect. But an update changes a node only once.
     let updates =
         WorkloadHistory::new(&*checked.workload, cx.history).count_indeterminate_updates();
     let is_plausible = updates > 0 && late_observations <= updates * cx.facts.members.len();

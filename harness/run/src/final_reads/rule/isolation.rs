@@ -1,14 +1,14 @@
-//! Local reads by isolation: every node is partitioned from all others, so that it can answer only from its
-//! own copy.
+//! Reads each node's own copy on targets that cannot do so otherwise, by partitioning every node from all others. A
+//! "miss" is expected data that a read did not return. It is "due", and so a violation, once its deadline has passed.
 //!
 //! ```text
 //! isolate, read, heal ── everything holds ────────────────────────────────────────> ordinary reads
 //!                     └─ a miss ── repair ── `quiesce` ── isolate, read, heal ──┘
 //! ```
 //!
-//! Isolation interrupts repair. So it happens at most twice, for all workloads at once, and only a miss in the
-//! second is due. Reads fail until a node has noticed that it is alone, and are repeated meanwhile. A node
-//! that never answers may hold what the others lack, so nothing is due then.
+//! Isolation interrupts replication. So it happens at most twice, for all workloads at once, and only a miss in the
+//! second isolation can be due. Reads fail until a node has noticed that it is alone, and are retried meanwhile. If a
+//! node never answers, no miss is due, because that node may hold the data that the others lack.
 
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ impl Isolation {
     }
 }
 
-/// Returns the next step for `stages`, the local ones with the indexes of their workloads. `None`: they are over.
+/// Returns the next action, or `None` when done. `stages` has each workload's index and the state of its local reads.
 pub(super) fn next(
     cx: &RuleContext<'_>,
     stages: &[(usize, ReadStage<'_>)],
@@ -87,7 +87,7 @@ fn set_isolation(is_active: bool, is_due: bool) -> FinalReadAction {
     FinalReadAction::Isolate(note)
 }
 
-/// Returns the next step while the nodes are isolated.
+/// Returns the next action while the nodes are isolated: read, wait for a retry, or heal.
 fn read(
     cx: &RuleContext<'_>,
     stages: &[(usize, ReadStage<'_>)],
@@ -107,12 +107,12 @@ fn read(
     };
     let unfinished: Vec<_> = stages
         .iter()
-        .filter_map(|(load, stage)| Some((next_round(stage)?, *load, stage)))
+        .filter_map(|(index, stage)| Some((next_round(stage)?, *index, stage)))
         .collect();
     let due = if active.is_due { active.began } else { cx.deadlines.never_due(time) };
     let ready = unfinished.iter().filter(|(until, ..)| *until <= time);
     let requests: Vec<RoundRequest> =
-        ready.map(|(_, load, stage)| stage.isolated_request(*load, due)).collect();
+        ready.map(|(_, index, stage)| stage.isolated_request(*index, due)).collect();
     match unfinished.iter().map(|(until, ..)| *until).min() {
         None => set_isolation(false, false),
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),

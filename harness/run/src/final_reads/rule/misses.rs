@@ -1,7 +1,7 @@
-//! Asks a workload's checkers what the latest round has missed.
-//!
-//! The checkers of single keys state an [`Obligation`] for each. Any other says only that it awaits data,
-//! and checks the latest reads. Its stage therefore ends with the first miss that is due.
+//! Asks a workload's checkers which expected data the latest round of final reads did not return. Per-key checkers
+//! state an [`Obligation`] for each key: what it must show, and the deadline at which that is "due". Until then, an
+//! unmet obligation is pending; afterwards it is violated. Other checkers only tell whether the latest reads lack data,
+//! so reading stops at the first round that still lacks it after the deadline.
 
 use std::collections::BTreeSet;
 
@@ -9,19 +9,17 @@ use checker::notes::{RoundKind, TargetState};
 use checker::{Convergence, Obligation, Obligations, Reason, Status, Verdict};
 
 use super::answers::RoundAnswers;
-use super::differences::excused_until;
+use super::differences::spread_deadline;
 use super::{CheckedWorkload, RuleContext};
 
-/// What the latest round has missed.
 #[derive(Default)]
 pub(super) struct MissedObligations {
-    /// The keys that are pending, each with the time at which it is due.
+    /// The keys whose obligations are pending, each with its deadline.
     pub(super) keys: Vec<(String, u64)>,
-    /// Whether data is missing that no key is named for. Only the latest round shows that.
+    /// Whether the latest round lacks data, according to a checker that does not name keys.
     pub(super) lacks_data: bool,
-    /// Whether an obligation on a key is violated.
     pub(super) is_violated: bool,
-    /// Whether an obligation that is not violated has held and then failed.
+    /// Whether data has regressed: one round returned it and a later one did not, which is not yet a violation.
     pub(super) went_back: bool,
     /// A key whose copies have different values.
     pub(super) differing: Option<String>,
@@ -38,10 +36,10 @@ impl MissedObligations {
         let mut misses = MissedObligations::default();
         let of_checker = |it| undecided_obligations(cx, it, note.reads);
         let mut obligations: Vec<_> = checked.obligations().flat_map(of_checker).collect();
-        // Whatever its checkers are, a run must show that its replicas converge.
+        // Whichever checkers the workload has, reads must show that replicas converge if the target cannot.
         if note.reads == RoundKind::Local && cx.facts.target == TargetState::Ready {
             let equal = Convergence::new(checked.keyspace()).obligations_of_values(cx.history);
-            // Isolated reads may end before a difference is due.
+            // Isolated reads may end before the deadline, so a pending difference does not count for them.
             let mut differing = equal.iter().filter(|it| match it.status {
                 Status::Pending { .. } => cx.isolated_reads.is_none(),
                 status => status == Status::Violated,
@@ -52,7 +50,7 @@ impl MissedObligations {
         for Obligation { key, status, went_back, .. } in obligations {
             misses.is_violated |= status == Status::Violated;
             misses.went_back |= went_back && status != Status::Violated;
-            // A sample says nothing new about the other keys, and a round of all keys follows it.
+            // A round that reads only a sample says nothing new about the other keys, and a full round follows it.
             if let Status::Pending { due } = status
                 && last.keys.contains(&key)
             {
@@ -61,7 +59,7 @@ impl MissedObligations {
         }
         if let Some(comparison) = &last.comparison {
             misses.differing.clone_from(&comparison.differing);
-            match excused_until(cx, checked, rounds).filter(|due| *due > last.round.began) {
+            match spread_deadline(cx, checked, rounds).filter(|due| *due > last.round.began) {
                 Some(due) => misses.keys.extend(comparison.differing.clone().map(|key| (key, due))),
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
@@ -83,8 +81,8 @@ impl MissedObligations {
     }
 }
 
-/// Returns the obligations of one checker, except those of ordinary reads on a key whose copies have already
-/// violated it. Waiting for these could not change its finding.
+/// Returns one checker's obligations for reads of this `kind`. For ordinary client reads, it omits the keys on which
+/// local reads have already shown a violation, because waiting for those could not change the finding.
 fn undecided_obligations(
     cx: &RuleContext<'_>,
     required: &Obligations,

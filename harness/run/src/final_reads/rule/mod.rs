@@ -1,15 +1,14 @@
-//! The rule for the end of a run, as a pure function from the plan and the history to the next action.
-//!
-//! A workload's checkers give the cluster obligations, and rounds of reads observe them:
+//! Decides which final reads to send and when to stop, as a pure function from plan and history to the next action.
+//! Checkers state obligations: data that reads must return by a deadline, at which it is "due". A round sends one
+//! workload's reads to each node, and a stage repeats rounds of one kind until they pass or the deadline does:
 //!
 //! ```text
 //! local reads -> comparison -> (converged?) -> ordinary reads -> transactions -> drain
 //! ```
 //!
-//! Each workload gets those of these stages that it has reads for. Ordinary reads may repair a replica, so
-//! they follow all local ones. Every stage ends by the same rule, which [`stage`] states, except local reads
-//! that need [`isolation`]. The notes of the rounds say when obligations were due, so checkers repeat the verdict
-//! from the history alone.
+//! Local reads return a node's own copy. Ordinary reads are those of clients; they may trigger read repair, so they
+//! come later. A workload skips the stages for which it has no reads. [`stage`] says when a stage ends, except for
+//! local reads that need [`isolation`]. The history records each round's deadline, so checkers need nothing else.
 
 mod answers;
 mod deadlines;
@@ -50,7 +49,7 @@ const STAGES: &[RoundKind] = &[
 /// The stages that show whether replicas have converged.
 const CONVERGING: &[RoundKind] = STAGES.split_at(2).0;
 
-/// The obligations of a plan's workloads.
+/// Decides the final reads of all workloads of a plan.
 pub struct FinalReadRule<'p> {
     plan: &'p Plan,
     pub(super) workloads: Vec<CheckedWorkload>,
@@ -65,7 +64,7 @@ pub struct FinalReadRule<'p> {
 pub struct CurrentTime {
     /// In nanoseconds since the run began.
     pub time: u64,
-    /// How much of the final reads the machine has taken from the nodes.
+    /// The stall time since the final reads began: how long an overloaded machine has kept the nodes from running.
     pub lost: Duration,
 }
 
@@ -82,7 +81,7 @@ pub(crate) enum FinalReadAction {
     Finish(Vec<Event>, FinalReadSummary),
 }
 
-/// One round of one workload.
+/// A request to send one round of one workload's reads.
 pub struct RoundRequest {
     /// The index of the workload.
     pub load: usize,
@@ -91,10 +90,10 @@ pub struct RoundRequest {
     /// The reads, each of which goes to every node.
     pub invocations: Vec<Invocation>,
     pub(crate) nodes: Vec<String>,
-    /// The nodes that have had their time to answer, each with the error that stands for its replies.
+    /// The nodes that are no longer asked because they stayed silent, each with the error to record for its reads.
     pub(crate) abandoned: BTreeMap<String, String>,
-    /// The nodes whose ordinary reads are recorded as replica reads, with the version that marks them. Only
-    /// checkers of the final state see those, because a node may lag, or may be none that clients use.
+    /// The nodes whose ordinary reads are recorded as replica reads, with the `version` that marks them. Only checkers
+    /// of the final state see replica reads, which suits a node that may lag or that clients never use.
     pub(crate) as_replica_reads: BTreeMap<String, &'static str>,
 }
 
@@ -102,24 +101,25 @@ pub struct RoundRequest {
 pub struct WaitReason {
     /// In nanoseconds since the run began.
     pub until: u64,
-    /// The reason for the wait, for the progress message, and its deadline. `None` between rounds that hold.
+    /// What is awaited, for the progress message, and its deadline. `None` between rounds that pass.
     pub(crate) cause: Option<(String, u64)>,
 }
 
 /// What the steps after the final reads need to know.
 pub struct FinalReadSummary {
     pub(crate) is_quiescent: bool,
-    /// The reads that were given up, other than local ones that ordinary reads have followed.
+    /// The required reads that were never answered. Local reads are omitted if ordinary reads followed them.
     pub unanswered: Vec<MissingAnswer>,
     /// Whether a drain ended without data that it should have delivered.
     pub has_undelivered: bool,
 }
 
-/// The history, as the stages see it.
+/// The state of the final reads, which each decision derives anew from the history.
 struct RuleContext<'a> {
     plan: &'a Plan,
     history: &'a History,
     rounds: Rounds,
+    /// The state of the cluster when the final reads began.
     facts: FinalReadsBegin,
     deadlines: Deadlines,
     /// `None`: local reads need no isolation.
@@ -127,12 +127,12 @@ struct RuleContext<'a> {
     isolations: Vec<Isolation>,
     /// When the latest repair ended. `None`: the replicas must converge without one.
     repaired: Option<u64>,
-    /// `None`: the final reads have yet to show that.
+    /// Whether the replicas have converged. `None`: the final reads have yet to show that.
     is_quiescent: Option<bool>,
 }
 
 impl<'p> FinalReadRule<'p> {
-    /// *Requires* that `history` has all changes of the configuration.
+    /// Creates the rule for `plan`. *Requires* that `history` contains all configuration changes of the run.
     pub fn new(plan: &'p Plan, history: &History) -> FinalReadRule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
         let workloads =
@@ -183,7 +183,7 @@ impl<'p> FinalReadRule<'p> {
         }
     }
 
-    /// Returns what the local stages do next, unless they are over.
+    /// Returns the next action for local reads on isolated nodes, or `None` if those reads are over.
     fn read_in_isolation(&self, cx: &RuleContext<'_>, now: CurrentTime) -> Option<FinalReadAction> {
         let mut rounds = self.workloads.iter().flat_map(|it| cx.rounds_of(it));
         if rounds.any(|it| it.note.reads > RoundKind::Local) {
@@ -198,7 +198,7 @@ impl<'p> FinalReadRule<'p> {
         }
     }
 
-    /// Returns the stages of `checked` that have reads, each assessed when it is reached.
+    /// Lazily evaluates those stages of `checked` that are among `kinds` and have reads to send.
     fn stages<'a>(
         &'a self,
         cx: &'a RuleContext<'a>,
@@ -286,7 +286,7 @@ impl<'p> FinalReadRule<'p> {
 }
 
 impl RoundRequest {
-    /// Returns the note of the round, which begins `now`. The machine may have stalled since it was `decided`.
+    /// Returns the note that starts the round `now`. A stall since the round was `decided` postpones its deadline.
     pub(crate) fn note(&self, decided: CurrentTime, now: CurrentTime) -> Event {
         let mut round = self.round.clone();
         round.lost_ms = now.lost.as_millis() as u64;
@@ -338,7 +338,7 @@ impl<'a> RuleContext<'a> {
         rounds.filter(|it| it.note.keyspace == checked.keyspace())
     }
 
-    /// Whether only reads can show that the replicas agree.
+    /// Whether replicas must be compared by reading them, because the target cannot compare them itself.
     fn compares(&self) -> bool {
         self.facts.target == TargetState::Ready && self.facts.members.len() > 1
     }
@@ -359,7 +359,7 @@ fn quiesce_note(differing: Option<&str>) -> Quiesce {
     Quiesce { is_quiescent: differing.is_none(), because, compared: None }
 }
 
-/// Returns the notes that keep a run from a verdict, if the machine left a stage too little time.
+/// Returns the notes that make the run Unknown if a stage was abandoned because the machine stalled the nodes.
 fn starvation_notes(cx: &RuleContext<'_>, stages: &[ReadStage<'_>]) -> Vec<Event> {
     let Some(end) = stages.iter().find_map(ReadStage::starved_at) else { return Vec::new() };
     let reason =

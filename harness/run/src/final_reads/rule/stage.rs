@@ -1,11 +1,10 @@
-//! A stage: the rounds of one kind for one workload, and when they end.
-//!
-//! - A miss is pending until it is due, and is read again meanwhile. A miss that is due is a violation.
-//! - A starved round of ordinary reads is not due for what the copies show.
-//! - A node that the stage needs and that does not answer is asked again until its time is over.
-//! - The stage ends when everything else holds in three consecutive rounds that read every key.
-//! - A copy that went back may be resynchronizing. It must hold in more rounds, once it is due.
-//! - Rounds count only after the suite's `background-work`.
+//! Decides when a stage of the final reads ends. A stage repeats rounds of one kind of read for one workload, and a
+//! round sends those reads to each node. A round "holds" if it leaves no missing data or answer to wait for.
+//! - Missing data (a "miss") is read again until its deadline. A round after that is "due": its misses are violations.
+//! - If the machine stalled the nodes during a round of client reads, the round is not due for data that replicas hold.
+//! - A required node that does not answer is asked again until its timeout.
+//! - The stage ends when three consecutive rounds over all keys hold, after the suite's `background-work`.
+//! - A replica that "went back" (lost data that it had shown) may be resyncing, and must pass more rounds once due.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,16 +21,15 @@ use super::misses::MissedObligations;
 use super::{CheckedWorkload, CurrentTime, RoundRequest, RuleContext, WaitReason};
 use crate::clients::local_reads;
 
-/// One round may hold by chance: a balanced read may avoid the replica that lacks a write.
-const ROUNDS: usize = 3;
+/// Consecutive rounds that must hold. One could hold by chance, if a load-balanced read avoids a stale replica.
+const ROUNDS_MIN: usize = 3;
 const ROUNDS_AFTER_GOING_BACK: usize = 8;
-/// While keys are pending, a round reads at most so many of them.
+/// While some keys still miss data, a round reads only a sample of at most this many of them.
 const SAMPLE_KEYS: usize = 64;
-/// The mean pause between rounds that hold before they are due, and the shortest after a miss.
+/// The mean pause between rounds that hold, and the shortest mean pause after a miss.
 const PAUSE: u64 = nanos(Duration::from_millis(100));
-/// The longest mean pause between the rounds after a copy went back.
 const PAUSE_AFTER_GOING_BACK_MAX: u64 = nanos(Duration::from_secs(1));
-/// Less lost time makes no request between nodes time out.
+/// A shorter stall makes no request between nodes time out.
 const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
 pub(super) struct ReadStage<'a> {
@@ -39,15 +37,15 @@ pub(super) struct ReadStage<'a> {
     pub(super) checked: &'a CheckedWorkload,
     pub(super) kind: RoundKind,
     invocations: Vec<Invocation>,
-    /// The workload's rounds up to those of this stage.
+    /// The workload's rounds so far, in this stage and the earlier ones.
     rounds: Vec<RoundAnswers<'a>>,
-    /// Whether anything is awaited from its reads.
+    /// Whether any check depends on this stage's reads. If not, one round is enough.
     has_obligations: bool,
     misses: MissedObligations,
 }
 
 impl<'a> ReadStage<'a> {
-    /// Returns `None` if the workload has no reads of this `kind`.
+    /// Evaluates the stage from the history. Returns `None` if the workload has no reads of this `kind`.
     pub(super) fn assess(
         cx: &'a RuleContext<'a>,
         checked: &'a CheckedWorkload,
@@ -84,7 +82,7 @@ impl<'a> ReadStage<'a> {
         self.own_rounds().last()
     }
 
-    /// Returns when the obligations are due. Once a round has been due, all later ones are.
+    /// Returns the stage's deadline. Once a round has begun after it, the deadline no longer moves.
     fn due(&self) -> StageDeadlines {
         if let Some(last) = self.last().filter(|it| it.round.is_due()) {
             return StageDeadlines { time: last.round.note.due, limit: u64::MAX };
@@ -93,7 +91,7 @@ impl<'a> ReadStage<'a> {
         for rounds in
             self.rounds.chunk_by(|one, next| one.round.note.reads == next.round.note.reads)
         {
-            // A drain frees the messages that it leaves unacknowledged only when it ends.
+            // Messages that a drain leaves unacknowledged are redelivered only after it ends.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
             recovery = match rounds.iter().position(|it| !it.awaits_recovery) {
                 None => NodeRecovery::Awaited,
@@ -104,7 +102,6 @@ impl<'a> ReadStage<'a> {
         self.cx.deadlines.due(self.kind, recovery)
     }
 
-    /// Returns a read of the latest round that lacks an answer.
     pub(super) fn missing_answer(&self) -> Option<&MissingAnswer> {
         self.last()?.missing_answers.first()
     }
@@ -119,20 +116,19 @@ impl<'a> ReadStage<'a> {
         (last.ended < until || !last.round.is_due()).then(|| until.max(self.due().time))
     }
 
-    /// Whether the latest round leaves nothing to wait for.
     fn holds(&self) -> bool {
         self.misses.keys.is_empty()
             && !self.misses.lacks_data
             && self.answers_awaited_until().is_none()
     }
 
-    /// Returns in how many consecutive rounds, up to the latest, everything has held.
+    /// Returns how many consecutive full rounds have held, up to and including the latest.
     fn held(&self) -> usize {
         let last = self.last().filter(|it| self.holds() && !it.round.note.is_sample);
         last.map_or(0, |it| it.round.note.held + 1)
     }
 
-    /// Returns from when on rounds that hold count.
+    /// Returns the time from which rounds that hold count towards ending the stage.
     fn counts_from(&self) -> u64 {
         let due = if self.misses.went_back { self.due().time } else { 0 };
         due.max(self.cx.deadlines.background_end)
@@ -144,12 +140,12 @@ impl<'a> ReadStage<'a> {
             return true;
         }
         let needed = match self.kind {
-            // Each of many states is read twice anyway.
+            // A crash search checks many states, and reads each of them twice anyway.
             _ if self.cx.is_crash_state() || !self.has_obligations => 1,
-            // A queue's drain consumes what it has seen.
+            // Draining a queue consumes its messages, so a further round could not confirm them.
             RoundKind::Drain if self.checked.awaits(AwaitedData::Messages) => 1,
             _ if self.misses.went_back => ROUNDS_AFTER_GOING_BACK,
-            _ => ROUNDS,
+            _ => ROUNDS_MIN,
         };
         let rounds = self.own_rounds();
         let is_confirmed = self.held() >= needed
@@ -157,7 +153,7 @@ impl<'a> ReadStage<'a> {
         is_confirmed || self.starved_at().is_some()
     }
 
-    /// Returns when the stage was given up, because the machine kept its obligations from becoming due.
+    /// Returns when the stage was abandoned, if stalls of the machine postponed its deadline beyond the limit.
     pub(super) fn starved_at(&self) -> Option<u64> {
         let last = self.last().filter(|_| !self.holds() || self.misses.went_back)?;
         if self.kind == RoundKind::Local && self.cx.isolated_reads.is_some() {
@@ -208,14 +204,14 @@ impl<'a> ReadStage<'a> {
         WaitReason { until: last.ended + self.jitter(pause), cause: None }
     }
 
-    /// Returns a pause of this `mean`, so that rounds do not keep step with a periodic defect.
+    /// Returns a random pause with this `mean`, so that rounds do not synchronize with a periodic bug.
     fn jitter(&self, mean: u64) -> u64 {
         let mut random =
             Seed(self.cx.plan.seed).stream(&format!("final-reads/{}", self.rounds.len()));
         random.random_range(mean / 4..=mean * 7 / 4)
     }
 
-    /// Returns the next round, which begins at `time`.
+    /// Returns the next round, which begins at `time`. `load` is the index of the workload.
     pub(super) fn request(&self, load: usize, time: u64) -> RoundRequest {
         self.request_of(load, self.sample(time), self.due().time)
     }
@@ -258,10 +254,10 @@ impl<'a> ReadStage<'a> {
         }
     }
 
-    /// Returns the reads of a round that need not read every key.
+    /// Returns the reads of the next round if a sample of the keys is enough, or `None` if it must read all.
     fn sample(&self, time: u64) -> Option<Vec<Invocation>> {
         let Some(last) = self.last() else {
-            // One key shows whether the client has local reads.
+            // A trial read of one key shows whether the client supports local reads.
             let is_trial =
                 self.kind == RoundKind::Local && self.cx.facts.target == TargetState::Ready;
             return is_trial.then(|| self.invocations[..1].to_vec());
@@ -277,7 +273,6 @@ impl<'a> ReadStage<'a> {
         Some(self.reads_of(&pending.chain(last.missing_answers.iter().map(|it| &it.key)).collect()))
     }
 
-    /// Returns the reads of the first few of `keys`.
     fn reads_of(&self, keys: &BTreeSet<&String>) -> Vec<Invocation> {
         let reads = self.invocations.iter().filter(|it| keys.contains(&it.key));
         reads.take(SAMPLE_KEYS).cloned().collect()
@@ -300,8 +295,8 @@ impl<'a> ReadStage<'a> {
         last.silent.keys().filter_map(abandon).collect()
     }
 
-    /// Returns the note that withdraws its local reads, so that ordinary ones take their place: the client
-    /// has none, or nodes answer for keys that they do not own.
+    /// Returns the note that replaces local reads (of a node's own copy) with ordinary client reads, if the client does
+    /// not support them, or if nodes answer for keys that they do not own.
     pub(super) fn local_read_fallback(&self) -> Option<Limits> {
         if self.kind != RoundKind::Local {
             return None;
@@ -314,28 +309,29 @@ impl<'a> ReadStage<'a> {
             let is_demanded = self.checked.demands_local_reads;
             return has_substitute.then(|| local_reads::unsupported(keyspace, is_demanded));
         }
-        // A fallback replica may answer while it holds a copy, if nodes refuse otherwise.
+        // If nodes do reject keys that they do not own, an extra answer comes from a fallback replica with a copy.
         let knows_owners =
             self.cx.isolated_reads.is_none() && self.rounds.iter().any(|it| it.has_non_replica);
         let replicas = self.checked.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
         Some(local_reads::unowned_answers(keyspace, copies, replicas))
     }
 
-    /// Returns the note that makes the latest round not due, if its ordinary reads have missed what the copies
-    /// show, and the machine starved the nodes meanwhile. They may then have marked each other down.
+    /// Returns the note that voids the latest round's deadline, if its client reads showed a violation while the
+    /// machine stalled the nodes. They may then have marked each other down, which explains a stale read.
     pub(super) fn starved_round_note(&self, now: CurrentTime) -> Option<Limits> {
         let keyspace = self.checked.keyspace();
         let round = self.last()?.round;
-        let lost = nanos(now.lost).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));
-        let is_excused = self.kind == RoundKind::Ordinary
+        let stalled =
+            nanos(now.lost).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));
+        let is_starved = self.kind == RoundKind::Ordinary
             && self.misses.is_violated
             && round.is_due()
             && !self.cx.rounds.lacks_local_reads(keyspace)
-            && lost >= STARVATION_MIN.max((now.time - round.began) / 4);
-        is_excused.then(|| Limits { starved_round: Some(keyspace.to_owned()), ..Limits::default() })
+            && stalled >= STARVATION_MIN.max((now.time - round.began) / 4);
+        is_starved.then(|| Limits { starved_round: Some(keyspace.to_owned()), ..Limits::default() })
     }
 
-    /// Whether copies differ by an indeterminate update that has appeared since the last repair.
+    /// Whether to repair again, because copies differ by an indeterminate update that appeared after the last repair.
     pub(super) fn needs_repair(&self) -> bool {
         let Some((repaired, last)) = self.cx.repaired.zip(self.last()) else { return false };
         let is_new =

@@ -1,4 +1,5 @@
-//! One workload at the end of a run: what its rounds send, and which checkers await what they return.
+//! Describes one workload for the final reads: what each kind of round sends to the nodes, and which checkers wait for
+//! the results. "Local" reads return a node's own copy of a key; "ordinary" reads are those that clients send.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,16 +20,16 @@ pub(crate) struct CheckedWorkload {
     checkers: Vec<Box<dyn Checker>>,
     /// What each checker needs from the final reads.
     needs: Vec<Needs>,
-    /// Whether the suite asks for a comparison of its replicas, so that a lack of local reads is a gap.
+    /// Whether the suite asks to compare replicas, so that the run is Unknown without local reads.
     pub(super) demands_local_reads: bool,
     /// How many nodes hold each key. 0: only the nodes know.
     pub(super) replicas: usize,
-    /// The target's `replicas`.
+    /// The replication factor that the target's definition declares in `replicas`.
     pub(super) declared_replicas: Option<usize>,
+    /// Whether the verdict is Unknown unless every replica answers the final reads.
     pub(crate) needs_all_replicas: bool,
-    /// Whether its keys can be read as clients read them.
     pub(super) has_ordinary_reads: bool,
-    /// The nodes that its clients may use.
+    /// The nodes that the workload's clients may use.
     placement: Vec<String>,
 }
 
@@ -77,7 +78,7 @@ impl CheckedWorkload {
         }
     }
 
-    /// Whether its last comparison, if it had any, found equal replies or was due.
+    /// Whether the latest comparison of replicas, if any, found equal replies or began after the convergence deadline.
     fn was_compared_in_time(&self, cx: &RuleContext<'_>) -> bool {
         let comparisons =
             cx.rounds_of(self).filter_map(|it| Some((it, &it.comparison.as_ref()?.1)));
@@ -93,8 +94,8 @@ impl CheckedWorkload {
                 || self.has_obligations(RoundKind::Ordinary))
     }
 
-    /// Returns the nodes whose reads in a round of this `kind` must not count as those of clients, each with
-    /// the version that marks them.
+    /// Returns the nodes whose reads in a round of this `kind` are recorded as replica reads, which hides them from the
+    /// checkers of client operations. Each comes with the `version` that marks such a read.
     pub(super) fn reads_recorded_as_local(
         &self,
         cx: &RuleContext<'_>,
@@ -114,7 +115,7 @@ impl CheckedWorkload {
         nodes.into_iter().map(|it| (it, version)).collect()
     }
 
-    /// Whether a checker has obligations on single keys in the rounds of this `kind`, or checks every read.
+    /// Whether a checker expects particular values per key from rounds of this `kind`, or checks each of their reads.
     pub(super) fn has_obligations(&self, kind: RoundKind) -> bool {
         self.obligations().any(|it| it.are_observed_by(kind))
             || kind == RoundKind::Ordinary && self.needs.iter().any(|it| it.ordinary_reads)
@@ -124,7 +125,7 @@ impl CheckedWorkload {
         self.needs.iter().filter_map(|it| it.obligations.as_ref())
     }
 
-    /// Returns the checkers that only say which data they await from the rounds of this `kind`.
+    /// Returns the checkers that wait for data from rounds of this `kind`, but have no expectations per key.
     pub(super) fn awaiting(&self, kind: RoundKind) -> impl Iterator<Item = (&dyn Checker, &Needs)> {
         let checkers = self.checkers.iter().map(Box::as_ref).zip(&self.needs);
         checkers.filter(move |(_, needs)| match needs.awaited_data {
@@ -139,7 +140,7 @@ impl CheckedWorkload {
         self.needs.iter().any(|it| it.awaited_data == Some(data))
     }
 
-    /// Returns the members that its clients may use. If those nodes have all left, they may use any.
+    /// Returns the members that the workload's clients may use. If those have all left the cluster, they may use any.
     pub(super) fn placed(&self, facts: &FinalReadsBegin) -> Vec<String> {
         let mut placed = facts.members.clone();
         placed.retain(|it| self.placement.contains(it));
@@ -150,8 +151,8 @@ impl CheckedWorkload {
         facts.peers.get(self.keyspace()).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the members that seem to refuse it because they do not lead: another node serves it now,
-    /// and they have not served side by side before the faults.
+    /// Returns the members that seem to reject the workload because they are not the leader: another node serves it
+    /// now, and they are not `peers`, the nodes that served it concurrently before the faults.
     pub(crate) fn followers(&self, facts: &FinalReadsBegin, history: &History) -> Vec<String> {
         let workload_history = WorkloadHistory::new(&*self.workload, history);
         let serving = workload_history.serving_nodes();

@@ -1,4 +1,4 @@
-//! A cluster that stays up: the run's faults phase lasts until a client on its control socket ends it.
+//! Interactive sessions: the cluster stays up and takes faults from `schism ctl`, until a client ends the session.
 //!
 //! ```text
 //! schism ctl -ControlRequest-> server -ControlCall-> LiveScenario -> ScenarioRound -> FaultScheduler
@@ -38,7 +38,7 @@ impl<'s> Controller<'s> {
         Ok(Controller { session, calls, scenario, tasks })
     }
 
-    /// Works on the open calls, and waits up to `interval` for another. Returns false once the session is over.
+    /// Advances the requested faults, and waits up to `interval` for a new request. False once the session is over.
     pub(crate) async fn serve(
         &mut self,
         supervisor: &mut Supervisor<'_>,
@@ -83,7 +83,7 @@ impl<'s> Controller<'s> {
 }
 
 impl Drop for Controller<'_> {
-    /// Keeps the steps, also of a run that fails or is interrupted.
+    /// Saves the steps that the session has executed, even if the run fails or is interrupted.
     fn drop(&mut self) {
         self.session.outcome().recording = self.scenario.take_recording();
     }

@@ -1,6 +1,6 @@
-//! The calls that only read: addresses, status, and the replicas of a key.
-//!
-//! Their futures own what they need, so that a paused node delays no fault.
+//! Answers the read-only requests on an interactive session's control socket: how to connect to the cluster, its
+//! status, and the replicas of a key. The returned futures borrow nothing, so they can run as separate tasks, and
+//! waiting for a paused node does not delay any fault.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use serde_json::json;
 use crate::nemesis::control::{Attachment, CallError, ControlAnswer, ControlReply, LiveSession};
 use crate::supervisor::Supervisor;
 
-/// A paused node uses all of this time.
+/// How long to wait for a node's reply. A paused node never replies, so this is short.
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> ControlReply {
@@ -44,7 +44,7 @@ pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> 
     Ok(ControlAnswer { text: String::new(), json })
 }
 
-/// Returns the connection strings of the current members. One with a single address has that of the leader.
+/// Returns connection strings for the current members. A string that holds only one address gets the leader's.
 fn connection(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
     let suite = &cluster.plan.suite;
     let mut node = cluster.contexts(&suite.node_names()[..1]).remove(0);
@@ -110,7 +110,7 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
     let name = &probe.node.name;
     let address = probe.node.address;
     let group = probe.node.group();
-    // The leaders of several targets are told apart by their roles.
+    // If the cluster combines several targets (`ready_made`), show each node's group to tell their leaders apart.
     let roles = probe.node.groups.iter().filter(|it| it.receives_faults());
     let role = match roles.clone().map(|it| it.name.len()).max() {
         Some(width) if roles.clone().any(|it| it.ready_made.is_some()) => {

@@ -1,4 +1,4 @@
-//! Accepts connections on the control socket. Each has a task, so a slow or silent client delays no other.
+//! Accepts connections on the control socket of an interactive session. Each gets a task, so none can block another.
 
 use anyhow::Result;
 use cluster::tasks::JoinSet;
@@ -14,7 +14,7 @@ use crate::nemesis::control::{
 
 const REQUEST_BYTES_MAX: u64 = 1 << 20;
 
-/// Returns the calls that arrive until `tasks` is dropped.
+/// Spawns the accept loop on `tasks`, and returns the channel on which requests arrive until `tasks` is dropped.
 pub(super) fn listen(
     listener: &std::os::unix::net::UnixListener,
     tasks: &mut JoinSet<()>,
@@ -36,7 +36,7 @@ pub(super) fn listen(
     Ok(calls)
 }
 
-/// Serves one call, and returns when the client disconnects.
+/// Reads one request, forwards it to `calls`, and writes the reply. Returns when the client disconnects.
 async fn serve(stream: UnixStream, calls: UnboundedSender<ControlCall>) -> Option<()> {
     let mut stream = BufReader::new(stream);
     let mut line = String::new();
