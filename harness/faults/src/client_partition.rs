@@ -29,7 +29,7 @@ fault_options! {
     }
 }
 
-/// A partition between clients and nodes in a plan.
+/// One planned injection (an *act*): the nodes that are cut off from clients, and in which direction.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClientPartitionAct {
@@ -65,7 +65,7 @@ impl Fault for ClientPartition {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let act = |nodes| ClientPartitionAct { nodes, drop: spec.drop };
-        // Like any partition, it may affect nodes that other faults hold.
+        // Like any partition, this one may affect nodes that other faults have reserved, such as a killed node.
         let nodes =
             if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
         CommonOptions { nodes, ..spec.common() }.draw_group(&cx.unreserved(), rng, act)

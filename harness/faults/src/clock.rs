@@ -1,12 +1,9 @@
-//! Faults that skew the wall clock of a node.
+//! The `clock` fault: skews the wall clock of a node. The skew persists if the node is killed and restarted.
 //!
-//! The node keeps running. If it is killed and restarted during the fault, its clock stays skewed.
-//! The harness asks the node for its time repeatedly until the fault ends, because one reading can
-//! miss the effect: a drift is small at first, a strobe may show the right time at that moment, and
-//! the node may be killed or paused most of the time. Nothing else waits for these readings.
-//! For an external target, the harness counts how often it was shown a skewed time instead.
-//!
-//! The skews of overlapping faults add up. The evidence of each covers only its own part of the error.
+//! To prove that the skew took effect, the harness asks the node for its time repeatedly, in the background. A single
+//! reading could miss the skew: a drift is small at first, a strobe may show the right time at that moment, and the
+//! node may be down. An external server cannot be asked, so the harness counts how often that server read a skewed time
+//! instead. The skews of overlapping faults add up, and each fault's evidence covers only its own skew.
 
 use std::time::Instant;
 
@@ -28,13 +25,13 @@ fault_options! {
     }
 }
 
-/// A clock skew of one node in a plan.
+/// One planned injection (an *act*): a clock skew on one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct ClockSkewAct {
     /// Name of the node.
     pub node: String,
-    /// The error of its clock.
+    /// How the node's clock deviates from real time.
     pub skew: Skew,
 }
 
@@ -43,12 +40,12 @@ affects!(ClockSkewAct.node);
 /// The `clock` fault, and the state of one active skew.
 pub struct Clock {
     act: ClockSkewAct,
-    /// `None`: the skew was not applied.
+    /// Identifies this skew among those of the node's clock. `None` if the skew was not applied.
     slot: Option<SkewSlot>,
-    /// A reading in progress.
+    /// The pending request for the node's time.
     reading: Option<JoinHandle<Result<TimedReading>>>,
-    /// Whether the harness counts the server's readings, instead of asking it for its time.
-    is_counted: bool,
+    /// Whether the harness counts how often the server reads its clock, instead of asking it for the time.
+    counts_server_reads: bool,
     start: Instant,
 }
 
@@ -67,6 +64,7 @@ impl Fault for Clock {
             skews of other faults; for an external target, how many times its server read this skew",
         example: "clock: { skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }], every: 2s, lasting: 1s }",
         tags: &[FaultTag::SkewsClock],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[(
             "clock skew",
             4,
@@ -75,17 +73,17 @@ impl Fault for Clock {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ClockSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &ClockSpec, _: &Suite, path: &[PathSegment]) -> ValidationResult {
         if spec.skews.is_empty() {
-            return Err(invalid_key(at, "skews", "must list at least one skew")
+            return Err(invalid_key(path, "skews", "must list at least one skew")
                 .help("skews: [{ offset: { by: -2s } }, { drift: { ppm: 100000 } }]"));
         }
         for (number, skew) in spec.skews.iter().enumerate() {
             let is_too_late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
             if is_too_late || skew.is_none() {
-                let at = [at, steps!["skews", number]].concat();
+                let path = [path, steps!["skews", number]].concat();
                 let message = "does not skew the clock while the fault is active";
-                return Err(ValidationError::at(&at, message));
+                return Err(ValidationError::at(&path, message));
             }
         }
         Ok(())
@@ -114,18 +112,18 @@ impl Fault for Clock {
     }
 
     fn nemesis(act: ClockSkewAct) -> Clock {
-        Clock { act, slot: None, reading: None, is_counted: false, start: Instant::now() }
+        Clock { act, slot: None, reading: None, counts_server_reads: false, start: Instant::now() }
     }
 }
 
-/// How long the last reading of a clock may delay the next step of the run.
+/// How long `heal` waits for the pending clock reading. The rest of the run waits meanwhile.
 const LAST_READING_TIMEOUT: Duration = Duration::from_millis(20);
 
 const SKEW_NOT_READ: &str = "a clock fault did not reach the server: no process on the target's `port` got a skewed \
     time from the C library or the vDSO. The server did not read its wall clock during the fault, or reads it by direct \
     system calls; lengthen the fault, check `port`, or remove the fault";
 
-/// Returns how far `skew` has been ahead at most, when it has lasted for `time`.
+/// Returns the most by which `skew` has put the clock ahead of real time, after being active for `time`.
 fn max_ahead_ms(skew: &Skew, time: Duration) -> u64 {
     let micros = match *skew {
         Skew::Offset { by } | Skew::Jump { by, .. } => by.as_micros(),
@@ -136,8 +134,8 @@ fn max_ahead_ms(skew: &Skew, time: Duration) -> u64 {
 }
 
 impl Clock {
-    /// Records the reading in progress, if it is finished within `limit`.
-    async fn record_reading(
+    /// Records the pending clock reading as evidence, if it finishes within `limit`.
+    async fn record_clock_reading(
         &mut self,
         slot: SkewSlot,
         limit: Duration,
@@ -157,7 +155,7 @@ impl Clock {
         Ok(())
     }
 
-    /// Records how often an external server has read the skew.
+    /// Records how often an external server has read a skewed time, and the likely reason if it never has.
     fn record_skewed_reads(&self, slot: SkewSlot, cx: &mut FaultContext<'_>) -> Result<()> {
         let node = &self.act.node;
         let failure = cx.cluster.clock(node)?.patch()?;
@@ -185,8 +183,8 @@ impl Nemesis for Clock {
             cx.evidence.note(FaultWindow::REASON, why);
             return Ok(());
         };
-        self.is_counted = cx.cluster.clock(node)?.skewed_reads(slot)?.is_some();
-        if !self.is_counted {
+        self.counts_server_reads = cx.cluster.clock(node)?.skewed_reads(slot)?.is_some();
+        if !self.counts_server_reads {
             self.reading = Some(cx.cluster.clock(node)?.read()?);
         }
         Ok(())
@@ -194,8 +192,8 @@ impl Nemesis for Clock {
 
     async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let Some(slot) = self.slot else { return Ok(()) };
-        self.record_reading(slot, Duration::ZERO, &mut cx).await?;
-        if self.is_counted {
+        self.record_clock_reading(slot, Duration::ZERO, &mut cx).await?;
+        if self.counts_server_reads {
             cx.cluster.clock(&self.act.node)?.patch()?;
         } else if self.reading.is_none() {
             self.reading = Some(cx.cluster.clock(&self.act.node)?.read()?);
@@ -205,7 +203,7 @@ impl Nemesis for Clock {
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         let Some(slot) = self.slot else { return Ok(Healed::Over) };
-        self.record_reading(slot, LAST_READING_TIMEOUT, &mut cx).await?;
+        self.record_clock_reading(slot, LAST_READING_TIMEOUT, &mut cx).await?;
         self.record_skewed_reads(slot, &mut cx)?;
         if cx.evidence.notes().is_empty() {
             cx.evidence.note("clock", "not read: the node never answered");
@@ -214,12 +212,12 @@ impl Nemesis for Clock {
         let ClockSkewAct { node, skew } = &self.act;
         cx.cluster.clock(node)?.remove_skew(slot)?;
         let lasted = self.start.elapsed();
-        let ahead_ms = max_ahead_ms(skew, lasted);
-        if ahead_ms > 0 {
-            // The checker needs a bound for the whole clock. The fault that ends first still sees all others.
+        let own_ahead_ms = max_ahead_ms(skew, lasted);
+        if own_ahead_ms > 0 {
+            // The checker needs a bound on the total skew. Of overlapping faults, the first to end can sum all skews.
             let others_ms =
                 cx.cluster.clock(node)?.others_ahead_micros(slot, lasted)?.div_ceil(1_000);
-            cx.evidence.note(FaultWindow::AHEAD_MS, ahead_ms.saturating_add(others_ms));
+            cx.evidence.note(FaultWindow::AHEAD_MS, own_ahead_ms.saturating_add(others_ms));
         }
         Ok(Healed::Over)
     }

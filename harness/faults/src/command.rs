@@ -1,6 +1,7 @@
-//! Runs an operator's command against nodes, and optionally undoes it.
+//! The `command` fault: runs an operator's command against nodes, such as a compaction or a step-down.
 //!
-//! Commands run in background tasks and reserve no node, so that other faults can interrupt them.
+//! It runs up to three commands for each node: `run`, then `evidence` to confirm the effect, and `undo` at the end.
+//! They run in background tasks and do not reserve their nodes, so other faults can interrupt them.
 
 use std::collections::BTreeMap;
 use std::slice::from_ref;
@@ -16,8 +17,8 @@ use tokio::time::{Instant, sleep};
 use super::prelude::*;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-/// A command may fail because it made its node exit. The exit then follows within this time.
-const EXIT_DELAY: Duration = Duration::from_secs(1);
+/// If `run` fails and its node exits within this time, the exit is attributed to the command.
+const EXIT_DELAY_MAX: Duration = Duration::from_secs(1);
 /// How much of a command's output the history keeps.
 const OUTPUT_CHARS: usize = 300;
 
@@ -43,7 +44,7 @@ fault_options! {
     }
 }
 
-/// An operator's command in a plan. Its templates are rendered when it begins.
+/// One planned injection (an *act*). The templates in its commands are rendered when the fault begins.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CommandAct {
@@ -63,7 +64,7 @@ pub struct CommandAct {
 affects!(CommandAct.nodes);
 
 impl CommandSpec {
-    /// Returns `run`, or the target's actions that `action` selects.
+    /// Returns the candidate commands: `run` alone, or those of the target's actions that match `action`.
     fn commands(&self, suite: &Suite) -> Vec<Vec<String>> {
         let Some(wanted) = &self.action else { return vec![self.run.clone()] };
         let all = suite.cluster.actions().into_iter();
@@ -87,7 +88,7 @@ impl CommandAct {
     }
 }
 
-/// The output or error of a command, by node.
+/// The name of each node, with the output or error of its command.
 type Outcomes = Vec<(String, Result<String>)>;
 
 /// The `command` fault: runs an operator's command, and tracks its stages.
@@ -95,19 +96,20 @@ pub struct Command {
     act: CommandAct,
     stage: Stage,
     is_ending: bool,
-    /// At most one task, which runs the commands of this stage. Dropping it kills them.
+    /// At most one task, which runs the commands of the current stage. Dropping the task kills the commands.
     task: JoinSet<Outcomes>,
     /// The nodes on which `run` has succeeded.
     applied: Vec<String>,
     /// When `run` had ended on all nodes.
     ran_at: Option<Instant>,
+    /// The exit status of each node that has exited as `may-exit` allows.
     exits: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Running,
-    Confirming,
+    CheckingEvidence,
     Active,
     Undoing,
     Over,
@@ -129,7 +131,7 @@ impl Fault for Command {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CommandSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &CommandSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
@@ -138,20 +140,20 @@ impl Fault for Command {
             } else {
                 "must select one of `cluster.target.actions`, and replaces `run`"
             };
-            return Err(invalid_key(at, "action", message));
+            return Err(invalid_key(path, "action", message));
         }
         let mut acts = commands.into_iter().map(|run| spec.act(run, nodes.clone()));
-        acts.try_for_each(|act| Self::validate_act(&act, suite, at))
+        acts.try_for_each(|act| Self::validate_act(&act, suite, path))
     }
 
-    fn validate_act(act: &CommandAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate_act(act: &CommandAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if act.run.is_empty() {
-            return Err(invalid_key(at, "run", "names no program"));
+            return Err(invalid_key(path, "run", "names no program"));
         }
         for node in &act.nodes {
             let commands = act.render(&Templates::example(suite, node));
             commands
-                .map_err(|it| ValidationError::at(&[at, &it.path[1..]].concat(), it.message))?;
+                .map_err(|it| ValidationError::at(&[path, &it.path[1..]].concat(), it.message))?;
         }
         Ok(())
     }
@@ -177,7 +179,7 @@ impl Fault for Command {
 impl Command {
     /// Enters `stage`, and starts its commands.
     fn start(&mut self, stage: Stage, cx: &FaultContext<'_>) -> Result<()> {
-        let nodes = if stage == Stage::Confirming { &self.applied } else { &self.act.nodes };
+        let nodes = if stage == Stage::CheckingEvidence { &self.applied } else { &self.act.nodes };
         let (timeout, mut calls) = (cx.cluster.timeouts.command(), Vec::new());
         for node in cx.cluster.contexts(nodes) {
             let [run, evidence, undo] = self.act.render(&Templates::of(&node))?;
@@ -185,9 +187,9 @@ impl Command {
                 Stage::Running => {
                     (run, timeout.saturating_add(self.act.extra_time), Duration::ZERO)
                 }
-                Stage::Confirming => (evidence, timeout, Duration::ZERO),
+                Stage::CheckingEvidence => (evidence, timeout, Duration::ZERO),
                 _ if self.needs_undo(&node.name) => (undo, timeout, cx.cluster.timeouts.startup()),
-                // A command that has failed may still have had an effect.
+                // A failed `run` may still have had an effect, so `undo` is tried, but only once.
                 _ => (undo, timeout, Duration::ZERO),
             };
             calls.push(run_with_retries(node, command, timeout, retry_for));
@@ -205,7 +207,7 @@ impl Command {
     fn advance(&mut self, outcomes: &Outcomes, cx: &mut FaultContext<'_>) -> Result<()> {
         let key = match self.stage {
             Stage::Running => "command",
-            Stage::Confirming => "evidence command",
+            Stage::CheckingEvidence => "evidence command",
             _ => "undo command",
         };
         let described = outcomes.iter().map(|(node, it)| (node.clone(), describe(it)));
@@ -226,13 +228,13 @@ impl Command {
             self.ran_at = Some(Instant::now());
             self.applied.clone_from(&succeeded);
             if !self.act.evidence.is_empty() && !succeeded.is_empty() {
-                return self.start(Stage::Confirming, cx);
+                return self.start(Stage::CheckingEvidence, cx);
             }
         }
         if (1..self.act.nodes.len()).contains(&succeeded.len()) {
             cx.evidence.note_unchecked("a `command` on all its nodes at once: it failed on some");
         }
-        // The node ran when the command began, so another fault has ended it meanwhile.
+        // The nodes were running when `run` began. If all are down now, another fault has interrupted the command.
         let is_interrupted = self.stage == Stage::Running
             && self.act.evidence.is_empty()
             && !self.act.may_exit
@@ -255,7 +257,7 @@ impl Command {
                 self.exits.insert(node.clone(), exit.to_string());
                 cx.evidence.note_each("exit", &self.exits);
                 if self.applied.contains(node)
-                    || self.ran_at.is_none_or(|it| it.elapsed() < EXIT_DELAY)
+                    || self.ran_at.is_none_or(|it| it.elapsed() < EXIT_DELAY_MAX)
                 {
                     cx.evidence.set_effective(true);
                 } else {
@@ -311,7 +313,7 @@ impl Nemesis for Command {
         let has_lasting_effect =
             self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
         match self.stage {
-            Stage::Running | Stage::Confirming => FaultProgress::Applying,
+            Stage::Running | Stage::CheckingEvidence => FaultProgress::Applying,
             Stage::Active if has_lasting_effect => FaultProgress::Active,
             _ => FaultProgress::Complete,
         }

@@ -1,13 +1,11 @@
-//! Faults that corrupt files of a node: a flipped bit or a missing end, found at the next start.
+//! The `corruption` fault: flips a bit in one of a node's files or truncates it, while the node is down.
 //!
-//! Data that was durable is lost on one node, without any error. The node is started on the corrupted
-//! files and may react as it likes, except that it must not return values that were never written.
-//! At the end its disk is replaced, and the node fetches its data from the other replicas. As with
-//! a wipe, no second disk may be lost before that is done.
+//! The node is restarted on the corrupted file. It may react in any way, but must not return values that were never
+//! written. When the fault ends, its disk is erased, and it fetches its data from the other replicas. As with `wipe`,
+//! no second disk may be lost before the node has caught up.
 //!
-//! A truncated log cannot be told from one whose last write was torn: the node continues without
-//! writes it had acknowledged, and a quorum may miss them. So truncation must be asked for
-//! explicitly.
+//! Truncation is opt-in, because a truncated log looks like one whose last write was torn: the node continues without
+//! writes that it had acknowledged, and a quorum may miss them.
 
 use std::slice::from_ref;
 
@@ -29,7 +27,7 @@ fault_options! {
     }
 }
 
-/// The corruption of one node's disk in a plan.
+/// One planned injection (an *act*): the corruption of a file on one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CorruptionAct {
@@ -72,13 +70,14 @@ impl Fault for Corruption {
         example: "corruption: { every: 4s, lasting: 500ms }",
         selects: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk, FaultTag::CorruptsFiles],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],
         ..FaultInfo::DEFAULT
     };
 
     /// Applies the rules of a wipe, because the corrupted disk is replaced at the end.
-    fn validate(_: &CorruptionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        CommonOptions::validate_disk_loss(suite, at)
+    fn validate(_: &CorruptionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        CommonOptions::validate_disk_loss(suite, path)
     }
 
     fn draw(spec: &CorruptionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
@@ -120,8 +119,7 @@ impl Nemesis for Corruption {
         }
         let node = from_ref(&self.act.node);
         if !self.is_corrupted {
-            // The node was started on an intact disk. If it has ended since, that is a crash
-            // of the store.
+            // The node was restarted on an intact disk. If it has exited since, that is a real crash.
             return Ok(Healed::Started(node.to_vec()));
         }
         let kept_running = cx.cluster.kill(node).await?.into_values().any(|it| it.is_some());

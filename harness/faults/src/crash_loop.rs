@@ -1,20 +1,18 @@
-//! Faults that kill a node repeatedly, at different stages of its start.
+//! The `crash-loop` fault: kills a node repeatedly, at different stages of its start-up.
 //!
-//! During a start a node does much disk work that is not finished: the log is half replayed, or a
-//! manifest was just written. A supervisor that restarts a process which does not answer kills it
-//! at exactly that time.
+//! A starting node has unfinished work on disk, such as a half-replayed log or a new manifest. In production, a
+//! supervisor that restarts unresponsive processes kills it at exactly that time.
 
 use super::prelude::*;
 
-/// The shortest mean duration. The second kill comes after 50 ms, and a fault may last only half of
-/// its mean.
+/// The minimum of `lasting`, a mean: a fault may last only half as long, and the second kill comes after 50 ms.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
-/// The `crash-loop` fault: kills and restarts one node repeatedly.
+/// Kills and restarts one node repeatedly. Its act (planned injection) is the name of that node.
 pub struct CrashLoop {
     node: Vec<String>,
     kills: u64,
-    /// Polls since the last kill, which come about every 50 ms.
+    /// How often `poll` was called since the last kill. The calls are about 50 ms apart.
     polls: u64,
 }
 
@@ -30,14 +28,15 @@ impl Fault for CrashLoop {
         evidence: "how often it was killed",
         example: "crash-loop: { every: 4s, lasting: 500ms }",
         tags: &[FaultTag::ReservesNodes],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("kills while starting", 1, "every: 1s, lasting: 600ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CommonOptions, _: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &CommonOptions, _: &Suite, path: &[PathSegment]) -> ValidationResult {
         if spec.lasting < LASTING_MIN {
             let message = format!("is too short to kill twice: at least {LASTING_MIN:?}");
-            return Err(invalid_key(at, "lasting", message));
+            return Err(invalid_key(path, "lasting", message));
         }
         Ok(())
     }
@@ -52,15 +51,14 @@ impl Fault for CrashLoop {
 }
 
 impl CrashLoop {
-    /// Kills the node, and starts it without waiting. Does nothing if another fault has ended the
-    /// node.
+    /// Kills the node, and starts it without waiting. Does nothing if another fault has already killed the node.
     async fn kill_and_start(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.kill(&self.node).await?;
         if exits.values().any(Option::is_some) {
             self.kills += 1;
             cx.cluster.restart(&self.node).await?;
         }
-        // The first kill is an ordinary one. The effect of a crash loop is kills during a start.
+        // The fault has an effect only from the second kill on, which is the first that hits a starting node.
         cx.evidence.set_effective(self.kills > 1);
         cx.evidence.note("kills", self.kills);
         Ok(())
@@ -75,7 +73,7 @@ impl Nemesis for CrashLoop {
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.polls += 1;
-        // With a fixed lifetime, a server that takes longer to load would never reach its files.
+        // Uptimes are 1, 2, 1, 4, 1, 2, 1, 8, … polls, so that even a slow server sometimes reaches its recovery.
         if self.polls < 1 << self.kills.max(1).trailing_zeros() {
             return Ok(());
         }

@@ -1,7 +1,7 @@
-//! Crashes any server just before one of its file operations.
+//! The `crash-point` fault: crashes any server just before a chosen file operation, called the *breakpoint*.
 //!
-//! The node's mounted disk counts the operations and sends the signal, so the point does not depend on
-//! how fast the harness reacts. The node stays down until the fault ends.
+//! The file system that the harness mounts for the node counts the operations and sends SIGKILL itself, so the crash
+//! point does not depend on how fast the harness reacts. The node stays down until the fault ends.
 
 use std::fmt;
 use std::slice::from_ref;
@@ -19,7 +19,7 @@ use sandbox::process::ExitEvidence;
 use super::power_loss::{discard_connections, discard_unsynced};
 use super::prelude::*;
 
-/// A process cannot end while one of its operations is held, and a kill must show its effect soon.
+/// The limit of `hold`. A process cannot exit while one of its file operations is blocked, so this delays a kill.
 const HOLD_MAX: Duration = Duration::from_secs(3);
 
 /// How a node crashes.
@@ -77,19 +77,19 @@ fault_options! {
     }
 }
 
-/// A crash at a file operation in a plan.
+/// One planned injection (an *act*): a crash at a file operation. Most fields are as in [`CrashPointSpec`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CrashPointAct {
     node: String,
     by: CrashKind,
-    /// Without `nth`, the node crashes when `run` has succeeded, or without `run` when the fault ends.
+    /// The operation to crash before. Without `nth`, the node crashes once `run` succeeds, or else when the fault ends.
     pub before: Breakpoint,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     run: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     recovery: bool,
-    /// Which of the systematic states a power loss leaves. `None`: a random one.
+    /// The index of the disk state after a power loss, among those that `model` allows. `None`: a random state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     state: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -115,9 +115,9 @@ impl CrashPointSpec {
 }
 
 impl CrashPointAct {
-    /// The evidence with the number of matching operations by shape.
+    /// The evidence key for the counts of matching file operations, grouped by kind and file name pattern.
     pub const OPERATIONS: &str = "file operations";
-    /// The evidence with the number of systematic states.
+    /// The evidence key for the number of disk states that a power loss could leave at this point.
     pub const STATES: &str = "crash states";
 
     fn summary(&self) -> String {
@@ -129,7 +129,7 @@ impl CrashPointAct {
         format!("{node}: {by} before {rare}{operation} #{nth}{when}")
     }
 
-    /// Lets a power loss leave the systematic state with this number.
+    /// Makes a power loss leave disk state `number`, of those that the file system `model` allows. Kills ignore this.
     pub fn select_state(&mut self, model: Model, number: usize) {
         if self.by == CrashKind::PowerLoss {
             (self.state, self.model) = (Some(number), Some(model));
@@ -140,7 +140,7 @@ impl CrashPointAct {
 /// The `crash-point` fault: crashes one node at a breakpoint on its disk.
 pub struct CrashPoint {
     act: CrashPointAct,
-    /// The task of `run`, until it has ended. Dropping it kills the command.
+    /// The task that executes `run`, until that has ended. Dropping the task kills the command.
     command: JoinSet<Result<String>>,
     has_killed: bool,
 }
@@ -158,6 +158,7 @@ impl Fault for CrashPoint {
         example: "crash-point: { operations: [fsync], by: power-loss, every: 2s, lasting: 1s }",
         requires: &[Capability::FileOperations],
         tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             ("kill at a file operation", 1, "every: 1s, lasting: 700ms"),
             (
@@ -175,14 +176,14 @@ impl Fault for CrashPoint {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CrashPointSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &CrashPointSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
         let node = named.unwrap_or_else(|| suite.node_names().remove(0));
-        Self::validate_act(&spec.act(node, 1), suite, at)
+        Self::validate_act(&spec.act(node, 1), suite, path)
     }
 
-    fn validate_act(act: &CrashPointAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        let refuse = |key: &str, why: &str| Err(invalid_key(at, key, why));
+    fn validate_act(act: &CrashPointAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        let refuse = |key: &str, why: &str| Err(invalid_key(path, key, why));
         if act.before.nth == Some(0) {
             return refuse("nth", "is counted from 1");
         }
@@ -198,7 +199,7 @@ impl Fault for CrashPoint {
     }
 
     fn draw(spec: &CrashPointSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        // Favours early operations, because later ones may never come.
+        // The default of `nth` favours early operations, because later ones may never happen.
         let last = 1_u64 << rng.random_range(1..=4_u32);
         let nth = rng.random_range(1..=last);
         let nodes = spec.common().choose_nodes(cx, rng).into_iter();
@@ -223,7 +224,7 @@ impl CrashPoint {
         self.complete_crash(key, exits.into_values().next().flatten(), cx)
     }
 
-    /// Discards what the crash loses, and records it under `key`. Returns whether the node was killed.
+    /// Discards unsynced data after a power loss, and records `exit` under `key`. Returns whether the node was killed.
     fn complete_crash(
         &mut self,
         key: &str,
@@ -254,8 +255,8 @@ impl CrashPoint {
         Ok(state.description)
     }
 
-    /// Records the work that may go on after the counting of operations has ended.
-    async fn note_uncounted(&self, cx: &mut FaultContext<'_>) {
+    /// Notes that the server may still have file operations ahead, which are neither counted nor tested.
+    async fn note_unfinished_work(&self, cx: &mut FaultContext<'_>) {
         if !self.act.run.is_empty() {
             cx.evidence.note_unchecked(
                 "file operations after the command's exit, such as background work",
@@ -269,7 +270,7 @@ impl CrashPoint {
         }
     }
 
-    /// Records the outcome once the breakpoint was hit, or can no longer be.
+    /// Completes the crash and records the evidence, once the breakpoint was hit or can no longer be hit.
     async fn advance(&mut self, is_ending: bool, cx: &mut FaultContext<'_>) -> Result<()> {
         let result = self.command.try_join_next().transpose()?;
         if let Some(result) = &result {
@@ -278,9 +279,9 @@ impl CrashPoint {
                 .map_or_else(|it| format!("failed: {it:#}"), |_| "succeeded".to_owned());
             cx.evidence.note("command", format!("{text:.300}"));
         }
-        let is_due = self.act.before.nth.is_none()
+        let must_crash_now = self.act.before.nth.is_none()
             && (matches!(result, Some(Ok(_))) || is_ending && self.act.run.is_empty());
-        let is_over = is_ending || is_due || matches!(result, Some(Err(_)));
+        let is_over = is_ending || must_crash_now || matches!(result, Some(Err(_)));
         let Some(trace) = cx.cluster.disk(&self.act.node)?.disarm(cx.fault, !is_over)? else {
             return Ok(());
         };
@@ -291,8 +292,8 @@ impl CrashPoint {
             cx.evidence.note("crashed before", operation);
             let exit = cx.cluster.disk(&self.act.node)?.exit_at_breakpoint().await?;
             self.complete_crash("exit", exit, cx)?
-        } else if is_due {
-            self.note_uncounted(cx).await;
+        } else if must_crash_now {
+            self.note_unfinished_work(cx).await;
             self.crash_now("exit", cx).await?
         } else {
             cx.evidence.note("exit", "none: the crash point was not reached");

@@ -1,9 +1,8 @@
-//! Faults that make the disk of a running node fail, full or slow.
+//! The `disk` fault: makes the disk of a running node return errors, fill up or slow down.
 //!
-//! An engine that was refused a write or an fsync rightly accepts no more writes, because the state
-//! of the file is unknown. So when the fault ends, the harness kills the node as by a power loss,
-//! and starts it on what was really synced. A node that ended by itself during the fault is started
-//! as well. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020.
+//! After a failed write or fsync the state of the file is unknown, so a storage engine is right to refuse all further
+//! writes. If any operation failed, healing therefore simulates a power loss, and restarts the node with only its
+//! synced data. Source: Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020.
 
 use std::fmt;
 
@@ -68,7 +67,7 @@ impl fmt::Display for DiskError {
     }
 }
 
-/// A node with a faulty disk.
+/// One planned injection (an *act*): a faulty disk on one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct DiskAct {
@@ -86,7 +85,7 @@ affects!(DiskAct.node);
 /// The `disk` fault: makes writes or fsyncs of one node fail, or slows them down.
 pub struct Disk {
     act: DiskAct,
-    /// The counters of the disk before the fault began.
+    /// The disk's counts of failed and delayed operations when the fault began.
     before: Hits,
 }
 
@@ -103,6 +102,7 @@ impl Fault for Disk {
         evidence: "how many operations failed, and how many were slow",
         example: "disk: { error: { slow-syncs: 50ms }, every: 3s, lasting: 1s }",
         tags: &[FaultTag::ReservesNodes, FaultTag::InterceptsDisk],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             ("slow disk", 1, "error: { slow-syncs: 30ms }, every: 400ms, lasting: 1500ms"),
             (
@@ -117,15 +117,15 @@ impl Fault for Disk {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &DiskSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &DiskSpec, _: &Suite, path: &[PathSegment]) -> ValidationResult {
         if let Some(why) = spec.error.find_invalid_parameter() {
-            return Err(invalid_key(at, "error", why));
+            return Err(invalid_key(path, "error", why));
         }
         if let DiskError::SlowSyncs(delay) = spec.error
             && delay > spec.lasting
         {
             let message = "an fsync would take longer than the fault lasts";
-            return Err(invalid_key(at, "error", message));
+            return Err(invalid_key(path, "error", message));
         }
         Ok(())
     }
@@ -159,8 +159,7 @@ impl Nemesis for Disk {
         if self.act.power_loss {
             exits = Some(cx.cluster.power_off(node).await?);
         }
-        // The orders are withdrawn before the counts are read. Otherwise a node that was
-        // refused an operation in between would keep running.
+        // Stop injecting errors before reading the counts. Otherwise a failure in between would go unnoticed.
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &Orders::default())?;
         let now = cx.cluster.disk(&self.act.node)?.hits()?;
         let failed = now.failures().saturating_sub(self.before.failures());
@@ -189,7 +188,7 @@ impl Nemesis for Disk {
     }
 }
 
-/// Returns the orders that cause this error.
+/// Returns the fault settings (`Orders`) that make the node's file layer produce `error`.
 fn orders(error: DiskError) -> Orders {
     let no_faults = Orders::default();
     match error {

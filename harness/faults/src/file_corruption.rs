@@ -1,8 +1,8 @@
-//! Corrupts a data file, and lets the node keep it.
+//! The `file-corruption` fault: corrupts a data file. Unlike with `corruption`, the node keeps the file afterwards.
 //!
-//! A node may exit when it notices the corruption, at once or much later. That is safe, so the nemesis gives it
-//! an empty directory. Any corrupted node can thus lose its data at any time, which is why a suite may corrupt only
-//! a minority, and may not destroy other disks. A single node gets its intact files back instead.
+//! The node may exit when it notices the corruption, at once or much later. That is correct behaviour, and the harness
+//! restarts it with an empty directory. Any corrupted node can thus lose its data at any time, so a suite may corrupt
+//! only a minority, and may not destroy other disks. The node of a one-node cluster gets its intact files back instead.
 
 use std::slice::from_ref;
 
@@ -26,7 +26,7 @@ fault_options! {
     }
 }
 
-/// The corruption of one file in a plan.
+/// One planned injection (an *act*): the corruption of a file on one node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct FileCorruptionAct {
@@ -53,7 +53,7 @@ impl FileCorruptionSpec {
 /// The `file-corruption` fault: restarts one node with a corrupted file.
 pub struct FileCorruption {
     act: FileCorruptionAct,
-    /// Whether the node was killed, or its files were copied.
+    /// Whether `inject` has killed the node or, in the mode `old-copy`, has saved a copy of its files.
     has_begun: bool,
     /// Whether the node was restarted on a corrupted file, and has not caught up yet.
     is_recovering: bool,
@@ -83,12 +83,12 @@ impl Fault for FileCorruption {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &FileCorruptionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        let refuse = |message: &str| Err(ValidationError::at(at, message));
+    fn validate(_: &FileCorruptionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        let refuse = |message: &str| Err(ValidationError::at(path, message));
         let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
-        for fault in faults_and_steps(suite, at)? {
+        for fault in faults_and_steps(suite, path)? {
             if let Ok(ResolvedSpec { spec, follows_leader, role, .. }) =
-                ResolvedSpec::new(fault, suite, None, at)
+                ResolvedSpec::new(fault, suite, None, path)
                 && let Some(other) = spec.options::<Self>()
             {
                 if !follows_leader {
@@ -157,7 +157,7 @@ impl Fault for FileCorruption {
 /// Returns the suite's faults, with each scenario replaced by the faults that it starts.
 fn faults_and_steps<'s>(
     suite: &'s Suite,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<Vec<&'s FaultSpec>, ValidationError> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
@@ -168,7 +168,7 @@ fn faults_and_steps<'s>(
         for step in scenario.steps().iter().filter_map(ScenarioStep::fault) {
             if step.spec.has(FaultTag::KeepsCorruption) && !step.has_fixed_nodes() {
                 return Err(ValidationError::at(
-                    at,
+                    path,
                     "must name its nodes as a step, because other choices could corrupt a majority",
                 ));
             }
@@ -178,7 +178,7 @@ fn faults_and_steps<'s>(
     Ok(faults)
 }
 
-/// Returns the nodes of each role, or else all members, with the number of them that hold a key.
+/// Returns each group of nodes that replicate data (each role, or else all members), with its replication factor.
 fn replica_groups(suite: &Suite) -> Vec<(Vec<String>, usize)> {
     let (roles, target, members) = (suite.roles(), suite.cluster.target(), suite.member_names());
     if !roles.is_empty() {

@@ -1,4 +1,4 @@
-//! Holds the packets between a node and its peers, and then delivers them all.
+//! The `hold` fault: queues the packets between a node and its peers, and delivers them all when it heals.
 
 use cluster::HeldPackets;
 use plan::fault::direction::Direction;
@@ -21,7 +21,7 @@ fault_options! {
     selector: peers
 }
 
-/// Held traffic in a plan.
+/// One planned injection (an *act*): the links between `node` and `peers` whose packets are queued.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HoldAct {
@@ -46,8 +46,9 @@ impl HoldAct {
     }
 }
 
-/// The `hold` fault: queues the packets of some links until it heals.
+/// The state of one active `hold` fault.
 pub struct Hold {
+    /// The directed links whose packets are queued, in the form of Jepsen's grudge.
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
     before: HeldPackets,
@@ -66,20 +67,21 @@ impl Fault for Hold {
         evidence: "packets held",
         example: "hold: { direction: inbound, every: 2s, lasting: 1s }",
         tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts, FaultTag::NeedsOneMachine],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("held traffic", 1, "every: 700ms, lasting: 1400ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &HoldSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &HoldSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if candidates(spec, suite).is_empty() {
-            return Err(ValidationError::at(at, "a single node has no links"));
+            return Err(ValidationError::at(path, "a single node has no links"));
         }
         Ok(())
     }
 
-    fn validate_act(act: &HoldAct, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        require_distinct_nodes(suite, &[&act.peers, act.named()].concat(), at)
-            .map_err(|it| it.up_to(at))
+    fn validate_act(act: &HoldAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        require_distinct_nodes(suite, &[&act.peers, act.named()].concat(), path)
+            .map_err(|it| it.up_to(path))
     }
 
     fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

@@ -1,9 +1,7 @@
-//! Faults that impair links without blocking them: delay, loss, duplication, reordering, corruption,
-//! or a limited rate.
+//! The `impair` fault: delays, loses, duplicates, reorders, corrupts or rate-limits packets, like netem.
 //!
-//! The affected links are given by the shape of a partition: the links that it would block are
-//! impaired. So one node can be hard to reach, or only one direction of a link can be bad. If two
-//! faults impair the same link, their impairments add up.
+//! The links are selected with the shapes of `partition`: the fault impairs the links that such a partition would
+//! block, which may be those of one node or one direction. Overlapping impairments add up.
 
 use cluster::LinkStatistics;
 use plan::fault::direction::Direction;
@@ -61,7 +59,7 @@ fn is_every_link(links: &[Shape]) -> bool {
 
 impl ImpairSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        // Any other selection replaces the default of `links`.
+        // `links` defaults to every link. That default does not apply if any other option selects links.
         let selects_others = !self.nodes.is_empty()
             || !self.groups.is_empty()
             || !self.at_once.is_one()
@@ -91,10 +89,10 @@ impl ImpairSpec {
     }
 }
 
-/// An impairment of links.
+/// The state of one active `impair` fault. Its act (planned injection) holds the links and their impairment.
 pub struct Impair {
     act: Impaired,
-    /// What the links had carried before the fault began.
+    /// The packet counters of all links when the fault began.
     before: LinkStatistics,
 }
 
@@ -113,6 +111,7 @@ impl Fault for Impair {
         example: "impair: { links: [isolate], how: { delay: 20ms, jitter: 5ms, loss: 0.01 }, every: 2s, lasting: 2s }",
         nodes_help: "Impairs the links between some of these and all other nodes. With `links`, as for `partition`.",
         tags: &[FaultTag::NeedsOneMachine],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             (
                 "slow links",
@@ -133,27 +132,27 @@ impl Fault for Impair {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ImpairSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &ImpairSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let ImpairSpec { links, like, how, .. } = spec;
-        spec.selection().validate("links", suite, at)?;
+        spec.selection().validate("links", suite, path)?;
         if like.is_some() == how.is_some() {
             let message = "needs exactly one of `like` and `how`";
-            return Err(ValidationError::at(at, message).help(
+            return Err(ValidationError::at(path, message).help(
                 "like: slow, like: flaky, or how: { delay: 20ms, jitter: 5ms, loss: 0.01 }",
             ));
         }
         if links.is_empty() {
-            return Err(invalid_key(at, "links", "names no shape"));
+            return Err(invalid_key(path, "links", "names no shape"));
         }
         if let Some(how) = how {
-            validate_impairment(how, &[at, &["how".into()]].concat())?;
+            validate_impairment(how, &[path, &["how".into()]].concat())?;
         }
         // A packet that is still under way when the fault ends does not count as delayed, so the
         // fault must last longer than the delay.
         let Impairment { delay, jitter, tail, .. } = spec.impairment();
         if (delay + jitter + tail) * 2 > spec.lasting {
             let message = "delays packets by more than half of the fault's duration";
-            return Err(invalid_key(at, "lasting", message));
+            return Err(invalid_key(path, "lasting", message));
         }
         Ok(())
     }

@@ -1,9 +1,9 @@
-//! Lets a spare node join the running cluster.
+//! The `join` fault: adds a spare node, which has been outside the cluster so far, as a member. See `membership`.
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The `join` fault: adds a spare node to the cluster.
+/// The plan lists candidate nodes (the *act*), and `choose` picks the first that is a spare when the fault begins.
 pub struct Join;
 
 impl Fault for Join {
@@ -21,12 +21,13 @@ impl Fault for Join {
         selects: NodeSelection::Spare,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("join", 16, "at: 500ms, lasting: 6s")],
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        membership::validate_nodes(&spec.nodes, suite, at)?;
-        membership::require_spare(suite, at)
+    fn validate(spec: &MemberSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        membership::validate_nodes(&spec.nodes, suite, path)?;
+        membership::require_spare(suite, path)
     }
 
     fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

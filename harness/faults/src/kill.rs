@@ -1,15 +1,13 @@
-//! Kills nodes, and starts them again on their data.
+//! The `kill` fault: kills nodes with SIGKILL, and restarts them with their data when it heals.
 //!
-//! All signals are sent before waiting for any node to end. If the nodes died one after another,
-//! the remaining ones could react.
+//! All signals are sent before any exit is awaited, so that no node can react to the death of another.
 
 use super::prelude::*;
 
-/// The `kill` fault: sends SIGKILL, and restarts the nodes when it heals.
+/// The state of one active `kill` fault. Its act (planned injection) is the list of nodes to kill.
 pub struct Kill {
     nodes: Vec<String>,
-    /// The nodes that this fault killed, and must start again. Nodes that another fault ended are
-    /// started by that fault.
+    /// The nodes that this fault has killed and must restart. It leaves out nodes that were already down.
     killed: Vec<String>,
 }
 
@@ -25,6 +23,7 @@ impl Fault for Kill {
         evidence: "the wait status of each process",
         example: "kill: { at-once: all, every: 3s, lasting: 500ms }",
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             ("kill one", 4, "every: 800ms, lasting: 500ms"),
             ("kill one node again and again", 2, "nodes: [n1], every: 600ms, lasting: 100ms"),
@@ -68,7 +67,7 @@ impl Nemesis for Kill {
         Ok(())
     }
 
-    /// Kills the nodes now, if another fault still held them when this one began.
+    /// Retries the kill if all nodes were still down from another fault when this fault began.
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if self.killed.is_empty() { self.inject(cx).await } else { Ok(()) }
     }

@@ -1,9 +1,9 @@
-//! Decommissions a member of the running cluster.
+//! The `leave` fault: decommissions a member of the running cluster. The module `membership` carries out the change.
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The `leave` fault: decommissions a member.
+/// The plan lists candidate nodes (the *act*), and `choose` picks the first that can leave when the fault begins.
 pub struct Leave;
 
 impl Fault for Leave {
@@ -22,11 +22,12 @@ impl Fault for Leave {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("leave", 12, "at: 500ms, lasting: 6s")],
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        membership::validate_nodes(&spec.nodes, suite, at)
+    fn validate(spec: &MemberSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        membership::validate_nodes(&spec.nodes, suite, path)
     }
 
     fn draw(spec: &MemberSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

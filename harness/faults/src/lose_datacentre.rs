@@ -1,20 +1,17 @@
-//! Faults that lose a whole data centre for good, and rebuild it with empty disks.
+//! The `lose-datacentre` fault: destroys all nodes of a data centre, and rebuilds it with empty disks.
 //!
-//! The members that are left remove the lost ones. They must be more than half of all, so of two
-//! data centres only the smaller one can be lost. No store could keep a write
-//! whose copies were all in the lost one. Therefore such a data centre is never lost: with
-//! `w: LOCAL_QUORUM`, that is one where clients write.
+//! The surviving members must be a majority to remove the lost ones, so of two data centres only the smaller can be
+//! lost. A data centre that may hold all copies of a write is never chosen, because no store could keep that write.
+//! With `w: LOCAL_QUORUM`, this excludes every data centre in which clients write.
 //!
-//! All its nodes are killed at once, and their data is deleted. Then the harness does what an operator
-//! does: it has the others remove one lost member after the other, and starts the same nodes again
-//! with empty directories, one after the other, so that they join.
+//! The nodes are killed at once, and their data is deleted. Like an operator, the harness then has the survivors remove
+//! the lost members one by one, and lets the same nodes rejoin one by one with empty directories.
 //!
 //! ```text
 //! Surveying ──► Removing ──► Joining (n5) ──► Joining (n6) ──► Over
 //! ```
 //!
-//! As with every membership change, what was begun is not undone at the planned end of the fault, which
-//! then lasts until the data centre is complete again.
+//! Once the nodes are killed, the fault lasts until the data centre is rebuilt, even beyond its planned end.
 
 use std::collections::VecDeque;
 
@@ -44,13 +41,13 @@ fault_options! {
     }
 }
 
-/// A data centre that is lost.
+/// One planned injection (an *act*): the data centre to destroy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct LostDatacentre {
-    /// Its name.
+    /// The name of the data centre.
     pub datacentre: String,
-    /// All its nodes.
+    /// All nodes of the data centre.
     pub nodes: Vec<String>,
 }
 
@@ -76,7 +73,7 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     if !suite.groups().iter().any(has_all) {
         return Some(format!("the nodes of `{datacentre}` must have one role, with `membership`"));
     }
-    let loses = |load: &&Load| may_hold_all_copies(suite, load, datacentre);
+    let loses = |spec: &&Load| may_hold_all_copies(suite, spec, datacentre);
     let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
     Some(format!(
         "all copies of a write to keyspace `{lost}` may be in `{datacentre}`: write with w: QUORUM, or \
@@ -84,22 +81,22 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     ))
 }
 
-/// Whether all copies of an acknowledged write of `load` may be in `datacentre`. Without keyspaces or a `w` of the
-/// workload, a write is taken to wait for a majority of its replicas, as the other membership faults assume.
-fn may_hold_all_copies(suite: &Suite, load: &Load, datacentre: &str) -> bool {
-    let (centres, keyspace) = (&suite.cluster.datacentres, load.workload.keyspace());
+/// Whether all copies of an acknowledged write of the workload `spec` may be in `datacentre`. If neither a keyspace nor
+/// the workload sets the write level `w`, a write is assumed to wait for a majority of its replicas.
+fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
+    let (centres, keyspace) = (&suite.cluster.datacentres, spec.workload.keyspace());
     let (nodes, target) = (&centres[datacentre], suite.cluster.target());
     let (w, may_hold) = if let Some(it) = suite.cluster.keyspaces.get(keyspace) {
         (it.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
     } else {
-        let w = load.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
-        // Nothing says where the replicas are, so as many as possible are taken to be here.
+        let w = spec.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
+        // The placement is unknown, so assume that as many replicas as possible are in this data centre.
         let replicas = target.info.declared_replicas.unwrap_or(usize::MAX).min(suite.cluster.nodes);
-        let here = replicas.min(nodes.len());
-        let copies = [(here, here), (0, replicas - here)];
+        let local_replicas = replicas.min(nodes.len());
+        let copies = [(local_replicas, local_replicas), (0, replicas - local_replicas)];
         (w, settings::may_hold_all_copies(w, &copies))
     };
-    let is_written_there = suite.nodes_of(&load.placement).iter().any(|it| nodes.contains(it));
+    let is_written_there = suite.nodes_of(&spec.placement).iter().any(|it| nodes.contains(it));
     may_hold && (!w.is_local() || is_written_there)
 }
 
@@ -109,7 +106,7 @@ affects!(LostDatacentre.nodes);
 pub struct LoseDatacentre {
     act: LostDatacentre,
     stage: Stage,
-    /// What the removal waits for.
+    /// Why the removal is not complete yet. It becomes evidence if the fault does not finish.
     waits_for: watch::Sender<String>,
     /// The nodes that have yet to join again.
     lost: VecDeque<String>,
@@ -138,19 +135,19 @@ impl Fault for LoseDatacentre {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &DatacentreSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &DatacentreSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         for (index, name) in spec.datacentres.iter().enumerate() {
-            let at = [at, &["datacentres".into(), index.into()]].concat();
-            require_datacentre(suite, name, &at)?;
+            let path = [path, &["datacentres".into(), index.into()]].concat();
+            require_datacentre(suite, name, &path)?;
             if let Some(why) = why_not_losable(suite, name) {
-                return Err(ValidationError::at(&at, why));
+                return Err(ValidationError::at(&path, why));
             }
         }
         if spec.candidates(suite).is_empty() {
             let centres = &suite.cluster.datacentres;
             let why = centres.keys().next().and_then(|name| why_not_losable(suite, name));
             let why = why.unwrap_or_else(|| "the cluster has no data centres".to_owned());
-            return Err(ValidationError::at(at, why)
+            return Err(ValidationError::at(path, why)
                 .help("for example: datacentres: { east: [n1], west: [n2], north: [n3] }"));
         }
         Ok(())
@@ -160,14 +157,14 @@ impl Fault for LoseDatacentre {
         if overlaps_membership_change(cx) {
             return Vec::new();
         }
-        let is_held = |node: &String| {
+        let is_reserved = |node: &String| {
             cx.planned.iter().any(|other| other.may_reserve(node) && cx.meets(other))
         };
         let lost = shuffled(&spec.candidates(cx.suite), rng).into_iter().map(|datacentre| {
             let nodes = cx.suite.cluster.datacentres[&datacentre].clone();
             LostDatacentre { datacentre, nodes }
         });
-        let free = lost.filter(|lost| !lost.nodes.iter().any(is_held));
+        let free = lost.filter(|lost| !lost.nodes.iter().any(is_reserved));
         free.take(1).map(|lost| cx.for_whole_period(lost)).collect()
     }
 
@@ -188,13 +185,12 @@ impl Fault for LoseDatacentre {
     }
 }
 
-/// How far the fault has got.
 enum Stage {
-    /// The members are asked for their map before the loss.
+    /// The members are being asked for their view of the membership, before any node is killed.
     Surveying(JoinHandle<Result<MembershipSurvey, String>>),
     /// The other members remove the lost ones.
     Removing(JoinHandle<View>),
-    /// One node joins with an empty directory. Its evidence is its own.
+    /// One node joins with an empty directory. The evidence of that join is kept apart from the fault's.
     Joining(Box<MembershipChange>, Evidence),
     Over,
 }
@@ -308,7 +304,7 @@ impl Nemesis for LoseDatacentre {
         matches!(self.stage, Stage::Over)
     }
 
-    /// Records what the data centre waits for that was not rebuilt in time.
+    /// Records why the data centre was not rebuilt in time.
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         match &mut self.stage {
             Stage::Joining(join, evidence) => {
@@ -326,14 +322,13 @@ impl Nemesis for LoseDatacentre {
     }
 }
 
-/// Has the members declare those `lost` dead, and waits until none of them is a member. Returns the
-/// map that all members use then.
+/// Asks the survivors to remove each of `lost`, waits until all are gone, and returns the resulting membership.
 async fn remove_lost_members(
     nodes: NodeProbes,
     lost: Vec<String>,
     waits_for: watch::Sender<String>,
 ) -> View {
-    // Each request goes to another member, because one that is paused or partitioned decides nothing.
+    // Rotate through the members, because a paused or partitioned member cannot get a removal decided.
     let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
     loop {
         let why = match members::survey(&nodes).await {
@@ -381,8 +376,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns a suite with three data centres in which n1 to n6 are, and with this `w` and placement of
-    /// clients.
+    /// Returns a suite with three data centres in which n1 to n6 are, and with this `w` and placement of clients.
     fn suite(w: &str, placement: &str, fault: &str) -> Result<Suite, String> {
         let text = format!(
             "suite: lost\n\

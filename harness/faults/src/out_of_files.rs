@@ -1,22 +1,18 @@
-//! Prevents a node from opening further files and connections.
+//! The `out-of-files` fault: exhausts a node's file descriptors, so that it cannot open files or accept connections.
 //!
-//! The soft limit of the running process is lowered until every number below it is in use. Open
-//! files stay open, and closed ones can be replaced. The node must keep serving its existing
-//! clients and peers, must not close its log, and must accept new connections again later. The
-//! harness tries to connect a new client until one is not served, because a connection may just
-//! have been closed and made room.
+//! The soft `RLIMIT_NOFILE` of the process is lowered until every descriptor below it is in use. The node must keep
+//! serving its existing clients and peers, must not close its log, and must accept new connections again afterwards. A
+//! closed connection frees a descriptor, so the harness lowers the limit again until a new client gets no answer.
 //!
-//! A node that is still starting is not affected until it serves clients. Without files it could
-//! only end, and that would be caused by the fault, not by the store.
+//! A starting node is spared until it serves clients. Without descriptors it could only exit, which would be no bug.
 
 use sandbox::process::FilesEvidence;
 
 use super::prelude::*;
 
-/// The `out-of-files` fault: lowers one node's limit of open files.
+/// The state of one active `out-of-files` fault. Its act (planned injection) is the name of the node.
 pub struct OutOfFiles {
     node: String,
-    /// Whether the limit is lowered.
     is_limit_lowered: bool,
     /// Whether a new client was refused, or got no answer.
     refuses_clients: bool,
@@ -34,6 +30,7 @@ impl Fault for OutOfFiles {
         evidence: "open files, their limit, and whether a new client was served",
         example: "out-of-files: { every: 4s, lasting: 1s }",
         tags: &[FaultTag::ReservesNodes],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("out of files", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
     };
@@ -79,8 +76,7 @@ impl Nemesis for OutOfFiles {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let is_running = cx.cluster.node(&self.node)?.restore_descriptors()?;
         if self.is_limit_lowered && is_running {
-            // The node was not restarted, but must serve new clients again before the fault is
-            // over.
+            // The node was not restarted, but `Started` makes the scheduler wait until it answers new clients again.
             return Ok(Healed::Started(vec![self.node.clone()]));
         }
         cx.evidence.note("a new client, afterwards", NOT_RUNNING);

@@ -1,10 +1,8 @@
-//! Faults that drop packets between some nodes.
+//! The `partition` fault: drops packets between some nodes.
 //!
-//! Partitions may overlap: a link is blocked while any active fault blocks it. The shape determines how
-//! a partition looks, and the seed which nodes are on which side. Most shapes are applied and healed at
-//! once. A `swizzle` isolates nodes one after another and reconnects them in another order, so that
-//! the network changes all the time. Source: the partitions of Jepsen's `jepsen.nemesis`, including
-//! the name `swizzle`.
+//! The *shape* (such as halves or bridge) determines the topology, and the seed which nodes are on which side. A link
+//! is blocked while any active fault blocks it. Most shapes are applied and healed at once, but a `swizzle` isolates
+//! nodes one after another and reconnects them in another order. The shapes follow Jepsen's `jepsen.nemesis`.
 
 use std::collections::BTreeMap;
 
@@ -68,10 +66,10 @@ fn swizzle(
         .collect()
 }
 
-/// An active partition.
+/// An active partition. Its act (planned injection) is a grudge, as in Jepsen: the set of blocked links.
 pub struct Partition {
     grudge: Grudge,
-    /// The counters before the partition began.
+    /// The number of dropped packets on each link when the partition began.
     before: DroppedPackets,
 }
 
@@ -89,6 +87,7 @@ impl Fault for Partition {
         nodes_help: "Isolates some of these. With `shapes`, one of them is isolated or on the minority side; \
                          but in a target with roles, several named nodes or roles are split among themselves.",
         tags: &[FaultTag::CutsLinks, FaultTag::CausesTimeouts],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             ("two-way partition", 4, "shapes: [halves, isolate], every: 500ms, lasting: 1400ms"),
             ("asymmetric partition", 3, "shapes: [one-way, random], every: 500ms, lasting: 1400ms"),
@@ -98,33 +97,33 @@ impl Fault for Partition {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &PartitionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &PartitionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let PartitionSpec { shapes, groups, primaries_of, nodes, .. } = spec;
-        spec.selection().validate("shapes", suite, at)?;
+        spec.selection().validate("shapes", suite, path)?;
         let selects_links =
             !(shapes.is_empty() && groups.is_empty() && nodes.is_empty() && spec.at_once.is_one());
         if !selects_links && primaries_of.is_none() {
             let help = "shapes: [halves, isolate, one-way, bridge, majority-ring], or groups: [[n1], [n2, n3]]";
-            return Err(ValidationError::at(at, "needs `shapes`, `groups` or `nodes`").help(help));
+            return Err(ValidationError::at(path, "needs `shapes`, `groups` or `nodes`").help(help));
         }
         if let Some(key) = primaries_of {
             if selects_links {
                 let message = "takes shapes, groups, nodes or primaries-of, not several of them";
-                return Err(ValidationError::at(at, message));
+                return Err(ValidationError::at(path, message));
             }
-            let at = [at, &["primaries-of".into()]].concat();
+            let path = [path, &["primaries-of".into()]].concat();
             if !suite.cluster.supports(Capability::Placement) {
                 return Err(ValidationError::at(
-                    &at,
+                    &path,
                     missing_capability_message(suite, Capability::Placement),
                 ));
             }
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
-                return Err(ValidationError::at(&at, message)
+                return Err(ValidationError::at(&path, message)
                     .help("a key begins with its keyspace: register:1"));
             };
-            require_keyspace(suite, keyspace, &at)?;
+            require_keyspace(suite, keyspace, &path)?;
         }
         Ok(())
     }
@@ -153,7 +152,7 @@ impl Fault for Partition {
         OptionsInfo {
             leader_is_sole_target: spec.shapes.contains(&Shape::Swizzle)
                 || !spec.selection().may_add_nodes_to_leader(),
-            // A data centre stays the same, also while it has no members.
+            // The shape `datacentre` isolates fixed nodes, even while none of them is a member.
             targets_random_nodes: Some(
                 spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre),
             ),
@@ -167,8 +166,8 @@ impl Fault for Partition {
         }
     }
 
-    fn validate_act(act: &Grudge, _: &Suite, at: &[PathSegment]) -> ValidationResult {
-        if act.is_empty() { Err(ValidationError::at(at, "blocks no links")) } else { Ok(()) }
+    fn validate_act(act: &Grudge, _: &Suite, path: &[PathSegment]) -> ValidationResult {
+        if act.is_empty() { Err(ValidationError::at(path, "blocks no links")) } else { Ok(()) }
     }
 
     fn describe_act(act: &Grudge) -> ActInfo {

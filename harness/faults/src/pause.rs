@@ -1,6 +1,6 @@
-//! Pauses nodes (SIGSTOP), and continues them (SIGCONT).
+//! The `pause` fault: stops nodes with SIGSTOP, and resumes them with SIGCONT.
 //!
-//! The evidence is the state of every thread, as the kernel reports it.
+//! The evidence is the state of every thread as the kernel reports it, in which `T` means stopped.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use sandbox::process::StateEvidence;
 
 use super::prelude::*;
 
-/// The `pause` fault: stops these nodes until it heals.
+/// Holds the names of the nodes to pause, which are also the fault's act (planned injection).
 pub struct Pause(Vec<String>);
 
 impl Fault for Pause {
@@ -22,6 +22,7 @@ impl Fault for Pause {
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
         ..FaultInfo::DEFAULT
     };
@@ -52,7 +53,7 @@ impl Nemesis for Pause {
         Ok(())
     }
 
-    /// Pauses the nodes now, if another fault still held them when this one began.
+    /// Retries the pause if all nodes were still down from another fault when this fault began.
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if cx.evidence.shows_effect() { Ok(()) } else { self.inject(cx).await }
     }

@@ -1,4 +1,4 @@
-//! Drops the packets of one port between some nodes, as a wrong firewall rule does.
+//! The `port-partition` fault: drops the packets of one port between some nodes, as a wrong firewall rule does.
 //!
 //! Heartbeats on another port still arrive, so a failure detector may not notice that replication has stopped.
 
@@ -41,7 +41,7 @@ impl PortPartitionSpec {
     }
 }
 
-/// A partition of one port in a plan.
+/// One planned injection (an *act*): the port, and the directed links (Jepsen's grudge) on which it is blocked.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PortPartitionAct {
@@ -70,11 +70,11 @@ impl Fault for PortPartition {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &PortPartitionSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &PortPartitionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if spec.shapes.contains(&Shape::Swizzle) {
-            return Err(invalid_key(at, "shapes", "only `partition` has the shape swizzle"));
+            return Err(invalid_key(path, "shapes", "only `partition` has the shape swizzle"));
         }
-        spec.selection().validate("shapes", suite, at)
+        spec.selection().validate("shapes", suite, path)
     }
 
     fn draw(

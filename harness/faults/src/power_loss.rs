@@ -1,9 +1,7 @@
-//! Simulates a power loss: kills and silences nodes, and discards what they had not synced.
+//! The `power-loss` fault: kills nodes, drops their connections without FIN or RST, and discards their unsynced writes.
 //!
-//! A kill alone loses nothing that was written, because the page cache outlives the process. Only a
-//! power loss tests whether acknowledged writes are durable. A random part of what no fsync had
-//! covered survives, and writes may be torn. A store that syncs all it
-//! acknowledges loses nothing that matters, and little is discarded. The evidence shows how much.
+//! A kill alone loses no write, because the page cache outlives the process, so only a power loss tests durability. A
+//! random part of the unsynced data survives, and writes may be torn. The evidence shows how much was discarded.
 
 use std::collections::BTreeMap;
 
@@ -11,10 +9,10 @@ use sandbox::disk::{LossReport, Lost};
 
 use super::prelude::*;
 
-/// So many changed files of a node are named in the evidence.
+/// The evidence lists at most this many changed files for each node.
 const FILES_NAMED_MAX: usize = 20;
 
-/// The `power-loss` fault: kills nodes, and discards their unsynced writes.
+/// The state of one active `power-loss` fault. Its act (planned injection) is the list of nodes.
 pub struct PowerLoss {
     nodes: Vec<String>,
     /// The nodes that were running, and must be started again.
@@ -33,6 +31,7 @@ impl Fault for PowerLoss {
         evidence: "the wait status of each process, and the bytes, files and directory entries discarded",
         example: "power-loss: { at-once: all, every: 3s, lasting: 500ms }",
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::InterceptsDisk],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[
             ("power loss of one", 1, "every: 800ms, lasting: 200ms"),
             ("power loss of all", 3, "at-once: all, every: 1200ms, lasting: 100ms"),
@@ -49,7 +48,7 @@ impl Fault for PowerLoss {
     }
 }
 
-/// Makes the killed `node` forget its connections, and keeps it silent until its next start.
+/// Drops the connections of the killed `node` without sending FIN or RST. It sends no packet until it restarts.
 pub(super) fn discard_connections(cx: &mut FaultContext<'_>, node: &str) -> Result<()> {
     if let Some(reason) = cx.cluster.node(node)?.discard_connections()? {
         cx.evidence.note("connections", format!("may send again after the restart: {reason}"));
@@ -57,7 +56,7 @@ pub(super) fn discard_connections(cx: &mut FaultContext<'_>, node: &str) -> Resu
     Ok(())
 }
 
-/// Discards the connections of the killed `node` and what it had not synced, and describes the latter.
+/// Discards the connections and unsynced writes of the killed `node`. Returns a description of the lost data.
 pub fn discard_unsynced(cx: &mut FaultContext<'_>, node: &str) -> Result<String> {
     discard_connections(cx, node)?;
     let (LossReport { total: Lost { bytes, files, names }, files: mut changed }, limits) =

@@ -1,4 +1,4 @@
-//! The names and small functions that most faults need.
+//! The imports and helper functions that most faults need.
 
 pub use std::time::Duration;
 
@@ -23,15 +23,15 @@ pub use run::nemesis::fault::{
 pub use schemars::JsonSchema;
 pub use serde::{Deserialize, Serialize};
 
-/// What [`Fault::draw`] returns: the acts of the fault `F` in one window of time.
+/// What [`Fault::draw`] returns: the acts (planned injections) of the fault `F`, each with its time and duration.
 pub type TimedActs<F> = Vec<TimedAct<<F as Fault>::Act>>;
 
 /// The result of validating options or an act.
 pub type ValidationResult = Result<(), ValidationError>;
 
-/// Returns an error for `key` of the fault whose path in the file is `at`.
-pub fn invalid_key(at: &[PathSegment], key: &str, message: impl Into<String>) -> ValidationError {
-    ValidationError::at(&[at, &[key.into()]].concat(), message)
+/// Returns a validation error for the option `key` of the fault that is at `path` in the suite file.
+pub fn invalid_key(path: &[PathSegment], key: &str, message: impl Into<String>) -> ValidationError {
+    ValidationError::at(&[path, &[key.into()]].concat(), message)
 }
 
 /// Kills `node`, records its exit as evidence, and returns whether it was running.

@@ -1,9 +1,9 @@
-//! Isolates a member, and removes it from the cluster as if it were dead.
+//! The `remove` fault: isolates a member, and has the others remove it as if it were dead. See `membership`.
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The `remove` fault: removes a partitioned member as if it were dead.
+/// The plan lists candidate nodes (the *act*), and `choose` picks the first that is removable when the fault begins.
 pub struct Remove;
 
 impl Fault for Remove {
@@ -24,11 +24,12 @@ impl Fault for Remove {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("remove", 12, "at: 500ms, lasting: 8s")],
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        membership::validate_nodes(&spec.nodes, suite, at)?;
+    fn validate(spec: &MemberSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        membership::validate_nodes(&spec.nodes, suite, path)?;
         membership::require_two_copies(suite)
     }
 

@@ -1,4 +1,4 @@
-//! Kills a member, deletes its data, and lets a spare node take its place.
+//! The `replace` fault: kills a member, deletes its data, and lets a spare node take its place. See `membership`.
 
 use std::slice;
 
@@ -8,19 +8,19 @@ use plan::fault::members::keeps_majority;
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// A member that is killed and loses its disk, and the spare node that takes its place.
+/// One planned injection (an *act*). It lists candidates, and `choose` picks one pair when the fault begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Replacement {
-    /// The first of these that can be replaced is lost.
+    /// The candidates for the member that is killed and loses its disk. The first that can be replaced is chosen.
     pub lost: Vec<String>,
-    /// The first spare node of these with which all keys keep their number of replicas.
+    /// The candidates for the replacement. The first spare with which all keys keep their replica count is chosen.
     pub by: Vec<String>,
 }
 
 affects!(Replacement.lost);
 
-/// The `replace` fault: replaces a lost member by a spare node.
+/// Replaces a dead member by a spare node, which is a node outside the cluster.
 pub struct Replace;
 
 impl Fault for Replace {
@@ -39,12 +39,13 @@ impl Fault for Replace {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("replace", 12, "at: 500ms, lasting: 6s")],
     };
 
-    fn validate(spec: &MemberSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        membership::validate_nodes(&spec.nodes, suite, at)?;
-        membership::require_spare(suite, at)?;
+    fn validate(spec: &MemberSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        membership::validate_nodes(&spec.nodes, suite, path)?;
+        membership::require_spare(suite, path)?;
         membership::require_two_copies(suite)
     }
 

@@ -1,8 +1,8 @@
-//! Resets the TCP connections between running nodes.
+//! The `reset` fault: resets the TCP connections between running nodes, in repeated *rounds*.
 //!
 //! A short partition only delays data, because TCP retransmits it. A reset discards data that the sender has already
-//! written, so the application must notice that, reconnect and resend. Little data is in flight on a fast network,
-//! so before each round one receiver stops reading for a moment.
+//! written, so the application must reconnect and resend. Little data is in flight on a fast network, so each receiver
+//! is paused briefly before its reset, and unread data piles up in its socket buffers.
 
 use std::num::NonZeroU16;
 
@@ -16,9 +16,9 @@ use super::prelude::*;
 
 /// The time between two rounds, in which nodes can reconnect.
 const INTERVAL: Duration = Duration::from_millis(200);
-const LONG_STALL: Duration = Duration::from_millis(60);
-/// Enough for a signal to stop a running thread.
-const SHORT_STALL: Duration = Duration::from_millis(2);
+const FIRST_RECEIVER_PAUSE: Duration = Duration::from_millis(60);
+/// Just long enough for a signal to stop a running thread.
+const OTHER_RECEIVER_PAUSE: Duration = Duration::from_millis(2);
 
 fault_options! {
     /// Parameters of connection resets.
@@ -46,7 +46,7 @@ impl ResetSpec {
     }
 }
 
-/// Connection resets in a plan.
+/// One planned injection (an *act*): the directed links (Jepsen's grudge) whose connections are reset.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ResetAct {
@@ -82,8 +82,8 @@ impl Fault for Reset {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &ResetSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        spec.selection().validate("shapes", suite, at)
+    fn validate(spec: &ResetSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        spec.selection().validate("shapes", suite, path)
     }
 
     fn describe_options(spec: &ResetSpec) -> OptionsInfo {
@@ -109,20 +109,20 @@ impl Fault for Reset {
 impl Nemesis for Reset {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let port = self.act.port.map(u16::from);
-        let of_nodes =
+        let node_addresses =
             cx.cluster.addresses().into_iter().map(|(node, address)| (node, address.ip()));
         let addresses =
-            of_nodes.chain([(CLIENTS.to_owned(), HARNESS_ADDRESS.into())]).collect_vec();
+            node_addresses.chain([(CLIENTS.to_owned(), HARNESS_ADDRESS.into())]).collect_vec();
         let receivers = self.act.links.pairs().map(|(_, to)| to);
         let receivers = receivers.filter(|it| *it != CLIENTS).unique().collect_vec();
-        // The receivers take turns to be first, so that data is lost in each direction.
+        // Only the first receiver is paused for long. The receivers take turns, so that each direction loses data.
         let first = (cx.fault + self.rounds) as usize % receivers.len().max(1);
         for (index, node) in receivers[first..].iter().chain(&receivers[..first]).enumerate() {
             let senders = addresses.iter().filter(|(sender, _)| self.act.links.cuts(sender, node));
             let peers = senders.map(|(_, address)| *address).collect();
-            let stall = if index == 0 { LONG_STALL } else { SHORT_STALL };
+            let pause = if index == 0 { FIRST_RECEIVER_PAUSE } else { OTHER_RECEIVER_PAUSE };
             let reset =
-                cx.cluster.node(node)?.reset_connections(Connections { peers, port }, stall);
+                cx.cluster.node(node)?.reset_connections(Connections { peers, port }, pause);
             let ResetEvidence { connections, discarded_bytes } = reset.await?.unwrap_or_default();
             self.total.connections += connections;
             self.total.discarded_bytes += discarded_bytes;

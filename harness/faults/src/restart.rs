@@ -1,4 +1,6 @@
-//! Rolling restarts: nodes are shut down and started again, one after the other, as in an upgrade.
+//! The `restart` fault: shuts nodes down cleanly and starts them again one at a time, optionally with another program
+//! as in a rolling upgrade. Each restart waits until the cluster is healthy. If the fault ends before an upgrade has
+//! reached all nodes, the upgrade was not fully tested, and the run's verdict is Unknown.
 
 use std::collections::BTreeMap;
 
@@ -21,31 +23,32 @@ fault_options! {
     }
 }
 
-/// Nodes that are restarted one after the other.
+/// One planned injection (an *act*): the nodes of a rolling restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
-pub struct Restart {
+pub struct RestartAct {
     /// The nodes, in the order of their restarts.
     pub nodes: Vec<String>,
-    /// The program that they run from then on. `None`: that of the run.
+    /// The program that the nodes run from then on. `None`: the program with which the run began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
 }
 
-affects!(Restart.nodes);
+affects!(RestartAct.nodes);
 
-/// A rolling restart.
+/// The state of one active rolling restart.
 #[derive(Default)]
 pub struct RollingRestart {
-    /// The nodes that have yet to be restarted, the next one last.
+    /// The nodes that have yet to be restarted, in reverse order.
     pending: Vec<String>,
     program: Option<String>,
     /// The node that is shutting down, and since when.
     stopping: Option<(String, Instant)>,
-    /// The node that was restarted last, until the cluster is healthy again.
-    last: Option<Restarted>,
-    /// What the next restart waits for.
+    /// The node that was restarted most recently. `None` once the cluster is healthy again.
+    recovering: Option<RecoveringNode>,
+    /// Why the next restart cannot begin yet.
     waits_for: watch::Sender<String>,
+    /// This map and the next two collect the evidence, by node.
     exits: BTreeMap<String, String>,
     recovery_ms: BTreeMap<String, Value>,
     executables: BTreeMap<String, String>,
@@ -53,9 +56,10 @@ pub struct RollingRestart {
 
 impl Fault for RollingRestart {
     type Options = RestartSpec;
-    type Act = Restart;
+    type Act = RestartAct;
     type Nemesis = RollingRestart;
 
+    /// The entry in `schism faults` and the manual: `about`, `evidence`, `example` and `nodes_help` are help texts.
     const INFO: FaultInfo = FaultInfo {
         name: "restart",
         about: "Nodes are shut down cleanly and restarted one after the other, as in an \
@@ -66,31 +70,34 @@ impl Fault for RollingRestart {
             during the shutdown is a crash.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
+        // Rejects the option `at-once`, with this message.
         selects: NodeSelection::Together(
             "has no effect, because a rolling restart takes one node after the other",
         ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
+        // No other fault may kill or pause these nodes meanwhile.
         tags: &[FaultTag::ReservesNodes],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("rolling restart", 1, "at: 500ms, lasting: 3s")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &RestartSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+    fn validate(spec: &RestartSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
-        Self::validate_act(&Restart { nodes, program: spec.program.clone() }, suite, at)
+        Self::validate_act(&RestartAct { nodes, program: spec.program.clone() }, suite, path)
     }
 
-    fn validate_act(act: &Restart, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        let at = &[at, &["program".into()]].concat();
+    fn validate_act(act: &RestartAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        let path = &[path, &["program".into()]].concat();
         if act.program.is_none() {
             return Ok(());
         }
         let target = suite.cluster.target();
-        target.validate_upgrade(&act.nodes).map_err(|why| ValidationError::at(at, why))?;
+        target.validate_upgrade(&act.nodes).map_err(|why| ValidationError::at(path, why))?;
         if suite.cluster.supports(Capability::Upgrade) {
             return Ok(());
         }
-        Err(ValidationError::at(at, missing_capability_message(suite, Capability::Upgrade)))
+        Err(ValidationError::at(path, missing_capability_message(suite, Capability::Upgrade)))
     }
 
     fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
@@ -101,49 +108,49 @@ impl Fault for RollingRestart {
         if nodes.is_empty() {
             return Vec::new();
         }
-        vec![cx.for_whole_period(Restart { nodes, program: spec.program.clone() })]
+        vec![cx.for_whole_period(RestartAct { nodes, program: spec.program.clone() })]
     }
 
     fn describe_options(_: &RestartSpec) -> OptionsInfo {
         OptionsInfo { leader_is_sole_target: true, ..OptionsInfo::default() }
     }
 
-    fn describe_act(act: &Restart) -> ActInfo {
+    fn describe_act(act: &RestartAct) -> ActInfo {
         let with = act.program.as_ref().map_or_default(|program| format!(" with {program}"));
         ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.nodes.join(", ") + &with) }
     }
 
-    fn nemesis(act: Restart) -> RollingRestart {
+    fn nemesis(act: RestartAct) -> RollingRestart {
         let pending = act.nodes.into_iter().rev().collect();
         RollingRestart { pending, program: act.program, ..RollingRestart::default() }
     }
 }
 
-/// A node that was started again.
-struct Restarted {
+/// A restarted node, while the harness waits for the cluster to become healthy.
+struct RecoveringNode {
     node: String,
-    at: Instant,
-    /// Ends when the cluster is healthy.
-    health: JoinHandle<()>,
+    began_at: Instant,
+    /// A background task that finishes when the cluster is healthy.
+    health_check: JoinHandle<()>,
 }
 
-impl Drop for Restarted {
+impl Drop for RecoveringNode {
     fn drop(&mut self) {
-        self.health.abort();
+        self.health_check.abort();
     }
 }
 
 impl RollingRestart {
-    /// Restarts the next node that runs.
+    /// Begins to restart the next pending node, and skips nodes that are not running.
     async fn restart_next(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         while let Some(node) = self.pending.pop() {
-            let at = Instant::now();
+            let began_at = Instant::now();
             if cx.cluster.begin_restart(cx.fault, &node, self.program.clone()).await? {
                 self.waits_for.send_replace(format!("{node} is shutting down"));
-                self.stopping = Some((node, at));
-                return self.follow_shutdown(cx).await;
+                self.stopping = Some((node, began_at));
+                return self.poll_shutdown(cx).await;
             }
-            // Spare nodes, and those that other faults have ended.
+            // The node is outside the cluster (a spare), or another fault has killed it.
             self.exits.insert(node, NOT_RUNNING.to_owned());
             cx.evidence.note_each("exit", &self.exits);
         }
@@ -151,13 +158,13 @@ impl RollingRestart {
     }
 
     /// Records the shutdown in progress if it is over, and begins to wait for a healthy cluster.
-    async fn follow_shutdown(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
-        let Some((node, at)) = self.stopping.clone() else { return Ok(()) };
+    async fn poll_shutdown(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+        let Some((node, began_at)) = self.stopping.clone() else { return Ok(()) };
         let Some(shutdown) = cx.cluster.poll_restart(cx.fault, &node).await? else { return Ok(()) };
         self.stopping = None;
         self.exits.insert(node.clone(), shutdown.exit.to_string());
         cx.evidence.note_each("exit", &self.exits);
-        // The cluster reports a shutdown that ended in time, but not cleanly.
+        // Only a timeout is noted here. `Cluster` itself reports a shutdown that was in time but unclean.
         match shutdown.killed_after {
             Some(timeout) => cx.evidence.note(
                 FaultWindow::NOT_COMPLETE,
@@ -168,8 +175,9 @@ impl RollingRestart {
             None => cx.evidence.set_effective(true),
         }
         let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
-        let health = spawn(async move { catch_up::until_healthy(&name, &nodes, &waits_for).await });
-        self.last = Some(Restarted { node, at, health });
+        let health_check =
+            spawn(async move { catch_up::until_healthy(&name, &nodes, &waits_for).await });
+        self.recovering = Some(RecoveringNode { node, began_at, health_check });
         Ok(())
     }
 }
@@ -181,14 +189,16 @@ impl Nemesis for RollingRestart {
     }
 
     async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.follow_shutdown(&mut cx).await?;
-        let Some(last) = self.last.take_if(|last| last.health.is_finished()) else {
+        self.poll_shutdown(&mut cx).await?;
+        let Some(recovering) =
+            self.recovering.take_if(|recovering| recovering.health_check.is_finished())
+        else {
             return Ok(());
         };
-        self.recovery_ms.insert(last.node.clone(), millis(last.at.elapsed()));
+        self.recovery_ms.insert(recovering.node.clone(), millis(recovering.began_at.elapsed()));
         cx.evidence.note_each("ms until the cluster was healthy", &self.recovery_ms);
-        let executables = cx.cluster.node(&last.node)?.executables()?;
-        self.executables.insert(last.node.clone(), executables.join(", "));
+        let executables = cx.cluster.node(&recovering.node)?.executables()?;
+        self.executables.insert(recovering.node.clone(), executables.join(", "));
         cx.evidence.note_each("executables", &self.executables);
         self.restart_next(&mut cx).await
     }
@@ -201,7 +211,7 @@ impl Nemesis for RollingRestart {
         }
     }
 
-    /// Restarts no further node.
+    /// Cancels the remaining restarts. A restart in progress still completes.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         if !self.pending.is_empty() {
             cx.evidence.note("not restarted", &self.pending);
@@ -215,7 +225,7 @@ impl Nemesis for RollingRestart {
         }
         self.pending.clear();
         let stopping = self.stopping.iter().map(|(node, _)| node.clone());
-        let nodes = stopping.chain(self.last.take().map(|it| it.node.clone())).collect_vec();
+        let nodes = stopping.chain(self.recovering.take().map(|it| it.node.clone())).collect_vec();
         Ok(if nodes.is_empty() { Healed::Over } else { Healed::Started(nodes) })
     }
 
@@ -224,7 +234,7 @@ impl Nemesis for RollingRestart {
     }
 
     async fn measure(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.follow_shutdown(&mut cx).await
+        self.poll_shutdown(&mut cx).await
     }
 }
 

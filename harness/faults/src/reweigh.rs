@@ -1,11 +1,11 @@
-//! Gives a member of the running cluster another share of the ring.
+//! The `reweigh` fault: changes a member's weight, and so its share of the hash ring. See `membership`.
 
 use plan::configuration::WEIGHT_MAX;
 
 use super::membership::{self, Change, EVIDENCE_HELP, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The weights from which one is drawn if the suite gives none.
+/// The range of the random weight that is used if the suite gives none.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=3;
 
 fault_options! {
@@ -18,11 +18,11 @@ fault_options! {
     }
 }
 
-/// A member that gets another weight.
+/// One planned injection (an *act*). It lists candidates, and `choose` picks one when the fault begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Reweighing {
-    /// The first of these that is a member with another weight.
+    /// The candidates. The first that is a member and has a different weight is chosen.
     pub nodes: Vec<String>,
     /// The new weight.
     pub weight: u32,
@@ -47,14 +47,15 @@ impl Fault for Reweigh {
         selects: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("reweigh", 12, "weight: 3, at: 500ms, lasting: 6s")],
     };
 
-    fn validate(spec: &ReweighSpec, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        membership::validate_nodes(&spec.nodes, suite, at)?;
+    fn validate(spec: &ReweighSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        membership::validate_nodes(&spec.nodes, suite, path)?;
         if let Some(weight) = spec.weight.filter(|weight| *weight > WEIGHT_MAX) {
             let message = format!("a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
-            return Err(invalid_key(at, "weight", message));
+            return Err(invalid_key(path, "weight", message));
         }
         Ok(())
     }

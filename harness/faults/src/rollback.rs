@@ -1,14 +1,13 @@
-//! Copies a node's data directory, and later restarts the node on that old copy.
+//! The `rollback` fault: copies a node's data directory, and restarts the node on that old copy when the fault ends.
 //!
-//! The node is paused during the copy, which is therefore a state that a kill could have left. A
-//! server that notices the rollback may exit instead of catching up. That is safe and no crash: it
-//! then gets an empty directory, as after a wipe.
+//! The node is paused during the copy, so the copy is a state that a kill could have left. A server that notices the
+//! rollback may exit instead of catching up. That is not a crash: the node is restarted with an empty directory.
 
 use std::slice::from_ref;
 
 use super::prelude::*;
 
-/// The `rollback` fault: restarts one node on an old copy of its data.
+/// The state of one active `rollback` fault. Its act (planned injection) is the name of the node.
 pub struct Rollback {
     node: String,
     stage: Stage,
@@ -33,8 +32,8 @@ impl Fault for Rollback {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &CommonOptions, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        CommonOptions::validate_disk_loss(suite, at)
+    fn validate(_: &CommonOptions, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        CommonOptions::validate_disk_loss(suite, path)
     }
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
@@ -46,7 +45,7 @@ impl Fault for Rollback {
     }
 }
 
-const OUTCOME: &str = "on the old copy";
+const OUTCOME_EVIDENCE_KEY: &str = "on the old copy";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
@@ -91,7 +90,8 @@ impl Nemesis for Rollback {
             && let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_old_copy()?
         {
             self.stage = Stage::Idle;
-            cx.evidence.note(OUTCOME, format!("{exit}; restarted with an empty directory"));
+            cx.evidence
+                .note(OUTCOME_EVIDENCE_KEY, format!("{exit}; restarted with an empty directory"));
             cx.cluster.disk(&self.node)?.erase()?;
             cx.cluster.restart(from_ref(&self.node)).await?;
         }
@@ -103,11 +103,11 @@ impl Nemesis for Rollback {
     }
 
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        // An exit that was excused since the last poll must still lead to a restart.
+        // The node may have exited on the old copy since the last poll, and must then still be restarted.
         self.poll(FaultContext { fault: cx.fault, cluster: cx.cluster, evidence: cx.evidence })
             .await?;
         if self.stage == Stage::Restored {
-            cx.evidence.note(OUTCOME, "it kept running");
+            cx.evidence.note(OUTCOME_EVIDENCE_KEY, "it kept running");
         }
         cx.cluster.disk(&self.node)?.end_rollback();
         Ok(())

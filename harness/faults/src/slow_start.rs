@@ -1,11 +1,10 @@
-//! Kills a node, and slows down its next start.
+//! The `slow-start` fault: kills a node, and slows down its next start by pausing and resuming it in turns.
 //!
-//! From its start on, the node is paused and continued in turns. So it listens but hardly answers,
-//! and recovers too slowly. Other nodes believe that it is back long before it is.
+//! The node accepts connections but hardly answers, so its peers consider it up long before it has recovered.
 
 use super::prelude::*;
 
-/// The `slow-start` fault: pauses a restarting node at every other poll.
+/// Pauses or resumes a restarting node at each poll. Its act (planned injection) is the name of that node.
 pub struct SlowStart {
     node: Vec<String>,
     has_killed: bool,
@@ -25,6 +24,7 @@ impl Fault for SlowStart {
         evidence: "how often it was seen stopped",
         example: "slow-start: { every: 4s, lasting: 1s }",
         tags: &[FaultTag::ReservesNodes],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("slow start", 1, "every: 1s, lasting: 800ms")],
         ..FaultInfo::DEFAULT
     };

@@ -1,14 +1,10 @@
-//! Faults that delete the data of a node for good, one node at a time.
+//! The `wipe` fault: kills a node, deletes its data, and restarts it with an empty directory when the fault ends.
 //!
-//! With W = 2, an acknowledged write is on two replicas, so it survives the loss of any one disk.
-//! It cannot survive the loss of the second disk before the first node has fetched its data back.
-//! No store could keep it, so such a run would prove nothing. Therefore a wipe waits while another
-//! one is unfinished, or while any node reports that it has yet to catch up (which may have other
-//! reasons). It waits at most until its planned end. Then it is cancelled, and the history records
-//! the reason.
+//! With W = 2, an acknowledged write survives the loss of one disk, but no store could keep it if a second disk were
+//! lost before the first node has caught up. So the scheduler delays a wipe while another wipe is unfinished, or while
+//! any node reports that it is behind. A wipe that is still delayed at its planned end is cancelled.
 //!
-//! A node that does not answer, but whose data was not deleted (it is killed, paused or partitioned),
-//! does not delay a wipe: what it acknowledged is still on its disk.
+//! A killed, paused or partitioned node does not delay a wipe, because its acknowledged writes are still on its disk.
 //!
 //! ```text
 //! requested ── free ──► killed, erased ── planned end ──► started ── caught up ──► ended
@@ -18,7 +14,7 @@
 
 use super::prelude::*;
 
-/// The `wipe` fault: restarts one node with an empty data directory.
+/// The state of one active `wipe` fault. Its act (planned injection) is the name of the node.
 pub struct Wipe {
     node: Vec<String>,
     /// Whether this fault killed the node, and must start it again.
@@ -40,12 +36,13 @@ impl Fault for Wipe {
         example: "wipe: { every: 4s, lasting: 500ms }",
         selects: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk],
+        // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(_: &CommonOptions, suite: &Suite, at: &[PathSegment]) -> ValidationResult {
-        CommonOptions::validate_disk_loss(suite, at)
+    fn validate(_: &CommonOptions, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
+        CommonOptions::validate_disk_loss(suite, path)
     }
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

@@ -1,7 +1,7 @@
-//! Faults that other crates define.
+//! Lets other crates define faults, through the trait [`CustomFault`].
 //!
-//! Suites and plans keep the options of such a fault as plain data, so replay and shrink need
-//! nothing from it. Each injection parses them into a new value of the fault's type.
+//! Suites and plans keep the options of such a fault as plain data, so replay and shrinking need no code from the
+//! fault. Each injection parses the options into a new value of the fault's type.
 
 mod options;
 
@@ -134,7 +134,7 @@ fault_options! {
     }
 }
 
-/// A custom fault in a plan.
+/// One planned injection (an *act*) of a custom fault: its nodes and its unparsed options.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct CustomAct {
     nodes: Vec<String>,
@@ -144,7 +144,7 @@ pub(crate) struct CustomAct {
 
 affects!(CustomAct.nodes);
 
-/// Makes a [`Fault`] of a [`CustomFault`].
+/// Adapts a [`CustomFault`] to the internal trait [`Fault`].
 struct Custom<T>(PhantomData<T>);
 
 impl<T: CustomFault> Fault for Custom<T> {
@@ -164,8 +164,8 @@ impl<T: CustomFault> Fault for Custom<T> {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(spec: &CustomSpec, _: &Suite, at: &[PathSegment]) -> ValidationResult {
-        options::parse::<T>(&spec.options, at).map(drop)
+    fn validate(spec: &CustomSpec, _: &Suite, path: &[PathSegment]) -> ValidationResult {
+        options::parse::<T>(&spec.options, path).map(drop)
     }
 
     fn draw(spec: &CustomSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
@@ -173,8 +173,8 @@ impl<T: CustomFault> Fault for Custom<T> {
             .draw_group(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
-    fn validate_act(act: &CustomAct, _: &Suite, at: &[PathSegment]) -> ValidationResult {
-        options::parse::<T>(&act.options, at).map(drop)
+    fn validate_act(act: &CustomAct, _: &Suite, path: &[PathSegment]) -> ValidationResult {
+        options::parse::<T>(&act.options, path).map(drop)
     }
 
     fn describe_act(act: &CustomAct) -> ActInfo {

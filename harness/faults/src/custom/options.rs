@@ -1,7 +1,7 @@
 //! Parses the options of a custom fault into its own type.
 //!
-//! Unknown keys are errors even if the type lacks `deny_unknown_fields`, and an error names its key,
-//! from which the line in the suite follows.
+//! Unknown keys are errors even if the type lacks `deny_unknown_fields`. The deserializer tracks the current key, so
+//! that an error can point to its line in the suite file.
 
 use plan::suite::{PathSegment, ValidationError};
 use serde::de::value::MapDeserializer;
@@ -11,15 +11,15 @@ use serde_json::{Error, Map, Value};
 
 pub(super) type Options = Map<String, Value>;
 
-/// Parses the `options` whose path in the file is `at`.
+/// Parses `options` into a `T`. `path` locates the options in the suite file, for errors.
 pub(super) fn parse<T: DeserializeOwned>(
     options: &Options,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> Result<T, ValidationError> {
     let mut parser = Parser { options, key: None };
     T::deserialize(&mut parser).map_err(|error| {
         let key = parser.key.map(PathSegment::from);
-        ValidationError::at(&[at, key.as_slice()].concat(), error.to_string())
+        ValidationError::at(&[path, key.as_slice()].concat(), error.to_string())
     })
 }
 

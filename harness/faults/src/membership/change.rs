@@ -10,41 +10,42 @@ use plan::targets::membership::{Change, ChangeError};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-/// How long a member may take to have a change decided. It gives up by itself before that.
+/// How long to wait for a member to get a change agreed. It exceeds the member's own timeout.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(6);
-/// The interval between two polls.
+/// How often the members are asked for their view of the membership.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Follows a change in the background.
+/// The background task that drives one membership change.
 pub(super) struct ChangeMonitor {
     pub(super) nodes: NodeProbes,
     pub(super) change: Change,
-    /// Set at the planned end of the fault: a change that has not begun by then is given up, unless a request
-    /// for it may have had an effect.
+    /// Set at the fault's planned end. The change is then given up, unless it has begun or a request may still apply.
     pub(super) is_ending: Arc<AtomicBool>,
-    /// Set once the members use a map with the change.
+    /// Set once the members' latest view of the membership includes the change.
     pub(super) has_begun: Arc<AtomicBool>,
-    /// Publishes what the change waits for.
+    /// Publishes why the change is not complete yet, for the fault's evidence.
     pub(super) waits_for: watch::Sender<String>,
 }
 
 impl ChangeMonitor {
-    /// Asks for the change until it begins, and waits until it is complete. Returns the state of the
-    /// cluster after it, or why it was given up.
+    /// Requests the change until it begins, and waits until it is complete. Returns the members' views afterwards (a
+    /// *survey*), or why the change was given up.
     pub(super) async fn run(self) -> Result<MembershipSurvey, String> {
-        // Votes never expire, so any later ballot can complete a change whose request timed out. If the
-        // harness had given up by then, the member that leaves would count as crashed.
+        // The members agree on changes by consensus, so a later ballot can complete a change whose request timed out.
+        // If the harness had given up by then, it would report the exit of the leaving member as a crash.
         let mut may_have_begun = matches!(self.change, Change::Join { .. });
-        // Each request goes to another member, because one that is paused or partitioned decides nothing.
+        // Rotate through the members, because a paused or partitioned member cannot get a change decided.
         for (name, node) in self.nodes.iter().cycle() {
-            let is_last = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
-            let why = match members::survey_during(&self.nodes, Some(self.change.node())).await {
-                Err(why) => format!("{why:#}"),
+            let should_give_up = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
+            let wait_reason = match members::survey_during(&self.nodes, Some(self.change.node()))
+                .await
+            {
+                Err(wait_reason) => format!("{wait_reason:#}"),
                 Ok(survey) if self.change.is_in(&survey.latest) => {
                     self.has_begun.store(true, Ordering::Relaxed);
                     match survey.check_settled() {
                         Ok(()) => return Ok(survey),
-                        Err(why) => why,
+                        Err(wait_reason) => wait_reason,
                     }
                 }
                 Ok(MembershipSurvey { latest, .. })
@@ -53,7 +54,7 @@ impl ChangeMonitor {
                 {
                     self.waits_for.borrow().clone()
                 }
-                Ok(_) if is_last => return Err(self.waits_for.borrow().clone()),
+                Ok(_) if should_give_up => return Err(self.waits_for.borrow().clone()),
                 Ok(_) => {
                     let result = node.request(&self.change, REQUEST_TIMEOUT).await;
                     may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
@@ -64,7 +65,7 @@ impl ChangeMonitor {
                     }
                 }
             };
-            self.waits_for.send_replace(why);
+            self.waits_for.send_replace(wait_reason);
             sleep(POLL_INTERVAL).await;
         }
         unreachable!("a cluster has nodes")

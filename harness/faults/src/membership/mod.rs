@@ -1,9 +1,8 @@
-//! Changes the members of a working cluster: a node joins, leaves, is removed or replaced, or gets another
-//! weight.
+//! The nemesis of all membership changes: a node joins, leaves, is removed or replaced, or gets another weight.
 //!
-//! The harness does what an operator does: it starts a spare node, or sends a request. The members
-//! then carry out the change by themselves, while other faults hit them. Background tasks ask them, so
-//! that no other fault is late because a node does not answer.
+//! Like an operator, the harness starts a *spare* (a node outside the cluster) or sends a request. The members then
+//! carry out the change while other faults hit them. The harness follows it by *surveys*, in which it asks all members
+//! for their view of the membership. Surveys run in the background, so an unresponsive node delays no other fault.
 //!
 //! ```text
 //! Surveying ──► Changing ──► Over          join, reweigh
@@ -11,17 +10,14 @@
 //!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be marked down first
 //! ```
 //!
-//! A member that is removed works all the time, but is partitioned from the others. Once these have gone
-//! on without it, it is connected again, at first to one of them only. If that one accepted its writes,
-//! they would miss most of their replicas.
+//! A member that is being removed keeps running, but is partitioned from the others. After the removal it is first
+//! reconnected to only one member, which must refuse its writes, because they would miss most of their replicas.
 //!
-//! A change that was begun is not undone at the planned end of the fault. The fault then lasts until
-//! the change is complete.
+//! A change that has begun is never undone: the fault lasts until the change is complete, even beyond its planned end.
 //!
-//! A request that ends without a decision may still take effect, so it is retried and never cancelled.
-//! Meanwhile later changes and disk losses wait, and a member that is being removed stays partitioned. A node
-//! that the members refuse is restarted; if they refuse it to the end, it stays a spare and the run reports
-//! their reason.
+//! A request with an unknown outcome may still take effect, so it is retried and never cancelled. Meanwhile later
+//! changes and disk losses wait. A joining node that the members refuse is restarted; if they refuse it until the end,
+//! it stays a spare and the run reports their reason.
 
 mod change;
 mod planning;
@@ -45,14 +41,13 @@ pub(super) use self::planning::{
 };
 use super::prelude::*;
 
-/// What a change waits for at first.
+/// The initial reason why a change is not complete.
 pub(super) const NO_REPLY_YET: &str = "the members have yet to answer";
 
-/// How far a change has got.
 enum Stage {
-    /// The members are asked for their map before the change.
+    /// The members are being asked for their view of the membership before the change.
     Surveying(JoinHandle<Result<MembershipSurvey, String>>),
-    /// The members have yet to notice that a member is lost.
+    /// The other members have yet to mark the killed or isolated member down.
     AwaitingDown(JoinHandle<()>),
     Changing(JoinHandle<Result<MembershipSurvey, String>>),
     /// The change is complete, but the member that left still runs.
@@ -65,21 +60,19 @@ pub struct MembershipChange {
     stage: Stage,
     /// Whether the planned end of the fault has come.
     is_ending: Arc<AtomicBool>,
-    /// Whether the members use a map with the change. Then it has an effect, even if it is not
-    /// complete.
+    /// Whether the members' view includes the change. From then on the fault counts as effective.
     has_begun: Arc<AtomicBool>,
-    /// What the change waits for.
+    /// Why the change is not complete yet. It becomes evidence if the fault does not finish.
     waits_for: watch::Sender<String>,
     started_at: Option<Instant>,
     before: Option<MembershipSurvey>,
     /// How often the members refused to let the node join.
     refusals: u64,
-    /// The error with which the node ended the last time it was refused.
+    /// The error with which the joining node exited when it was last refused.
     last_refusal: Option<String>,
 }
 
 impl Stage {
-    /// Ends the task that runs in the background.
     fn abort(&self) {
         match self {
             Stage::Surveying(task) | Stage::Changing(task) => task.abort(),
@@ -156,8 +149,7 @@ impl MembershipChange {
         Ok(())
     }
 
-    /// Waits in the background until the others have marked `member` down. Before that, they refuse
-    /// to go on without it.
+    /// Waits in the background until the others have marked `member` down, because they refuse to remove a live member.
     fn await_down(&mut self, member: String, cx: &mut FaultContext<'_>) {
         self.waits_for.send_replace(format!("the members have not marked {member} down"));
         let nodes = cx.cluster.members().peers_of(self.change.node());
@@ -205,15 +197,14 @@ impl MembershipChange {
         Ok(())
     }
 
-    /// Connects a member that was removed to the first of the others, so that it learns that it is no
-    /// member any more.
+    /// Reconnects a removed member to one of the remaining members, from which it learns of its removal.
     fn reconnect(&self, cx: &mut FaultContext<'_>, after: &MembershipSurvey) -> Result<()> {
         let Change::Remove { node, .. } = &self.change else { return Ok(()) };
         let others = after.latest.members.keys().skip(1).cloned();
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
     }
 
-    /// Records the end of a change. If a member was removed, waits until its process has ended.
+    /// Records the end of the change. If a member has left but still runs, enters `Ending` instead, to be called again.
     async fn complete(
         &mut self,
         cx: &mut FaultContext<'_>,
@@ -250,7 +241,7 @@ impl Nemesis for MembershipChange {
         cx.evidence.set_effective(self.has_begun.load(Ordering::Relaxed));
         match &mut self.stage {
             Stage::Surveying(task) if task.is_finished() => match task.await? {
-                // A wrong `list` command must not pass for a completed change.
+                // Without epochs, only the target's `list` command shows a change, so check that its output is right.
                 Ok(before)
                     if before.latest.lacks_epoch && !self.lists_members(&before, &mut cx) =>
                 {
@@ -299,12 +290,12 @@ impl Nemesis for MembershipChange {
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         self.is_ending.store(true, Ordering::Relaxed);
-        let has_nothing_begun = match &self.stage {
+        let can_cancel = match &self.stage {
             Stage::Surveying(_) => true,
             Stage::AwaitingDown(_) => matches!(self.change, Change::Remove { .. }),
             Stage::Changing(_) | Stage::Ending(_) | Stage::Over => false,
         };
-        if has_nothing_begun {
+        if can_cancel {
             let why = self.waits_for.borrow().clone();
             self.cancel(&mut cx, &why)?;
         }
@@ -319,7 +310,7 @@ impl Nemesis for MembershipChange {
         matches!(self.stage, Stage::Over)
     }
 
-    /// Records what a change waits for that was not complete in time.
+    /// Records why the change was not complete in time, and heals the fault's partition.
     async fn measure(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if !self.is_over() {
             let refusal =
@@ -331,7 +322,7 @@ impl Nemesis for MembershipChange {
     }
 }
 
-/// Records what a change has changed.
+/// Records the members or their ring shares before and after the change, and the bytes that were transferred.
 fn record_difference(before: &MembershipSurvey, after: &MembershipSurvey, evidence: &mut Evidence) {
     if after.latest.lacks_epoch {
         for (key, survey) in [("members before", before), ("members after", after)] {
@@ -351,9 +342,9 @@ fn record_difference(before: &MembershipSurvey, after: &MembershipSurvey, eviden
         survey.views[node].as_ref().map_or(0, |it| it.received_bytes)
     };
     let received = after.views.keys().map(|node| {
-        let (then, now) = (received_by(before, node), received_by(after, node));
-        // The count of a node that was restarted began anew.
-        if now < then { now } else { now - then }
+        let (bytes_before, now) = (received_by(before, node), received_by(after, node));
+        // A node's counter starts from zero again after a restart.
+        if now < bytes_before { now } else { now - bytes_before }
     });
     evidence.note("bytes exchanged", received.sum::<u64>());
 }

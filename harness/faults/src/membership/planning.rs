@@ -1,10 +1,10 @@
 //! The options, validation and planning that membership changes share.
 //!
-//! The node of a membership change is chosen when the fault begins: the first eligible one in an order drawn
-//! from the seed. Members are lost only if a majority remains, and replaced only so that each data centre keeps
-//! its replicas. A spare joins with its configured weight, or the last one that it had. Another fault that was
-//! drawn for a spare moves to a free member, or has no effect. With membership faults and data centres, keys
-//! without a keyspace use `QUORUM`, so that a second data centre can join.
+//! The plan lists candidate nodes in an order drawn from the seed, and the first eligible one is chosen when the fault
+//! begins. A member is destroyed only if a majority remains, and replaced only if each data centre keeps its replica
+//! count. A *spare*, which is a node outside the cluster, joins with its configured weight or its last one. If another
+//! fault was planned for a node that is a spare by then, it hits a free member instead, or has no effect. With
+//! membership faults and data centres, keys without a keyspace use `QUORUM`, so that a second data centre can join.
 
 use plan::configuration::Configuration;
 use plan::suite::steps;
@@ -22,11 +22,11 @@ fault_options! {
     pub struct MemberSpec {}
 }
 
-/// Refuses nodes whose role has no membership commands.
+/// Rejects `nodes` if none of them has a role with membership commands. `path` locates the fault in the suite file.
 pub(crate) fn validate_nodes(
     nodes: &[String],
     suite: &Suite,
-    at: &[PathSegment],
+    path: &[PathSegment],
 ) -> ValidationResult {
     let groups = suite.groups();
     let can_change =
@@ -34,13 +34,13 @@ pub(crate) fn validate_nodes(
     if nodes.is_empty() || nodes.iter().any(can_change) {
         return Ok(());
     }
-    Err(invalid_key(at, "nodes", "selects only nodes whose role has no `membership`"))
+    Err(invalid_key(path, "nodes", "selects only nodes whose role has no `membership`"))
 }
 
-pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> ValidationResult {
+pub(crate) fn require_spare(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
     if suite.cluster.spares == 0 {
         let message = "needs a spare node";
-        return Err(ValidationError::at(at, message).help("add to the cluster: spares: 1"));
+        return Err(ValidationError::at(path, message).help("add to the cluster: spares: 1"));
     }
     Ok(())
 }
@@ -48,24 +48,23 @@ pub(crate) fn require_spare(suite: &Suite, at: &[PathSegment]) -> ValidationResu
 /// Refuses a keyspace in which one member may hold all copies of an acknowledged write.
 pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
     let (configuration, members) = (Configuration::initial(suite), suite.member_names());
-    let keeps_one = |keyspace: &&String| {
+    let is_unsafe = |keyspace: &&String| {
         suite.cluster.supports(Capability::Placement)
             && members.chunks(1).any(|node| configuration.may_hold_all_copies(keyspace, node))
     };
-    let Some(name) = suite.cluster.keyspaces.keys().find(keeps_one) else { return Ok(()) };
+    let Some(name) = suite.cluster.keyspaces.keys().find(is_unsafe) else { return Ok(()) };
     let message = "a lost disk may have the only copy of a write while w is 1";
     Err(ValidationError::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
 }
 
-/// Returns whether another membership change is planned for the same time. Members carry out one at a
-/// time.
+/// Whether another membership change is planned for the same time. The members can carry out only one at a time.
 pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
     cx.planned.iter().any(|other| other.act.changes_members() && cx.meets(other))
 }
 
-/// Draws one change. `act` gets the `named` nodes, or all, in a random order.
+/// Plans one change, unless it would overlap another. `act` builds it from the shuffled `selected_nodes`, or all nodes.
 pub(crate) fn draw_change<A>(
-    named: &[String],
+    selected_nodes: &[String],
     cx: &DrawContext<'_>,
     rng: &mut ChaCha8Rng,
     act: impl FnOnce(Vec<String>, &mut ChaCha8Rng) -> A,
@@ -74,6 +73,6 @@ pub(crate) fn draw_change<A>(
         return Vec::new();
     }
     let all = cx.suite.node_names();
-    let candidates = shuffled(if named.is_empty() { &all } else { named }, rng);
+    let candidates = shuffled(if selected_nodes.is_empty() { &all } else { selected_nodes }, rng);
     vec![cx.for_whole_period(act(candidates, rng))]
 }

@@ -1,8 +1,8 @@
-//! Abandons updates in mid-flight, as a client does that is cancelled or killed.
+//! Abandons updates in mid-flight by closing the connection, as a cancelled or killed client does.
 //!
-//! Many servers cancel a request when its connection closes, and that cleanup is rarely tested. The seed
-//! chooses which updates a worker abandons, and after what fraction of the workload's latest latency. So
-//! every stage of a request is hit, however fast the server is. A reply that arrives first counts as usual.
+//! Many servers cancel a request when its connection closes, and that cleanup is rarely tested. The seed chooses which
+//! updates a worker abandons, and after what fraction of the workload's latest latency. So every stage of a request is
+//! hit, however fast the server is. If the reply arrives first, the operation completes as usual.
 
 use std::collections::VecDeque;
 use std::io;
@@ -22,13 +22,13 @@ use workloads::{Client, Completion, Invocation, OperationKind};
 use crate::clients::precise_timer::PreciseTimer;
 use crate::history::recorder::Recorder;
 
-/// The abandoned updates of a run, by workload.
+/// The state that the workers of each workload share, indexed by workload.
 pub(crate) struct Abandonment(Vec<Arc<WorkloadState>>);
 
 #[derive(Default)]
 struct WorkloadState {
     is_active: AtomicBool,
-    /// The latency of the last successful update that was not chosen, or zero. Chosen ones succeed only if they are fast.
+    /// The latency of the last successful update, or zero. Updates chosen for abandoning are left out as biased.
     latency_nanos: AtomicU64,
     has_abandoned: AtomicBool,
 }
@@ -41,9 +41,9 @@ pub(crate) struct Abandoner {
 }
 
 enum AbandonPolicy {
-    /// The choice is made ahead, because the update may need another connection.
-    Random { share: f64, is_next: bool },
-    /// For each remaining line of the worker, whether it is abandoned.
+    /// The choice is made one update ahead, because the worker may first have to open a different connection.
+    Random { probability: f64, abandons_next: bool },
+    /// For each remaining operation in the worker's script, whether it is abandoned.
     Scripted(VecDeque<bool>),
 }
 
@@ -64,8 +64,8 @@ impl Abandonment {
             let lines = plan.script.iter().filter(|it| it.client == client.client);
             AbandonPolicy::Scripted(lines.map(|it| it.abandon).collect())
         } else {
-            let share = plan.suite.workloads[client.workload].abandon?;
-            AbandonPolicy::Random { share, is_next: rng.random_bool(share) }
+            let probability = plan.suite.workloads[client.workload].abandon?;
+            AbandonPolicy::Random { probability, abandons_next: rng.random_bool(probability) }
         };
         Some(Abandoner { workload: Arc::clone(&self.0[client.workload]), policy, rng })
     }
@@ -77,11 +77,13 @@ impl Abandonment {
         }
     }
 
-    /// Records a gap for each workload that should have abandoned updates, and has not.
+    /// Records a coverage gap for each workload that was configured to abandon updates, but never did.
     pub(crate) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> anyhow::Result<()> {
-        for (load, state) in plan.suite.workloads.iter().zip(&self.0) {
-            if load.abandon.is_some_and(|share| share > 0.0) && !state.has_abandoned.load(Relaxed) {
-                let keyspace = load.workload.keyspace();
+        for (spec, state) in plan.suite.workloads.iter().zip(&self.0) {
+            if spec.abandon.is_some_and(|probability| probability > 0.0)
+                && !state.has_abandoned.load(Relaxed)
+            {
+                let keyspace = spec.workload.keyspace();
                 let detail = format!("no update of {keyspace} was abandoned");
                 recorder.gap(Reason::NotExercised.because(detail))?;
             }
@@ -91,10 +93,10 @@ impl Abandonment {
 }
 
 impl Abandoner {
-    /// Whether the worker needs a connection that it can abandon.
+    /// Whether an upcoming update will be abandoned, so that the worker needs a connection that supports this.
     pub(crate) fn is_armed(&self) -> bool {
         match &self.policy {
-            AbandonPolicy::Random { is_next, .. } => *is_next,
+            AbandonPolicy::Random { abandons_next, .. } => *abandons_next,
             AbandonPolicy::Scripted(lines) => lines.contains(&true),
         }
     }
@@ -102,10 +104,10 @@ impl Abandoner {
     /// Returns after what fraction of the latency to abandon the next operation, if at all.
     fn choose(&mut self, is_update: bool) -> Option<f64> {
         let is_chosen = match &mut self.policy {
-            AbandonPolicy::Random { share, is_next } => {
+            AbandonPolicy::Random { probability, abandons_next } => {
                 is_update
                     && self.workload.is_active.load(Relaxed)
-                    && std::mem::replace(is_next, self.rng.random_bool(*share))
+                    && std::mem::replace(abandons_next, self.rng.random_bool(*probability))
             }
             AbandonPolicy::Scripted(lines) => lines.pop_front() == Some(true) && is_update,
         };

@@ -1,4 +1,4 @@
-//! An open loop: operations are due at given times, whether or not earlier ones have ended.
+//! An open-loop schedule: operations become *due* at given times, whether or not earlier ones have completed.
 //!
 //! ```text
 //! times ──► the client that has been free longest ──► operation, with the time at which it was due
@@ -26,12 +26,12 @@ use tokio::time::Instant;
 use crate::clients::precise_timer::PreciseTimer;
 use crate::history::clock::RunClock;
 
-/// By how much the harness may be late with an operation for which a client is free.
+/// An operation counts as late if the harness sends it this long after it was due and a client was free.
 pub const LATENESS_MAX: Duration = Duration::from_millis(5);
-/// Operations that were never sent are counted for each of these intervals, to tell which fault was active.
+/// Shed operations are counted in buckets of this length, so that reports can tell which fault was active.
 const SHED_INTERVAL_MS: u128 = 100;
 
-/// The times at which the operations of some clients are due.
+/// The schedule that a group of clients shares. Each free client takes the next due operation from it.
 pub struct Arrivals {
     /// Locked by the client whose turn it is. The others queue for the lock in the order in which they became free.
     schedule: Mutex<Schedule>,
@@ -42,22 +42,21 @@ pub struct Arrivals {
 struct Schedule {
     /// When clients began to work.
     start: Instant,
-    /// When the run began.
-    origin: Instant,
+    run_start: Instant,
     times: ArrivalTimes,
-    /// When the next operation is due, since `start`.
+    /// When the next operation is due, relative to `start`.
     next: Duration,
     timer: PreciseTimer,
-    tally: notes::Arrivals,
+    counts: notes::Arrivals,
 }
 
 /// Computes when operations are due.
 pub struct ArrivalTimes {
-    /// Operations a second of all clients of a workload.
+    /// The operations per second of the whole workload.
     pub rate: Rate,
-    /// The part of the rate that is due here.
+    /// The fraction of `rate` that this schedule issues.
     pub part: f64,
-    /// The source of random intervals (a Poisson process), or `None` for even ones.
+    /// The source of random intervals (a Poisson process), or `None` for constant intervals.
     pub random: Option<ChaCha8Rng>,
 }
 
@@ -83,17 +82,16 @@ impl Arrivals {
     ) -> io::Result<Arrivals> {
         let schedule = Schedule {
             start,
-            origin: clock.beginning(),
+            run_start: clock.beginning(),
             times,
             next: offset,
             timer: PreciseTimer::new()?,
-            tally: notes::Arrivals::default(),
+            counts: notes::Arrivals::default(),
         };
         Ok(Arrivals { schedule: Mutex::new(schedule), shed_after })
     }
 
-    /// Waits until an operation is due that no other client takes. Returns when it was due. If the call is cancelled,
-    /// the operation stays due.
+    /// Waits for the next due operation, claims it, and returns when it was due. Cancelling the call claims nothing.
     pub async fn next(&self) -> io::Result<Instant> {
         let free_since = Instant::now();
         let mut schedule = self.schedule.lock().await;
@@ -103,21 +101,21 @@ impl Arrivals {
         let due = schedule.due();
         schedule.timer.wait_until(due).await?;
         schedule.advance();
-        schedule.tally.late += u64::from(free_since.max(due).elapsed() > LATENESS_MAX);
+        schedule.counts.late += u64::from(free_since.max(due).elapsed() > LATENESS_MAX);
         Ok(due)
     }
 
-    /// Ends the schedule `now`. Returns its note, without the keyspace and the nodes.
+    /// Ends the schedule at `now`, and returns its counts for the history. The caller fills in the keyspace and nodes.
     pub(crate) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
         if let Some(before) = now.checked_sub(self.shed_after) {
             schedule.shed(before);
         }
         while schedule.due() < now {
-            schedule.tally.waiting += 1;
+            schedule.counts.waiting += 1;
             schedule.advance();
         }
-        notes::Arrivals { seconds: (now - schedule.start).as_secs_f64(), ..schedule.tally.clone() }
+        notes::Arrivals { seconds: (now - schedule.start).as_secs_f64(), ..schedule.counts.clone() }
     }
 }
 
@@ -127,16 +125,16 @@ impl Schedule {
     }
 
     fn advance(&mut self) {
-        self.tally.due += 1;
+        self.counts.due += 1;
         self.next = self.times.after(self.next);
     }
 
     /// Sheds every operation that was due before this time.
     fn shed(&mut self, before: Instant) {
         while self.due() < before {
-            let since = (self.due() - self.origin).as_millis();
+            let since = (self.due() - self.run_start).as_millis();
             let middle = since - since % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
-            *self.tally.shed.entry(middle as u64).or_default() += 1;
+            *self.counts.shed.entry(middle as u64).or_default() += 1;
             self.advance();
         }
     }

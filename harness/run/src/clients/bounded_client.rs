@@ -1,4 +1,4 @@
-//! Enforces timeouts on the clients of another crate, so that one which ignores them cannot hang a run.
+//! Wraps third-party clients with a hard timeout, so that a client that ignores its own timeout cannot hang a run.
 
 use std::io;
 use std::net::SocketAddr;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 use workloads::{BoxFuture, BrokenClient, Client, Completion, Connector, Invocation};
 
-/// How long after its timeout a client may still report the outcome itself.
+/// The extra time that a client gets to report its own timeout, before its call is cancelled.
 const GRACE: Duration = Duration::from_secs(2);
 
 pub(crate) struct BoundedConnector(pub(crate) Arc<dyn Connector>);
@@ -17,11 +17,12 @@ impl Connector for BoundedConnector {
     fn connect(
         &self,
         address: SocketAddr,
-        limit: Duration,
+        client_timeout: Duration,
     ) -> BoxFuture<'_, io::Result<Box<dyn Client>>> {
         Box::pin(async move {
-            let inner = timeout(limit + GRACE, self.0.connect(address, limit)).await??;
-            Ok(Box::new(BoundedClient { inner, limit, was_cancelled: false }) as _)
+            let inner =
+                timeout(client_timeout + GRACE, self.0.connect(address, client_timeout)).await??;
+            Ok(Box::new(BoundedClient { inner, client_timeout, was_cancelled: false }) as _)
         })
     }
 
@@ -32,14 +33,14 @@ impl Connector for BoundedConnector {
 
 struct BoundedClient {
     inner: Box<dyn Client>,
-    limit: Duration,
+    client_timeout: Duration,
     was_cancelled: bool,
 }
 
 impl Client for BoundedClient {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> BoxFuture<'a, Completion> {
         Box::pin(async move {
-            let result = timeout(self.limit + GRACE, self.inner.invoke(invocation)).await;
+            let result = timeout(self.client_timeout + GRACE, self.inner.invoke(invocation)).await;
             self.was_cancelled |= result.is_err();
             result.unwrap_or_else(|_| {
                 Completion::Info("the client has ignored its timeout".to_owned())

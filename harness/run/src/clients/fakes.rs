@@ -1,4 +1,4 @@
-//! Fake nodes for tests, without sockets: they connect, answer and hang as a script says.
+//! Test doubles for the client tests: fake nodes without sockets, a simple generator, and a temporary history.
 
 use std::io::{BufReader, ErrorKind};
 use std::net::SocketAddr;
@@ -19,8 +19,7 @@ use crate::history::recorder::Recorder;
 /// How long a test waits for something that must happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// What a fake node does with an operation: its completion, and whether the connection stays
-/// usable.
+/// Given a node's port and an operation, returns the completion and whether the connection stays usable.
 pub(crate) type Script = dyn Fn(u16, &Invocation) -> (Completion, bool) + Send + Sync;
 
 /// Fake nodes, identified by port. Connections to a port in `dead` are refused.
@@ -147,7 +146,7 @@ pub(crate) fn node(port: u16) -> Node {
     (format!("n{port}"), SocketAddr::from(([127, 0, 0, 1], port)))
 }
 
-/// A recorder with a new directory.
+/// A recorder that writes to a temporary directory, and can read its history back.
 pub(crate) struct Tape {
     _dir: tempfile::TempDir,
     path: PathBuf,

@@ -1,29 +1,29 @@
-//! The errors of local reads, and what follows if a client has no such reads.
+//! Handles clients that cannot do *local reads*, which return one replica's own copy of a key (`read-replica`).
 //!
-//! Ordinary reads then take their place. These can show a lost write, but not that replicas agree, so
-//! `convergence` is not checked. That is an unmet demand if the suite names it, and otherwise only a note.
+//! Ordinary reads then take their place. These can show a lost write, but not that replicas agree, so convergence is
+//! not checked. If the suite asks for that check, the verdict is Unknown; otherwise the report notes it.
 
 use checker::notes::Limits;
 use checker::{Budget, Finding, Gap, History, Property, Reason, ReplicaReads};
 use plan::Plan;
 
-/// The beginning of the error with which a client declines an operation that it does not support.
+/// The prefix of the error with which a client declines an operation that it does not support.
 pub(crate) const NOT_SUPPORTED: &str = "error 10:";
-/// The beginning of the error of a node that has no copy of a key.
+/// The prefix of the error of a node that is not a replica of the key.
 pub(crate) const NOT_A_REPLICA: &str = "NOTREPLICA";
-/// The version of an ordinary read that stands for a local one.
+/// The `version` in the history that marks an ordinary read which was sent in place of a local read.
 pub(crate) const INFERRED: &str = "INFERRED from an ordinary read";
 
-/// The version of an ordinary read that an isolated node has answered from its own copy.
+/// The `version` that marks an ordinary read which a partitioned node could only answer from its own copy.
 pub(crate) const ISOLATED: &str = "isolated read";
 
 const NOT_COMPARED: &str = "the replicas were not compared, because the client has no local reads";
 
-/// Returns the note that withdraws the local reads of `keyspace`, because `copies` nodes have answered for a
-/// key with fewer `replicas`. An empty answer may then come from a node that does not own the key.
-pub(crate) fn unowned_answers(keyspace: &str, copies: usize, replicas: usize) -> Limits {
+/// Returns a history note that disables the convergence check of `keyspace`, because more nodes answered local reads
+/// than a key has `replicas`. An empty answer may then come from a node that does not own the key.
+pub(crate) fn unowned_answers(keyspace: &str, answering_nodes: usize, replicas: usize) -> Limits {
     let cause = format!(
-        "{copies} nodes answered the local reads of a key in {keyspace}, but the target has `replicas: {replicas}`"
+        "{answering_nodes} nodes answered the local reads of a key in {keyspace}, but the target has `replicas: {replicas}`"
     );
     Limits {
         no_local_reads: Some(keyspace.to_owned()),
@@ -33,10 +33,9 @@ pub(crate) fn unowned_answers(keyspace: &str, copies: usize, replicas: usize) ->
     }
 }
 
-/// Returns the note that the client of `keyspace` has no replica reads. `is_demanded`: the suite asks for a
-/// checker that needs them.
-pub(crate) fn unsupported(keyspace: &str, is_demanded: bool) -> Limits {
-    let gap = if is_demanded {
+/// Returns a history note that `keyspace` has no local reads. `is_required`: the suite names a checker that needs them.
+pub(crate) fn unsupported(keyspace: &str, is_required: bool) -> Limits {
+    let gap = if is_required {
         Reason::NoLocalReads.because(NOT_COMPARED).into()
     } else {
         Gap::scope(format!(
@@ -46,13 +45,13 @@ pub(crate) fn unsupported(keyspace: &str, is_demanded: bool) -> Limits {
     Limits { no_local_reads: Some(keyspace.to_owned()), ..Limits::from(gap) }
 }
 
-/// Returns the keyspaces whose clients have no replica reads.
+/// Returns the keyspaces whose local reads are missing or unusable, according to the notes in `history`.
 pub(crate) fn unsupported_keyspaces(history: &History) -> Vec<String> {
     history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect()
 }
 
-/// Returns an unknown finding for each workload that had to compare its replicas, and could not. One that has
-/// no other checker always had to.
+/// Returns an Unknown finding for each workload that lacks local reads, although the suite requires the convergence
+/// check or the workload has no other check.
 pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Finding> {
     let checks_only_convergence = |keyspace: &str| {
         let mut workloads = plan.suite.workloads.iter().map(|load| &load.workload);

@@ -1,4 +1,4 @@
-//! The clients of a run: what they do, and how they reach the nodes.
+//! The client side of a run. [`Clients`] builds the workloads and their connectors; the submodules run the workers.
 
 pub(crate) mod abandon;
 pub mod arrivals;
@@ -35,11 +35,11 @@ pub struct Clients {
     /// The workloads, in the order of the suite.
     pub workloads: Vec<Arc<dyn Workload>>,
     pub(crate) driver: Arc<dyn Driver>,
-    /// Whether the target uses a client of this project.
+    /// Whether the clients are schism's own. Other clients are wrapped with a hard timeout.
     pub(crate) are_built_in: bool,
-    /// The timeout of clients that the harness opens for itself.
+    /// The timeout of the connections that the harness opens for its own probes and reads.
     pub timeout: Duration,
-    /// The longest time that the first client of a workload took to start and connect.
+    /// The longest time that any workload's first client took to start and connect.
     connect_time: OnceLock<Duration>,
     startup_timeout: Duration,
 }
@@ -74,8 +74,8 @@ impl Clients {
         self.bounded(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
-    /// Keeps a multiplexing client's process running until the result is dropped. Clients of other
-    /// datatypes are replaced at each step, because they may hold locks or messages.
+    /// Returns a connector that keeps a multiplexing client's process alive until it is dropped. Returns `None` unless
+    /// all workloads are registers or sets, because other clients may hold locks or messages and must be replaced.
     pub(crate) fn keep_process(&self) -> Option<Arc<dyn Connector>> {
         let mut datatypes = self.workloads.iter().map(|it| it.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
@@ -92,8 +92,7 @@ impl Clients {
         if self.are_built_in { connector } else { Arc::new(BoundedConnector(connector)) }
     }
 
-    /// Waits until a client of each workload can connect, so that a client that never can is an
-    /// error and no run without operations.
+    /// Waits until a client of each workload can connect. Fails otherwise, rather than run no operations.
     pub(crate) async fn await_connectable(&self) -> Result<()> {
         let mut longest = Duration::ZERO;
         let deadline = Instant::now() + self.startup_timeout;
@@ -132,7 +131,7 @@ pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
         && checkers.iter().any(|it| it.needs().replicas != ReplicaReads::Optional)
 }
 
-/// Returns the reads and transactions that show all data of `workload`, except what needs a drain.
+/// Returns the final reads and transactions that show all data of `workload`, except for draining a queue.
 pub(crate) fn all_final_reads(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
     let info = workload.describe();
     let mut reads = info.replica_reads(&history.keys(info.keyspace));

@@ -1,7 +1,7 @@
-//! The open loops of a run, and which clients take part in which: those of a workload that use the same nodes.
+//! Creates the open-loop schedules of a run, in which operations arrive whether or not earlier ones have completed.
 //!
-//! Clients on both sides of a partition have schedules of their own. With a shared one, clients that still get replies
-//! would do the work of those that do not, and the outage would look smaller than it is.
+//! The clients of a workload share a schedule only if they use the same nodes. Otherwise clients on the healthy side of
+//! a partition would do the work of those on the other side, and the outage would look smaller than it is.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use crate::clients::arrivals::{ArrivalTimes, Arrivals};
 use crate::history::clock::RunClock;
 
-/// The schedules of a run, by index of the workload and nodes of the clients.
+/// The schedules of a run, keyed by the workload's index and the nodes that the clients use.
 #[derive(Default)]
 pub(crate) struct OpenLoops(BTreeMap<(usize, Vec<String>), Arc<Arrivals>>);
 
@@ -25,27 +25,28 @@ impl OpenLoops {
     /// Creates the schedules of `plan` for clients that begin to work at `start`.
     pub(crate) fn new(plan: &Plan, start: Instant, clock: RunClock) -> Result<OpenLoops> {
         let mut clients = BTreeMap::<_, u32>::new();
-        // A script has times of its own.
+        // A scripted run needs no schedules, because its script gives the time of each operation.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
             *clients.entry(group(client)).or_default() += plan.copies;
         }
         let mut loops = BTreeMap::new();
-        let groups = clients.len() as f64;
+        let group_count = clients.len() as f64;
         for (index, ((workload, nodes), clients)) in clients.into_iter().enumerate() {
-            let load = &plan.suite.workloads[workload];
-            let process = load.arrival_process();
-            let Some(rate) = load.rate.clone().filter(|_| process != ArrivalProcess::ClosedLoop)
+            let workload_spec = &plan.suite.workloads[workload];
+            let process = workload_spec.arrival_process();
+            let Some(rate) =
+                workload_spec.rate.clone().filter(|_| process != ArrivalProcess::ClosedLoop)
             else {
                 continue;
             };
             let stream = format!("arrivals/{workload}/{}", nodes.join(","));
             let random =
                 (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream));
-            let part = f64::from(clients) / f64::from(load.clients);
-            // Otherwise all groups with the same rate would send at the same moments.
-            let offset = rate.after(Duration::ZERO, index as f64 / groups / part);
+            let part = f64::from(clients) / f64::from(workload_spec.clients);
+            // Stagger the groups, so that those with the same rate do not send at the same moments.
+            let offset = rate.after(Duration::ZERO, index as f64 / group_count / part);
             let times = ArrivalTimes { rate, part, random };
-            let arrivals = Arrivals::new(times, offset, start, clock, load.timeout);
+            let arrivals = Arrivals::new(times, offset, start, clock, workload_spec.timeout);
             let arrivals = arrivals.context("create a timer for the clients")?;
             loops.insert((workload, nodes), Arc::new(arrivals));
         }
@@ -57,7 +58,7 @@ impl OpenLoops {
         self.0.get(&group(client)).cloned()
     }
 
-    /// Ends all schedules `now`, and returns for each what became of its operations.
+    /// Ends all schedules at `now`. Returns how many operations of each were due, late, never sent or still waiting.
     pub(crate) async fn finish(&self, plan: &Plan, now: Instant) -> Vec<notes::Arrivals> {
         let mut notes = Vec::new();
         for ((workload, nodes), arrivals) in &self.0 {
@@ -69,8 +70,7 @@ impl OpenLoops {
     }
 }
 
-/// Returns the index of the workload of `client` and the nodes it may use, which are the same for clients that share
-/// a schedule.
+/// Returns the key of the schedule of `client`: its workload's index and its sorted nodes.
 fn group(client: &PlannedClient) -> (usize, Vec<String>) {
     let mut nodes = client.nodes.clone();
     nodes.sort_unstable();

@@ -1,4 +1,4 @@
-//! Determines when a worker begins its next operation.
+//! Paces a worker: decides when it begins its next operation, in a closed loop, an open loop or a scripted replay.
 
 use std::collections::VecDeque;
 use std::io;
@@ -13,52 +13,51 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::clients::arrivals::Arrivals;
 
-/// Interval between two checks of how many operations have ended.
+/// How often a scripted worker checks how many operations have completed.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
-/// By how much a timer may be late. An operation that begins later than that had to wait for the one before.
+/// The most that a timer is late. An operation that begins even later was delayed by the previous operation.
 const TIMER_LATENESS_MAX: Duration = Duration::from_millis(5);
 
-/// Determines when a worker begins its next operation.
+/// When a worker begins its next operation.
 pub enum Pacing {
     /// As soon as the previous one has ended.
     AtOnce,
-    /// When the next one is due that no other client takes (an open loop).
+    /// When it claims the next arrival from a schedule that it shares with other workers (an open loop).
     Open(Arc<Arrivals>),
     /// At a given rate, or later if the previous one has not ended.
     Paced(RateSchedule),
     /// At the times of a script.
     Scripted {
-        /// For each operation its time, and how many operations must have ended before it.
+        /// For each operation, its earliest time and how many operations must have completed before it.
         due: VecDeque<(Instant, u64)>,
         /// Counts the ended operations of all clients.
         ended: Arc<AtomicU64>,
     },
 }
 
-/// The begin of each operation of one client at a given rate.
+/// The start times of one client's operations at a given rate.
 pub struct RateSchedule {
     /// When clients began to work.
     start: Instant,
     rate: Rate,
-    /// The part of the rate that is this client's.
-    part: f64,
+    /// This client's fraction of the workload's `rate`.
+    rate_fraction: f64,
     next: Instant,
 }
 
 impl Pacing {
-    /// Returns the pacing of worker `number` of all `workers`, which begins this `part` of the operations of
-    /// `rate` in a run that began at `start`. The first operations are spread evenly over the workers. Without
-    /// a rate, operations follow each other at once.
+    /// Returns the pacing of worker `number` out of `workers`, which issues `rate_fraction` of `rate` from `start` on.
+    /// The workers' first operations are staggered evenly. Without a rate, operations run back to back.
     pub(crate) fn paced(
         rate: Option<&Rate>,
-        part: f64,
+        rate_fraction: f64,
         start: Instant,
         (number, workers): (u32, u32),
     ) -> Pacing {
         let Some(rate) = rate.cloned() else { return Pacing::AtOnce };
         let offset = f64::from(number) / f64::from(workers.max(1));
-        let next = start + rate.after(Duration::ZERO, part.recip()).mul_f64(offset);
-        Pacing::Paced(RateSchedule { start, rate, part, next })
+        let next = start + rate.after(Duration::ZERO, rate_fraction.recip()).mul_f64(offset);
+        Pacing::Paced(RateSchedule { start, rate, rate_fraction, next })
     }
 
     /// Returns the pacing for the script lines of `client`, in a run that began at `start`. `ended`
@@ -104,8 +103,8 @@ impl RateSchedule {
         // After a slow operation the usual rate continues. A burst to catch up would be a load that the
         // suite did not ask for.
         let begun = if now > self.next + TIMER_LATENESS_MAX { now } else { self.next };
-        let since = begun.saturating_duration_since(self.start);
-        self.next = self.start + self.rate.after(since, self.part.recip());
+        let elapsed = begun.saturating_duration_since(self.start);
+        self.next = self.start + self.rate.after(elapsed, self.rate_fraction.recip());
     }
 }
 

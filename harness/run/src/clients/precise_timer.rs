@@ -1,5 +1,5 @@
-//! A timer that is usually less than 0.1 ms late, unless the machine is busy. Tokio's own timers count whole milliseconds,
-//! which would become part of every latency that is measured from the time at which an operation was due.
+//! A timerfd-based timer that is usually less than 0.1 ms late. Tokio's own timers round to whole milliseconds, and an
+//! open-loop client, which measures latency from an operation's scheduled time, would count that error as latency.
 
 use std::future::poll_fn;
 use std::io;
@@ -16,7 +16,7 @@ use tokio::time::Instant;
 /// A timer of the operating system.
 pub struct PreciseTimer {
     timer: AsyncFd<OwnedFd>,
-    /// The moment for which the timer is set, so that polling again costs no system call.
+    /// The deadline for which the timerfd is armed, so that polling again costs no system call.
     set_for: Option<Instant>,
 }
 
@@ -55,7 +55,7 @@ impl PreciseTimer {
                 timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &once)?;
             }
             let mut ready = ready!(self.timer.poll_read_ready(context))?;
-            // Reading resets the timer. An expiry of a cancelled call may still be there, so the time is checked again.
+            // Reading clears the expiry. It may be left over from a cancelled wait, so the loop checks the time again.
             let expired = |timer: &AsyncFd<OwnedFd>| {
                 rustix::io::read(timer.get_ref(), &mut [0; 8]).map_err(io::Error::from)
             };

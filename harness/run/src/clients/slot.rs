@@ -1,10 +1,9 @@
 //! The connection of a worker: which node it uses, and when it changes to another.
 //!
-//! A worker has a list of nodes, one of which is its *home*. After a lost connection it reconnects
-//! to its home, and if connecting fails, it tries the next node of the list. While connected to
-//! another node, it tries its home again after a while. Otherwise each kill would move more load to
-//! the nodes that were never killed, and a restarted node would get no requests. If a node takes no
-//! writes, because another one leads, the next node becomes the home.
+//! A worker has a list of nodes, one of which is its *home*. After a lost connection it reconnects to its home, and if
+//! connecting fails, it tries the next node of the list. While connected to another node, it tries its home again after
+//! a while. Otherwise each kill would move more load to the nodes that were never killed, and a restarted node would
+//! get no requests. If a node refuses writes because it is not the leader, the next node becomes the home.
 //!
 //! A failed connection attempt is not an operation: no request reached the store, so nothing is
 //! recorded. The pause between attempts grows with each failure, also if a node accepts connections
@@ -26,7 +25,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(5);
 const PAUSE_MAX: Duration = Duration::from_millis(200);
 /// How long a worker uses another node before it tries its home again, at least.
 const AWAY_MIN: Duration = Duration::from_secs(1);
-/// Where connecting is slow, a worker stays this many times as long as that took.
+/// If connecting is slow, a worker stays on the other node for this multiple of the time that connecting took.
 const AWAY_FACTOR: u32 = 4;
 
 /// Name and client address of a node.
@@ -41,12 +40,12 @@ pub struct ClientSlot {
     return_at: Option<Instant>,
     /// Why the last connection attempt failed, if it did.
     connect_error: Option<String>,
-    /// How long to wait before the next connection attempt. Reset when an operation leaves its
-    /// connection usable.
+    /// How long to wait before the next connection attempt. Reset when an operation leaves its connection usable.
     pause: Duration,
     connector: Arc<dyn Connector>,
     timeout: Duration,
     client: Option<Box<dyn Client>>,
+    /// Set if the client program itself has failed, so that no other node would help.
     broken: Option<BrokenClient>,
     /// The nodes whose clients a scenario has paused.
     pub(crate) paused: Option<watch::Receiver<BTreeSet<String>>>,
@@ -92,7 +91,6 @@ impl ClientSlot {
         }
     }
 
-    /// Returns why clients cannot be opened on any node, because they have failed themselves.
     pub(crate) fn broken(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
     }
@@ -141,7 +139,7 @@ impl ClientSlot {
         }))
     }
 
-    /// Drops a connection on which the next update could not be abandoned, and returns whether it did.
+    /// Disconnects if the next update will be abandoned and needs a different client. Returns whether it did.
     pub(crate) fn disconnect_for_abandoning(&mut self) -> bool {
         if self.is_for_abandoning || self.connector_for_abandoning().is_none() {
             return false;
@@ -155,11 +153,11 @@ impl ClientSlot {
         self.connector.for_abandoning()
     }
 
-    /// Drops the connection if it is lost, or if it has led to another node than home for too long.
+    /// Drops the connection if it is lost, or if the worker has been away from its home node for too long.
     fn return_home_if_needed(&mut self) {
         let Some(client) = &self.client else { return };
         if client.is_elsewhere() {
-            // The next node that takes writes becomes the home, until it refuses them, too.
+            // The node refuses writes, so the next node becomes the home.
             self.home = (self.current + 1) % self.nodes.len();
         }
         let is_lost = !client.is_usable();

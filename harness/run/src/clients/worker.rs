@@ -54,11 +54,11 @@ impl Worker {
         let Worker { number, workers, mut slot, generator, recorder, mut pacing, mut stop } = self;
         let mut process = number;
         while !is_stopped(&stop) {
-            // Guarantees of a session do not carry over to another client process.
+            // Session guarantees do not carry over to a new client, so continue as a new process.
             if slot.disconnect_for_abandoning() {
                 process += workers;
             }
-            // A client without a connection must not take an operation that another could send.
+            // Connect first, so that a disconnected worker does not claim an operation that another could send.
             if slot.client(&mut stop).await.is_none() {
                 slot.broken().cloned().map_or(Ok(()), Err)?;
                 break;

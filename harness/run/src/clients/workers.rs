@@ -1,4 +1,5 @@
-//! The workers of a run or of a crash test's recording: one for each client of the plan.
+//! Starts and stops the workers of a run or a crash test: one task for each client of the plan. A worker sends
+//! generated operations, or replays a *script* (a fixed list of operations), over a connection that its *slot* manages.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -20,7 +21,7 @@ use crate::clients::slot::ClientSlot;
 use crate::clients::worker::{SharedGenerator, Worker};
 use crate::history::recorder::Recorder;
 
-/// How long a script may run beyond its plan. Its clients may be waiting for a dead node.
+/// How long a script may run beyond its planned end. The limit matters if its clients wait for a dead node.
 const SCRIPT_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The running workers.
@@ -50,14 +51,14 @@ impl Workers {
         let script = Script::of(plan);
         let workers = slots.len() as u32;
         let pacings = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
-            let load = &plan.suite.workloads[client.workload];
-            let part = f64::from(load.clients).recip();
+            let spec = &plan.suite.workloads[client.workload];
+            let share = f64::from(spec.clients).recip();
             let pacing = match &script {
                 Some(script) => {
                     Pacing::scripted(&plan.script, client.client, start, script.ended(number))
                 }
                 None => open_loops.of(client).map_or_else(
-                    || Pacing::paced(load.rate.as_ref(), part, start, (number, workers)),
+                    || Pacing::paced(spec.rate.as_ref(), share, start, (number, workers)),
                     Pacing::Open,
                 ),
             };
@@ -82,7 +83,7 @@ impl Workers {
         Workers { running, stop, generators }
     }
 
-    /// Returns the error of a worker that has failed.
+    /// Reaps the workers that have ended, and returns the error of the first that has failed.
     pub(crate) fn poll(&mut self) -> Result<()> {
         while let Some(result) = self.running.try_join_next() {
             result.context("a worker panicked")??;
@@ -117,14 +118,14 @@ impl Workers {
         self.running.is_empty()
     }
 
-    /// Whether the workload with this index has workers left. Each holds its generator until that is exhausted.
+    /// Whether the workload with this index has running workers, each of which holds a reference to its generator.
     pub(crate) fn runs_workload(&self, index: usize) -> bool {
         Arc::strong_count(&self.generators[index]) > 1
     }
 }
 
-/// Returns the slot of each worker. Programs of the user are started here, before the timeline:
-/// they may need seconds, and the first faults would meet no operation.
+/// Returns the slot of each worker. Clients that are external programs connect now, before the fault schedule starts:
+/// they may take seconds to start, and the first faults would otherwise hit an idle cluster.
 pub(crate) async fn create_slots(
     plan: &Plan,
     clients: &Clients,

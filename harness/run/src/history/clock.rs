@@ -1,9 +1,7 @@
 //! The time base of a run: nanoseconds since its beginning, on the system's monotonic clock.
 //!
-//! All times in histories, histograms and reports use it, so that any two of them can be
-//! subtracted. The wall clock is used only for the origin and the names of run directories, because it may step
-//! backwards. (Clock faults affect only the wall clocks of nodes, see
-//! [`sandbox::clock`].)
+//! All times in histories, histograms and reports use it, so any two can be subtracted. The wall clock may step
+//! backwards, so it is used only for the run's start time and directory name. Clock faults affect only nodes.
 
 use std::time::{Duration, Instant};
 

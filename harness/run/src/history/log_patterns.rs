@@ -13,22 +13,22 @@ use results::RunDirectory;
 
 const LINES_PER_PATTERN_MAX: usize = 50;
 
-/// Records a note for each node that has patterns. Each different line is a failure, so that a known one hides no other.
-/// Returns these lines in the order of each log.
+/// Records an `Assertions` note in the history for each node that has patterns, and returns the matching lines in log
+/// order. Each distinct line is a separate failure, so that a known failure cannot hide a new one.
 pub fn search_logs(
     cluster: &Cluster,
     run: &RunDirectory,
     record: &mut dyn FnMut(Event) -> Result<()>,
 ) -> Result<Vec<String>> {
     let mut lines = BTreeMap::new();
-    let mut shapes = BTreeMap::new();
+    let mut templates = BTreeMap::new();
     for (node, state) in cluster.nodes().iter().filter(|(_, it)| !it.launch.fail_on_log.is_empty())
     {
         let patterns = fatal_patterns(&state.launch.fail_on_log)?;
         let log = run.node(node).join("node.log");
         let search = Search::run(&log, &patterns, LINES_PER_PATTERN_MAX)
             .with_context(|| format!("failed to read {}", log.display()))?;
-        // A spare node may never have run.
+        // There is no log if the node never ran, as with a spare node that never joined.
         let Some(search) = search else { continue };
         if let Some(limitation) = search.limitation() {
             let not_checked = vec![format!("`fail-on-log` on {node} for {limitation}")];
@@ -38,23 +38,23 @@ pub fn search_logs(
         for (pattern, matches) in state.launch.fail_on_log.iter().zip(search.matches) {
             note.passed += u64::from(matches.count == 0);
             lines.extend(matches.examples.iter().map(|it| ((node, it.number), it.quote.clone())));
-            note.failed.extend(failures(pattern, matches, shapes.entry(pattern).or_default()));
+            note.failed.extend(failures(pattern, matches, templates.entry(pattern).or_default()));
         }
         record(note.to_event(0))?;
     }
     Ok(lines.into_values().collect())
 }
 
-/// Returns the name and the description of each failure. The checker merges equal names, so a name is numbered by the
-/// `shapes` of lines on all nodes.
+/// Returns the name and description of each failure. The checker merges failures with equal names, so each name is
+/// numbered by its line's index in `templates`: the distinct matches on all nodes, without their variable parts.
 fn failures(
     pattern: &str,
     matches: Matches,
-    shapes: &mut IndexSet<String>,
+    templates: &mut IndexSet<String>,
 ) -> Vec<(String, String)> {
     let mut failures = Vec::new();
     for Example { number, quote, shape } in matches.examples {
-        let name = match shapes.insert_full(shape) {
+        let name = match templates.insert_full(shape) {
             (0, _) => pattern.to_owned(),
             (index, _) => format!("{pattern} ({})", index + 1),
         };

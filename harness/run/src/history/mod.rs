@@ -1,4 +1,4 @@
-//! The history of a run: its clock, and how operations, notes and log matches are recorded.
+//! Records the history of a run: its clock, the operations, the harness's own observations (*notes*) and log matches.
 
 pub mod clock;
 pub mod log_patterns;

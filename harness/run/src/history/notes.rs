@@ -1,4 +1,4 @@
-//! Records notes, and reads the history back. [`checker::notes`] defines the notes.
+//! Records *notes* ([`checker::notes`]), the events that hold the harness's own observations, and reads histories back.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -15,7 +15,8 @@ impl Recorder {
         Ok(self.record(&mut note.to_event(0))?)
     }
 
-    /// Records a gap. A symptom or an unmet demand makes the run unknown, unless the suite waives it.
+    /// Records a *gap*: something that the run could not establish. An unexplained symptom, or a check that the suite
+    /// asked for and did not get, makes the verdict Unknown unless the suite waives it.
     pub(crate) fn gap(&self, gap: impl Into<Gap>) -> Result<()> {
         Ok(self.record(&mut gap_note(gap))?)
     }
@@ -32,7 +33,7 @@ impl Recorder {
     }
 }
 
-/// Returns the note that records `gap`, for code that has no recorder.
+/// Returns the history event for `gap`, for code that has no recorder.
 pub(crate) fn gap_note(gap: impl Into<Gap>) -> Event {
     Limits::from(gap.into()).to_event(0)
 }

@@ -1,15 +1,12 @@
 //! Records the history of a run: one line of JSON for each event, in real-time order.
 //!
-//! One lock decides the order. The clock is read while the lock is held, so times never decrease
-//! within the file, and the lines are in the order in which the events were recorded. The checkers
-//! rely on two rules that callers must follow: an invocation is recorded *before* its first byte is
-//! sent, and a completion *before* its worker continues. So if the file shows that an operation
-//! ended before another began, it really did. If the file shows an overlap, there may have been
-//! none.
+//! The clock is read under the file's lock, so times never decrease within the file, and the lines are in the order in
+//! which the events were recorded. The checkers rely on two rules that callers must follow: an invocation is recorded
+//! *before* its first byte is sent, and a completion *before* its worker continues. So if the file shows that an
+//! operation ended before another began, it really did. If the file shows an overlap, there may have been none.
 //!
-//! Lines are buffered. The buffer is written when it is full or old, after each event of the nemesis,
-//! and at the end. An error of the file is an error of the harness, never of the store: it stops the
-//! run, and every later call returns it again.
+//! Lines are buffered. The buffer is written when it is full or old, after each event of the nemesis, and at the end.
+//! An I/O error is a harness failure, not a verdict on the store: it stops the run, and later calls return it again.
 //!
 //! *Limitation*: nothing is synced before [`Recorder::finish`]. If the machine loses power during a
 //! run, its history is lost.
@@ -50,7 +47,7 @@ struct Shared {
     counters: Counters,
 }
 
-/// A killed run loses the events of at most this time.
+/// The age at which the buffer is written, which bounds the events that are lost if the run is killed.
 const BUFFER_AGE_NANOS: u64 = 250_000_000;
 
 /// The state under the lock, which decides the order of lines.
@@ -58,10 +55,9 @@ struct HistoryWriter {
     file: File,
     /// Complete lines that are not yet written.
     buffer: Vec<u8>,
-    /// The time of the first event in the buffer.
-    oldest: Option<u64>,
+    oldest_event_time: Option<u64>,
     /// The highest client process recorded so far, plus one.
-    processes: u32,
+    next_process: u32,
     /// Why no more events can be recorded.
     closed: Option<Closed>,
     observers: Vec<Weak<Mutex<dyn Observer>>>,
@@ -132,8 +128,8 @@ impl Recorder {
         let writer = Mutex::new(HistoryWriter {
             file,
             buffer,
-            oldest: None,
-            processes: 0,
+            oldest_event_time: None,
+            next_process: 0,
             closed: None,
             observers: Vec::new(),
         });
@@ -141,8 +137,7 @@ impl Recorder {
         Recorder { shared: Arc::new(Shared { clock, path, writer, counters }) }
     }
 
-    /// Appends `event`, and sets its time to the current one, which is read under the lock that
-    /// orders the lines.
+    /// Appends `event`, and sets its time to the current one, which is read under the lock that orders the lines.
     pub fn record(&self, event: &mut Event) -> Result<(), RecorderError> {
         let appended = {
             let mut writer = lock(&self.shared.writer);
@@ -180,7 +175,7 @@ impl Recorder {
         Ok(self.tally())
     }
 
-    /// Returns the counts so far. Each is exact, but an event may be counted between two of them.
+    /// Returns the counts so far. The counters are read one by one, so they are not an atomic snapshot.
     pub fn tally(&self) -> EventCounts {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let Counters { invoked, ok, fail, info, faults } = &self.shared.counters;
@@ -195,7 +190,7 @@ impl Recorder {
 
     /// Returns a process number above all recorded so far.
     pub(crate) fn fresh_process(&self) -> u32 {
-        lock(&self.shared.writer).processes
+        lock(&self.shared.writer).next_process
     }
 
     /// Returns the time base of the run.
@@ -229,12 +224,12 @@ impl HistoryWriter {
             .expect("events have only string keys, and writing to memory cannot fail");
         self.buffer.push(b'\n');
         match event.process {
-            Process::Client(process) => self.processes = self.processes.max(process + 1),
-            // Events of the nemesis are rare, and important for understanding a run that was
-            // interrupted.
+            Process::Client(process) => self.next_process = self.next_process.max(process + 1),
+            // Events of the nemesis are rare, and important for understanding a run that was interrupted.
             Process::Nemesis => return self.flush(),
         }
-        let is_old = event.time >= *self.oldest.get_or_insert(event.time) + BUFFER_AGE_NANOS;
+        let is_old =
+            event.time >= *self.oldest_event_time.get_or_insert(event.time) + BUFFER_AGE_NANOS;
         if is_old || self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
     }
 
@@ -243,7 +238,7 @@ impl HistoryWriter {
         let written = self.file.write_all(&self.buffer);
         written.map_err(|error| *self.closed.insert(Closed::Broken(error.kind())))?;
         self.buffer.clear();
-        self.oldest = None;
+        self.oldest_event_time = None;
         Ok(())
     }
 }

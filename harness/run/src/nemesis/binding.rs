@@ -1,4 +1,7 @@
-//! Binds a planned fault to the nodes that it affects, at its injection: the current leader, and current members.
+//! *Binds* a planned fault to its actual nodes when it is injected, as a plan cannot know who leads or is a member.
+//!
+//! An *entry* is an item of the suite's `faults` (`fault.spec` is its index), and an *act* is an injection drawn from
+//! it. Faults drawn from one entry for the same time are *siblings*. A *spare* is a node that is not a member now.
 
 use std::time::Duration;
 
@@ -16,21 +19,20 @@ use plan::{Plan, shuffled};
 use super::FaultScheduler;
 use super::recording::describe;
 
-/// A first answer within this time does not delay the fault until the next poll.
-const QUICK_ANSWER: Duration = Duration::from_millis(10);
+/// How long to wait for the first reply to a leader query, before the fault is put off until the next poll.
+const FIRST_ANSWER_WAIT: Duration = Duration::from_millis(10);
 
-/// The leader for the faults that one entry has drawn together. They share it, because the first may depose it.
+/// The leader that sibling faults target. It is looked up only once, because the first sibling may depose it.
 #[derive(Default)]
 pub(super) struct LeaderBinding {
     query: LeaderQuery,
     leader: Option<String>,
-    /// The acts for the current members, if these are not the planned ones.
+    /// The siblings' acts, redrawn for the current members. `None` if the members are the planned ones.
     acts: Option<Vec<Act>>,
 }
 
 impl FaultScheduler {
-    /// Returns the acts of `fault` with their final nodes: one, or several if nodes have joined. An error says why it
-    /// must wait.
+    /// Returns the acts of `fault` with their final nodes (several if nodes have joined), or why the fault must wait.
     pub(super) async fn bind(
         &mut self,
         cluster: &mut Cluster,
@@ -48,7 +50,7 @@ impl FaultScheduler {
         if !bound.changes_members() || bound.has(FaultTag::HasSteps) {
             return Ok(acts);
         }
-        // If the change has to wait, the leader may be another one by then.
+        // Forget the leader: if the membership change has to wait, another node may lead by then.
         self.leaders.remove(&(fault.spec, fault.at));
         let mut groups = cluster.groups.to_vec();
         let rank = |group: &NodeGroup| bound.subjects.iter().position(|it| group.contains(it));
@@ -67,7 +69,7 @@ impl FaultScheduler {
         Err(anyhow!(refusal))
     }
 
-    /// Draws the entry of `fault` again if nodes have joined or left, and returns the acts that fall to `fault`.
+    /// Draws the entry of `fault` again if nodes have joined or left, and returns this sibling's share of the new acts.
     fn redraw(
         &mut self,
         cluster: &Cluster,
@@ -75,7 +77,7 @@ impl FaultScheduler {
         leader: &str,
     ) -> Result<Option<Vec<Act>>> {
         let Plan { suite, faults, seed, .. } = &*cluster.plan;
-        // A shrunk plan has no entries.
+        // A plan that `shrink` has produced has no entries to draw from.
         let entry = suite.faults.get(fault.spec).filter(|it| it.kind() == fault.act.kind());
         let Some(entry) = entry.filter(|it| !it.adds_nodes_to_leader()) else { return Ok(None) };
         let binding = self.leaders.entry((fault.spec, fault.at)).or_default();
@@ -103,7 +105,7 @@ impl FaultScheduler {
         Ok(binding.acts.as_ref().map(own_acts))
     }
 
-    /// Injects the `acts` of `fault`. Each but the first is a fault of its own, and ends with it.
+    /// Injects the `acts` of `fault`. Each act after the first gets its own fault number, and is healed with `fault`.
     pub(super) async fn inject_all(
         &mut self,
         cluster: &mut Cluster,
@@ -114,7 +116,7 @@ impl FaultScheduler {
             let mut bound = PlannedFault { act, ..fault.clone() };
             if index > 0 {
                 bound.fault = self.next_fault_number(cluster);
-                self.companions.entry(fault.fault).or_default().push(bound.fault);
+                self.extra_faults.entry(fault.fault).or_default().push(bound.fault);
                 self.record_begin(Kind::Invoke, describe(&bound))?;
             }
             self.inject(cluster, &bound).await?;
@@ -124,33 +126,34 @@ impl FaultScheduler {
 
     /// Returns a number for a fault that the plan does not list.
     pub(super) fn next_fault_number(&mut self, cluster: &Cluster) -> u64 {
-        self.unplanned_faults += 1;
-        cluster.plan.faults.iter().map(|it| it.fault).max().unwrap_or(0) + self.unplanned_faults
+        self.unplanned_fault_count += 1;
+        cluster.plan.faults.iter().map(|it| it.fault).max().unwrap_or(0)
+            + self.unplanned_fault_count
     }
 
     async fn find_leader(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Result<String> {
         let (key, mut nodes) =
             ((fault.spec, fault.at), fault.leader_candidates(&cluster.plan.suite, &[])?);
-        // Of several roles, that of the placeholder comes first.
+        // If several roles have a leader, prefer the role of the node that stands for the leader in the plan.
         nodes.sort_by_key(|it| fault.leader.as_ref() != Some(it));
         let is_first_attempt = !self.leaders.contains_key(&key);
         let LeaderBinding { query, leader, .. } = self.leaders.entry(key).or_default();
         let mut result = leader.clone().map_or_else(|| query.poll(cluster, &nodes), Ok);
         if result.is_err() && is_first_attempt {
-            tokio::time::sleep(QUICK_ANSWER).await;
+            tokio::time::sleep(FIRST_ANSWER_WAIT).await;
             result = query.poll(cluster, &nodes);
         }
         Ok(leader.insert(result.map_err(|why| anyhow!(why))?).clone())
     }
 
-    /// Returns `fault` with members of the same group in the place of spare nodes. The leader is never added.
+    /// Returns `fault` with each spare node replaced by a member of the same group, but never by the leader.
     pub(crate) fn with_spares_replaced(
         &self,
         cluster: &mut Cluster,
         mut fault: PlannedFault,
     ) -> Result<PlannedFault> {
         let plan = cluster.plan.clone();
-        // No other fault holds a node while one of the leader does.
+        // A fault that targets the leader never overlaps another that reserves nodes, so it has none to avoid.
         let others = if fault.leader.is_some() { &[] } else { &plan.faults[..] };
         // Faults that were drawn together must stay on different nodes.
         let planned_at = plan.faults.iter().find(|it| it.fault == fault.fault).map(|it| it.at);

@@ -1,7 +1,7 @@
-//! Follows the membership changes and commands that go on after their planned end.
+//! Follows the membership changes and `command` faults that are still running after their planned end.
 //!
-//! They need the harness until they are complete: it restarts a node that was refused, and starts the next
-//! node of a data centre that is rebuilt.
+//! They must be polled until they are complete, for example to restart a node whose join was refused, or to start the
+//! next node of a data centre that is being rebuilt. The scheduler keeps them in `recovering`.
 
 use anyhow::Result;
 use cluster::Cluster;
@@ -9,7 +9,7 @@ use cluster::Cluster;
 use super::{ActiveFault, FaultScheduler};
 
 impl FaultScheduler {
-    /// Polls the changes that the cluster goes on with, and ends those that are complete.
+    /// Polls the healed faults that still have work to do, and records the end of the changes that are complete.
     pub(crate) async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         self.replace_corrupted_disks(cluster).await?;
         for state in self.recovering.values_mut().filter(|state| !state.nemesis.is_over()) {
@@ -22,12 +22,12 @@ impl FaultScheduler {
         complete.iter().try_for_each(|(_, state)| self.finish(state))
     }
 
-    /// Returns whether a change goes on after its planned end.
+    /// Whether a membership change or command is still running after its planned end.
     pub(crate) fn has_overdue_change(&self) -> bool {
         self.recovering.values().any(ActiveFault::ends_by_itself)
     }
 
-    /// Stops following the changes that still go on, and records what each waits for.
+    /// Stops following the changes that are still running, and records why each is not complete.
     pub(crate) async fn abandon_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
         let late: Vec<_> =
             self.recovering.extract_if(.., |_, state| state.ends_by_itself()).collect();

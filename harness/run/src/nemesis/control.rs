@@ -1,4 +1,5 @@
-//! The control socket of a cluster that stays up, and its messages.
+//! The protocol of the control socket, through which `schism ctl` injects faults into a *session*: a cluster that
+//! `schism up` keeps running. Each request to inject, heal or wait becomes a scenario step, for later replay.
 //!
 //! A connection carries one call. The client sends the line `VERSION REQUEST`, with the request in JSON, and gets one
 //! line with a [`ControlReply`]. Closing the connection cancels the call. The server closes it when the session ends.
@@ -20,16 +21,16 @@ use tokio::sync::oneshot;
 
 use crate::lock;
 
-/// The first word of every request. Client and server must have the same.
+/// The first word of every request. Client and server must have the same version.
 pub const PROTOCOL_VERSION: &str = "1";
 
-/// What a run needs to take its steps from a socket.
+/// The state of a run whose faults come from the control socket instead of the plan.
 pub struct LiveSession {
     /// The control socket.
     pub listener: UnixListener,
-    /// The scenario of the plan, which has no steps yet.
+    /// The plan's scenario, which starts empty. The session's steps are appended to a copy of it.
     pub scenario: ScenarioAct,
-    /// The process that has entered the sandbox, as seen from outside.
+    /// The PID of the process that has entered the sandbox, as seen from outside its PID namespace.
     pub outer_process: u32,
     /// The user's command line, with its secrets masked. Empty for an interactive shell.
     pub command: String,
@@ -37,7 +38,7 @@ pub struct LiveSession {
     pub outcome: Mutex<SessionOutcome>,
 }
 
-/// What a session leaves behind.
+/// The result of a session that has ended.
 #[derive(Default)]
 pub struct SessionOutcome {
     /// The steps that repeat the session.
@@ -47,7 +48,7 @@ pub struct SessionOutcome {
 }
 
 impl LiveSession {
-    /// Whether the session, which has ended, had a fault with `tag`.
+    /// Whether the session injected a fault with `tag`. *Requires* that the session has ended.
     pub(crate) fn has_started(&self, tag: FaultTag) -> bool {
         self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
     }
@@ -70,7 +71,7 @@ pub enum ControlRequest {
         /// The key, with its keyspace.
         key: String,
     },
-    /// Takes a step of a scenario.
+    /// Executes one scenario step, such as starting a fault, stopping it, or waiting for an event.
     Step(StepRequest),
     /// Heals all faults and ends the session.
     Finish {
@@ -82,7 +83,7 @@ pub enum ControlRequest {
 /// A step, and how to wait for it.
 #[derive(Serialize, Deserialize)]
 pub struct StepRequest {
-    /// A step as a scenario spells it. `stop` also takes a node, or [`ALL_FAULTS`].
+    /// The step, in the syntax of a scenario in a suite. `stop` also accepts a node name, or [`ALL_FAULTS`].
     pub step: Value,
     /// How long the call may wait before it fails.
     pub timeout: Duration,
@@ -108,7 +109,7 @@ pub struct ControlAnswer {
 /// Why a call did not succeed.
 #[derive(Debug, Serialize, Deserialize, thiserror::Error)]
 pub enum CallError {
-    /// The call was wrong, and has changed nothing.
+    /// The request was invalid, and has changed nothing.
     #[error("{0}")]
     Refused(String),
     /// The cluster did not do what the call waited for.
@@ -116,7 +117,7 @@ pub enum CallError {
     Failed(String),
 }
 
-/// What a command needs to reach the nodes.
+/// What a user's command needs to connect to the nodes.
 #[derive(Serialize, Deserialize)]
 pub struct Attachment {
     /// The names and client addresses of all nodes, in order.
@@ -125,7 +126,7 @@ pub struct Attachment {
     pub serving: Vec<String>,
     /// The absolute path of the run's files.
     pub run_directory: PathBuf,
-    /// `None`: the nodes are behind relays.
+    /// How to enter the nodes' network namespace. `None`: the nodes are reached through userspace relays.
     pub network: Option<NetworkAccess>,
     /// The connection strings of the targets, by the name of their variable.
     #[serde(default)]

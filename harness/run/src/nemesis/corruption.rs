@@ -1,4 +1,4 @@
-//! Replaces the disks of nodes that exit on a corrupted file, also long after the fault.
+//! Restarts nodes that exit on a file that `file-corruption` has damaged, which can happen long after the fault.
 
 use anyhow::Result;
 use cluster::Cluster;
@@ -8,12 +8,14 @@ use super::FaultScheduler;
 use crate::nemesis::fault::Evidence;
 
 impl FaultScheduler {
-    /// Restarts each node that has exited on a corrupted file with an empty directory, unless a fault holds it.
-    /// A single node gets its intact files instead, if that loses nothing. Returns whether there was one.
+    /// Restarts each such node with an empty directory, unless an active fault controls its process. The node of a
+    /// one-node cluster gets its intact files back instead, if no operation has succeeded since the corruption. Returns
+    /// whether any node was restarted.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
-        let (held, mut has_replaced) = (self.held_nodes(), false);
+        let (faulted, mut has_replaced) = (self.held_nodes(), false);
         let nodes = cluster.nodes().iter();
-        let corrupted = nodes.filter(|(name, node)| node.keeps_corruption && !held.contains(*name));
+        let corrupted =
+            nodes.filter(|(name, node)| node.keeps_corruption && !faulted.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
             let (is_restarted, outcome) = if cluster.tested_nodes().count() > 1 {

@@ -1,4 +1,5 @@
-//! Decides when a fault may destroy a disk without destroying the last copy of a write.
+//! Delays a fault that *moves keys* (a disk loss, membership change or reconfiguration) until all nodes have caught up
+//! from the previous one. Two such faults together could destroy every copy of a write, which no store could survive.
 
 use std::time::Duration;
 
@@ -11,36 +12,36 @@ use tokio::time::timeout;
 
 use super::{ActiveFault, FaultScheduler};
 
-/// How long nodes may take to answer whether a disk may be lost. All other faults wait meanwhile.
+/// How long one poll waits for the nodes to report whether they have caught up. All other faults wait meanwhile.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
 
 impl FaultScheduler {
-    /// Returns why `fault` must not begin now.
+    /// Returns why `fault` must not begin yet, or `None` if it may.
     pub(super) async fn reason_to_wait(
         &mut self,
         cluster: &Cluster,
         fault: &PlannedFault,
     ) -> Option<String> {
-        // The steps of a scenario wait by themselves.
+        // A scenario as a whole never waits. Each fault that its steps start is checked here separately.
         if !fault.act.moves_keys() || fault.act.has(FaultTag::HasSteps) {
             return None;
         }
         if self.is_failing_over {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
-        let mut unended = self.active.values().chain(self.recovering.values());
-        let wiped = unended.clone().filter_map(ActiveFault::wiped_node);
-        let unfinished = reason_to_wait(wiped, &CatchUpBacklog::new());
-        if unfinished.is_some() {
-            return unfinished;
+        let mut current_faults = self.active.values().chain(self.recovering.values());
+        let wiped = current_faults.clone().filter_map(ActiveFault::wiped_node);
+        let not_caught_up = reason_to_wait(wiped, &CatchUpBacklog::new());
+        if not_caught_up.is_some() {
+            return not_caught_up;
         }
-        if unended.clone().any(ActiveFault::changes_members) {
+        if current_faults.clone().any(ActiveFault::changes_members) {
             return Some("a membership change is in progress".to_owned());
         }
-        if unended.any(|other| other.fault.act.moves_keys()) {
+        if current_faults.any(|other| other.fault.act.moves_keys()) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
-        // Health checks can take longer than the fault lasts, which would cancel it.
+        // Do not ask nodes that never lag: their health checks could outlast the fault, which would cancel it.
         if cluster.target.info.is_always_caught_up {
             return None;
         }
@@ -55,13 +56,13 @@ impl FaultScheduler {
     }
 }
 
-/// Returns why no disk may be lost now, or `None` if one may. `unfinished` are the nodes that have
-/// lost their disk and have not caught up since.
+/// Returns why no disk may be lost now, if so. `not_caught_up` are the wiped nodes that are still refetching their
+/// data, and `backlogs` holds the number of replicas that each node has yet to catch up with.
 fn reason_to_wait<'n>(
-    unfinished: impl IntoIterator<Item = &'n str>,
+    not_caught_up: impl IntoIterator<Item = &'n str>,
     backlogs: &CatchUpBacklog,
 ) -> Option<String> {
-    let lost = unfinished.into_iter().next();
+    let lost = not_caught_up.into_iter().next();
     let lost = lost.map(|node| format!("{node} has not caught up since its own disk was lost"));
     lost.or_else(|| {
         backlogs.iter().find_map(|(node, backlog)| match backlog {

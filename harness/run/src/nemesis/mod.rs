@@ -1,17 +1,13 @@
 //! The fault scheduler: injects and heals the faults of a plan, and records them with their evidence.
 //!
-//! Each fault is recorded as four events: begin requested, active, end requested, ended. The last
-//! one has the evidence. A fault without an effect is recorded as such, and `checker::Faults`
-//! decides what that means. Each fault's [`Nemesis`] injects and measures it; this
-//! module keeps track of which faults are active.
+//! Each fault is recorded as four events: begin requested, active, end requested, and ended, which carries the
+//! evidence. `checker::Faults` decides what a fault without an effect means. A [`Nemesis`] injects and measures it.
 //!
-//! If a node ends by itself or does not come back after a kill, the store is responsible: the run
-//! continues, and the history records it.
+//! If a node exits by itself or does not come back after a kill, the history records that, and the run continues.
 //!
-//! A fault that ends nodes lasts until they are back, which means that they answer, and have caught
-//! up if they lost their disk. That is followed in the background, and delays no other fault.
-//! `reason_to_wait` decides when a disk may be lost. A fault of the leader needs one. A fault that has to
-//! wait begins late, and is cancelled if it must wait until its planned end.
+//! A fault that kills nodes lasts until they are *back*: they answer, and have caught up if they lost their disk. The
+//! scheduler waits for that in the background. A fault is delayed while it needs a leader and there is none, or while
+//! it could destroy the last copy of a write (see `disk_loss`). If still delayed at its planned end, it is cancelled.
 
 mod binding;
 mod changes;
@@ -46,31 +42,29 @@ pub(crate) struct FaultScheduler {
     recorder: Recorder,
     /// The active faults, by number.
     active: BTreeMap<u64, ActiveFault>,
-    /// Faults that have to wait, by number, with the reason.
+    /// The delayed faults, by number, with the reason for the delay.
     waiting: BTreeMap<u64, (PlannedFault, String)>,
-    /// Faults whose nodes were restarted but are not back yet, by number.
+    /// Healed faults whose nodes are not back yet, or whose work is still running, by number.
     recovering: BTreeMap<u64, ActiveFault>,
     watch: RestartWatch,
-    /// A pending query to all nodes whether they have caught up. A paused node delays the
-    /// answer.
+    /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
     backlog_query: Option<JoinHandle<CatchUpBacklog>>,
-    /// The leaders that faults are bound to, by the index of an entry in the suite, and the planned time.
+    /// The leader that faults target, keyed by their index in the suite's `faults` and their planned time.
     leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
-    /// The further faults that end with a planned one.
-    companions: BTreeMap<u64, Vec<u64>>,
-    unplanned_faults: u64,
-    /// The groups in which a membership change has begun.
+    /// For a planned fault, the faults that were added to cover newly joined nodes. They are healed with it.
+    extra_faults: BTreeMap<u64, Vec<u64>>,
+    unplanned_fault_count: u64,
+    /// The names of the node groups in which a membership change has begun.
     pub(crate) changed_groups: BTreeSet<String>,
-    /// Whether nodes have yet to follow another primary.
     is_failing_over: bool,
-    /// Further evidence of the faults that scenarios have started, by number.
+    /// Extra evidence, such as the round and step, of the faults that scenarios have started, by number.
     step_notes: BTreeMap<u64, Note>,
     /// The nodes that have exited unexpectedly.
     pub(crate) crashed_nodes: BTreeSet<String>,
     /// The evidence of the faults that have ended without an effect, by number.
     ineffective: BTreeMap<u64, Note>,
-    /// How many operations had succeeded at the last corruption of a file.
+    /// How many client operations had succeeded when a file was last corrupted.
     served_before_corruption: u64,
 }
 
@@ -79,17 +73,15 @@ struct ActiveFault {
     fault: PlannedFault,
     nemesis: Box<dyn Nemesis>,
     evidence: Evidence,
-    /// The nodes that the fault ended, after they were started again.
+    /// The nodes that were restarted when the fault was healed.
     started: Vec<String>,
 }
 
 impl ActiveFault {
-    /// Returns the node whose disk was lost by this fault, if any.
     fn wiped_node(&self) -> Option<&str> {
         self.fault.act.wiped_node()
     }
 
-    /// Returns whether this fault changes the members.
     fn changes_members(&self) -> bool {
         self.fault.act.changes_members()
     }
@@ -99,7 +91,6 @@ impl ActiveFault {
         self.changes_members() || self.fault.act.has(FaultTag::RunsInBackground)
     }
 
-    /// Returns the nemesis, and the context it works on.
     fn with_context<'a>(
         &'a mut self,
         cluster: &'a mut Cluster,
@@ -110,7 +101,6 @@ impl ActiveFault {
 }
 
 impl FaultScheduler {
-    /// Creates a scheduler that records to `recorder`.
     pub(crate) fn new(recorder: Recorder) -> FaultScheduler {
         FaultScheduler {
             recorder,
@@ -122,8 +112,8 @@ impl FaultScheduler {
             leaders: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
             changed_groups: BTreeSet::new(),
-            companions: BTreeMap::new(),
-            unplanned_faults: 0,
+            extra_faults: BTreeMap::new(),
+            unplanned_fault_count: 0,
             is_failing_over: false,
             step_notes: BTreeMap::new(),
             crashed_nodes: BTreeSet::new(),
@@ -132,19 +122,18 @@ impl FaultScheduler {
         }
     }
 
-    /// Notes whether nodes have yet to follow another primary. Until then no disk may be lost: it may
-    /// be the only one with the last writes.
+    /// Sets whether a failover is in progress. No disk may be lost meanwhile, as it may hold a write's only copy.
     pub(crate) fn set_failing_over(&mut self, is_under_way: bool) {
         self.is_failing_over = is_under_way;
     }
 
-    /// Returns the nodes whose processes faults hold now.
+    /// Returns the nodes that active faults *hold*: a fault controls their process, as in a kill or a pause.
     pub(crate) fn held_nodes(&self) -> BTreeSet<String> {
         let faults = self.active.values().flat_map(|state| state.fault.act.reserved_nodes());
         faults.cloned().collect()
     }
 
-    /// Returns the faults that are active, or whose nodes are not back yet.
+    /// Returns the acts (planned injections) of the faults that are active, or whose nodes are not back yet.
     pub(crate) fn acts(&self) -> impl Iterator<Item = &Act> {
         self.active.values().chain(self.recovering.values()).map(|state| &state.fault.act)
     }
@@ -154,13 +143,13 @@ impl FaultScheduler {
         self.recovering.values().flat_map(|state| state.started.iter().cloned())
     }
 
-    /// Returns the nodes that faults hold now, or will hold when they no longer have to wait.
+    /// Returns the nodes that active faults hold, and those that delayed faults will hold.
     pub(crate) fn claimed_nodes(&self) -> BTreeSet<String> {
         let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.reserved_nodes());
         waiting.cloned().chain(self.held_nodes()).collect()
     }
 
-    /// Returns whether a fault waits, or is active and has more to do by itself.
+    /// Whether a fault is delayed, or is active and its nemesis still has work to do.
     pub(crate) fn is_in_progress(&self, fault: u64) -> bool {
         let state = self.active.get(&fault);
         self.waiting.contains_key(&fault) || state.is_some_and(|state| !state.nemesis.is_over())
@@ -171,8 +160,8 @@ impl FaultScheduler {
         !self.crashed_nodes.is_empty()
     }
 
-    /// Records a node that ended by itself. If a fault waits for that node to come back, the fault
-    /// is over, except if the node's disk was lost: its data is still missing.
+    /// Records a node's unexpected exit, and ends any fault that was waiting for the node to come back. A fault that
+    /// wiped the node stays open, because the data is still missing.
     pub(crate) fn record_crash(&mut self, crash: &Crash) -> Result<()> {
         self.recorder.note(crash)?;
         self.crashed_nodes.insert(crash.node.clone());
@@ -223,12 +212,12 @@ impl FaultScheduler {
             self.end_recovered(cluster, &recovered).await?;
         }
         self.follow_changes(cluster).await?;
-        // Faults that move keys take turns, and do not delay those that only wait for a leader.
+        // Retry the delayed faults. Of those that move data between nodes retry only the first, to keep their order.
         let mut is_first = true;
-        let is_due = |_: &u64, (fault, _): &mut (PlannedFault, String)| {
+        let should_retry = |_: &u64, (fault, _): &mut (PlannedFault, String)| {
             !fault.act.moves_keys() || std::mem::take(&mut is_first)
         };
-        for (_, (fault, _)) in self.waiting.extract_if(.., is_due).collect::<Vec<_>>() {
+        for (_, (fault, _)) in self.waiting.extract_if(.., should_retry).collect::<Vec<_>>() {
             self.begin_or_wait(cluster, fault).await?;
         }
         self.advance_scenario(cluster).await
@@ -237,7 +226,7 @@ impl FaultScheduler {
     /// Heals `fault`, and records its evidence. Does nothing if the fault is not active.
     pub(crate) async fn end(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
         self.end_scenario(cluster, fault).await?;
-        for companion in self.companions.remove(&fault).unwrap_or_default() {
+        for companion in self.extra_faults.remove(&fault).unwrap_or_default() {
             self.end_fault(cluster, companion).await?;
         }
         self.end_fault(cluster, fault).await
@@ -272,9 +261,8 @@ impl FaultScheduler {
         }
     }
 
-    /// Heals every active fault, in the order in which they began, and waits until all nodes are
-    /// back, up to a deadline. If one fault cannot be healed, the others still are. A membership
-    /// change that takes longer goes on.
+    /// Heals every active fault, in the order in which they began, and waits until all nodes are back, up to a
+    /// deadline. If one fault cannot be healed, the others still are. A membership change that takes longer goes on.
     pub(crate) async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut result = Ok(());
         let scenarios = self.scenarios.active.keys();
@@ -328,8 +316,7 @@ impl FaultScheduler {
         let (nemesis, context) = state.with_context(cluster);
         let result = nemesis.inject(context).await;
         let note = Fault { evidence: Some(state.evidence.notes().clone()), ..describe(fault) };
-        // Inserted even after an error, because a fault that was injected in part must be healed as
-        // well.
+        // Inserted even after an error, because a fault that was injected in part must be healed as well.
         self.active.insert(fault.fault, state);
         result?;
         self.record_begin(Kind::Info, note)
@@ -359,8 +346,7 @@ impl FaultScheduler {
     }
 }
 
-/// Returns whether a fault may still end by itself: a node of it runs, or the cluster goes on with a
-/// change.
+/// Whether a healed fault is worth waiting for: its work is still running, or one of its restarted nodes is up.
 fn may_still_recover(cluster: &mut Cluster, state: &ActiveFault) -> bool {
     !state.nemesis.is_over()
         || state.started.iter().any(|node| cluster.is_running_or_restarting(node))

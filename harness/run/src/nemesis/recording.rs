@@ -1,4 +1,4 @@
-//! Records the four events of a fault.
+//! Records the four history events of a fault: begin requested, active, end requested, and ended (with the evidence).
 
 use anyhow::Result;
 use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
@@ -36,14 +36,14 @@ impl FaultScheduler {
         self.record_end(fault, &Evidence::default().with(FaultWindow::CANCELLED, why))
     }
 
-    /// Records that a fault was due, and is cancelled.
+    /// Records a planned fault that is not injected at all, as requested and at once cancelled.
     pub(crate) fn skip(&self, fault: &PlannedFault, why: &str) -> Result<()> {
         self.record_begin(Kind::Invoke, describe(fault))?;
         self.cancel(fault, why)
     }
 }
 
-/// Returns the last state of a node that did not come back in time.
+/// Describes a node that did not recover in time. `backlog` is how many replicas it still had to catch up with.
 pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> String {
     match backlog {
         Some(Ok(0)) => {
@@ -72,7 +72,7 @@ pub(super) fn describe(fault: &PlannedFault) -> Fault {
     }
 }
 
-/// Describes a fault before its injection. If it follows the leader, its planned nodes are only placeholders.
+/// Describes a fault before its injection. If it targets the leader, its planned nodes are omitted as placeholders.
 pub(super) fn describe_request(fault: &PlannedFault) -> Fault {
     let mut note = describe(fault);
     if fault.leader.is_some() {

@@ -1,4 +1,4 @@
-//! Checks the history of a run that has ended, and writes its reports.
+//! Checks the history of a finished run, and writes its reports. `Ending` says how the run stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,24 +19,25 @@ impl Pipeline<'_> {
     /// Checks the history and writes the reports. A run that did not complete is an error, unless it has a violation.
     pub fn check(
         &self,
-        ending: &Ending,
+        run_outcome: &Ending,
         progress: Option<Arc<ProgressDisplay>>,
     ) -> Result<Verdict> {
-        let _seal = SealOnDrop(self.directory.path(), self.observer);
-        let info = self.run_info(ending)?;
+        let _mask_secrets_on_drop = SealOnDrop(self.directory.path(), self.observer);
+        let info = self.run_info(run_outcome)?;
         let (plan, directory) = (self.plan.clone(), self.directory.clone());
-        let (commands, time_budget) = (ending.command_findings.clone(), self.time_budget);
+        let (command_findings, time_budget) =
+            (run_outcome.command_findings.clone(), self.time_budget);
         let check = move || {
             match progress {
                 Some(progress) => progress.phase("checking"),
                 None => status_line::update(Duration::ZERO, || "checking".to_owned()),
             }
             let (history, findings) =
-                check_history(&directory, &plan, commands.as_deref(), time_budget)?;
+                check_history(&directory, &plan, command_findings.as_deref(), time_budget)?;
             anyhow::Ok((write_reports(&directory, &info, &plan, &history, &findings)?, findings))
         };
-        // The signal with which an executor stops its runs must not discard a history that is being checked.
-        // The handlers stay installed, so it has no effect from here on.
+        // A batch stops its child runs with a signal, which must not discard a history that is being checked. So a
+        // child does not listen for signals here, and since its handlers stay installed, they have no effect.
         let checked = if self.is_child {
             Ok(check())
         } else {
@@ -44,51 +45,51 @@ impl Pipeline<'_> {
         };
         let (summary, findings) = checked.map_err(|error| self.incomplete(error))??;
         (self.on_checked)(&summary, &findings)?;
-        match &ending.error {
-            // A violation found by then counts. A valid beginning is no verdict on the whole run.
+        match &run_outcome.error {
+            // A violation in an interrupted run counts, but a valid prefix says nothing about the whole run.
             Some(signal) if summary.verdict != Verdict::Invalid => {
                 let path = self.directory.path().display();
                 let text = format!(
                     "{signal}: there is no verdict on the whole run; its files are in {path}"
                 );
-                Err(stop_error(ending, text))
+                Err(stop_error(run_outcome, text))
             }
             _ => Ok(summary.verdict),
         }
     }
 
     /// Describes the run for its reports. Fails if it has no history that should be checked.
-    fn run_info(&self, ending: &Ending) -> Result<RunInfo> {
-        let started = match (ending.origin, &ending.error) {
+    fn run_info(&self, run_outcome: &Ending) -> Result<RunInfo> {
+        let started = match (run_outcome.origin, &run_outcome.error) {
             // After a signal, the history recorded so far is checked.
-            (Some(origin), error) if error.is_none() || ending.is_interrupted => origin,
-            // Otherwise a retry of the failed run would clear the violation.
-            (Some(origin), Some(error)) if self.has_violation(ending) => {
+            (Some(origin), error) if error.is_none() || run_outcome.is_interrupted => origin,
+            // Report a violation even if the harness failed later, or a retry of the run could hide it.
+            (Some(origin), Some(error)) if self.has_violation(run_outcome) => {
                 self.observer.message(&format!("note: the run did not complete: {error}"));
                 origin
             }
             (_, error) => {
                 let text = error.as_deref().unwrap_or("it has no history");
-                return Err(self.incomplete(stop_error(ending, text.to_owned())));
+                return Err(self.incomplete(stop_error(run_outcome, text.to_owned())));
             }
         };
         let plan = self.plan;
         Ok(RunInfo {
             suite: plan.suite.suite.clone(),
             seed: plan.seed,
-            network_mode: ending.network_mode.clone(),
+            network_mode: run_outcome.network_mode.clone(),
             started,
             repeat: self.repeat.to_owned(),
             nodes: plan.suite.node_names(),
-            interrupted: ending.error.is_some(),
+            interrupted: run_outcome.error.is_some(),
             configuration: plan.settings(),
         })
     }
 
     /// Whether the history can be read and has a violation.
-    fn has_violation(&self, ending: &Ending) -> bool {
-        let commands = ending.command_findings.as_deref();
-        check_history(self.directory, self.plan, commands, self.time_budget)
+    fn has_violation(&self, run_outcome: &Ending) -> bool {
+        let command_findings = run_outcome.command_findings.as_deref();
+        check_history(self.directory, self.plan, command_findings, self.time_budget)
             .is_ok_and(|(_, findings)| findings.iter().any(|it| it.verdict() == Verdict::Invalid))
     }
 
@@ -100,8 +101,8 @@ impl Pipeline<'_> {
 }
 
 /// Returns `text` as an error. Callers tell an interruption from a failure by the type [`Interrupted`].
-fn stop_error(ending: &Ending, text: String) -> anyhow::Error {
-    match (ending.is_interrupted, text.starts_with("terminated")) {
+fn stop_error(run_outcome: &Ending, text: String) -> anyhow::Error {
+    match (run_outcome.is_interrupted, text.starts_with("terminated")) {
         (true, true) => anyhow::Error::new(Interrupted("terminated")).context(text),
         (true, false) => anyhow::Error::new(Interrupted("interrupted")).context(text),
         (false, _) => anyhow::Error::msg(text),

@@ -1,6 +1,6 @@
 //! Formats an error with its causes.
 
-/// Returns an error with its causes, without causes whose text the errors above already contain.
+/// Joins `error` and its causes with colons, and skips each cause whose text is already part of the message.
 pub fn without_repeated_causes(error: &anyhow::Error) -> String {
     error.chain().map(ToString::to_string).fold(String::new(), |text, cause| match text.as_str() {
         "" => cause,

@@ -4,8 +4,8 @@
 //! Plan -setup::enter-> network -run_cluster-> Ending -Pipeline::check-> findings and reports -> Verdict
 //! ```
 //!
-//! [`Pipeline::execute`] does all steps. A recording runs the cluster in a guest, and `schism up` forks in between,
-//! so these call the steps themselves. What the user should see goes to a [`RunObserver`].
+//! [`Pipeline::execute`] does all steps. Recording a run in a VM and `schism up` call the steps separately, because the
+//! first runs the cluster in the guest, and the second forks in between. Messages for the user go to a [`RunObserver`].
 
 mod check;
 mod error_chain;
@@ -37,25 +37,25 @@ use crate::progress::signals::Interrupted;
 
 /// Receives the messages of a run.
 pub trait RunObserver {
-    /// Shows a line about the setup, a note or a warning. It is not escaped.
+    /// Shows a line about the setup, a note or a warning. Control characters in `line` are not escaped.
     fn message(&self, line: &str);
 }
 
 /// One run of a plan.
 pub struct Pipeline<'a> {
-    /// The suite with its faults drawn.
+    /// The suite, with all random choices made.
     pub plan: &'a Plan,
     /// Where the history, the logs and the reports go.
     pub directory: &'a RunDirectory,
-    /// The command that repeats the run, for its reports.
+    /// The shell command that reproduces the run, for its reports.
     pub repeat: &'a str,
     /// The time limit of the checkers.
     pub time_budget: Duration,
-    /// Whether an executor has started this process, and so limits its time.
+    /// Whether this process is one run of a batch, whose parent process enforces the time limit.
     pub is_child: bool,
     /// Receives the messages for the user.
     pub observer: &'a dyn RunObserver,
-    /// Called once the reports are written, also if the run was interrupted and so ends with an error.
+    /// Called once the reports are written, even if the run was interrupted and then returns an error.
     pub on_checked: &'a dyn Fn(&Summary, &[Finding]) -> Result<()>,
 }
 

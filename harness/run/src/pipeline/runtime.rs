@@ -1,4 +1,4 @@
-//! The runtime of a run, which ends at a signal.
+//! Runs async work on a new Tokio runtime, and cancels it on SIGINT or SIGTERM.
 
 use anyhow::Context;
 use cluster::tasks::block_on;
@@ -20,8 +20,7 @@ pub fn until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow:
             result = work => result,
         }
     });
-    // Checkers on blocking threads cannot be cancelled. They end with the process, so this does not
-    // wait for them.
+    // Checkers on blocking threads cannot be cancelled. They end with the process, so this does not wait for them.
     runtime.shutdown_background();
     result
 }

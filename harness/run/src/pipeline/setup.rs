@@ -1,4 +1,4 @@
-//! Prepares the target of a plan, and enters the place where its nodes run.
+//! Sets up a run: builds the target, unpacks its images, and enters the network namespaces or locks the remote hosts.
 
 use std::io::{self, PipeReader};
 use std::mem::ManuallyDrop;
@@ -20,12 +20,10 @@ use sandbox::image::Image;
 use super::RunObserver;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// More than a pipe holds.
+/// More lines than fit into a pipe, so that the last poll reads all remaining output.
 const LINES_PER_POLL_MAX: usize = 100_000;
 
-/// Enters `network_mode`, or takes the hosts of `plan`. Returns the name of the network mode for reports.
-///
-/// *Requires*: a single-threaded process.
+/// Calls [`prepare`], and enters `network_mode` or locks the hosts of `plan`. Returns the mode's name for reports.
 pub fn enter(plan: &Plan, network_mode: NetworkMode, observer: &dyn RunObserver) -> Result<String> {
     prepare(plan, observer)?;
     enter_prepared(plan, network_mode, observer)
@@ -54,7 +52,7 @@ pub fn enter_prepared(
     Ok(network_mode)
 }
 
-/// Does what needs the machine's network or Docker, and announces the run.
+/// Does the setup that needs the machine's network or Docker, which the sandbox cannot reach, and announces the run.
 pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     require_secrets(&plan.suite)?;
     build(&plan.suite, observer)?;
@@ -63,7 +61,7 @@ pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     Ok(())
 }
 
-/// Runs the target's `build` command. It may download dependencies, which no namespace of a run can.
+/// Runs the target's `build` command. It may download dependencies, so it runs before the sandbox is entered.
 fn build(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
     let Some(TargetSpec::Described(target)) = &suite.cluster.target else { return Ok(()) };
     let Some((program, arguments)) = target.build.split_first() else { return Ok(()) };
@@ -82,14 +80,14 @@ fn build(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
     Ok(())
 }
 
-/// Prints the `messages` of `child`. A thread for that would keep this process out of its sandbox.
+/// Forwards the output of `child` until it exits. It polls, because a process with threads cannot enter namespaces.
 fn forward_until_exit(
     mut child: Child,
     messages: PipeReader,
     observer: &dyn RunObserver,
 ) -> io::Result<ExitStatus> {
     fcntl_setfl(&messages, OFlags::NONBLOCK)?;
-    // A build may leave a daemon, which a closed pipe would kill.
+    // Never close the pipe: the build may leave a daemon running, which SIGPIPE would kill.
     let mut lines = ManuallyDrop::new(logs::LogReader::new(messages));
     loop {
         let status = child.try_wait()?;
@@ -112,7 +110,7 @@ fn prepare_target(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
     Ok(())
 }
 
-/// Says what will be done to the services or hosts of `suite`, if it has any.
+/// Tells the user what the run will do to the Compose services or remote hosts of `suite`, if it has any.
 pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     if let Some(project) = suite.cluster.project() {
         announce_services(project, observer);
@@ -132,7 +130,7 @@ pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     observer.message(&format!("blocks  {}", if cuts_links { traffic } else { "nothing" }));
 }
 
-/// Says what each service does in the test, and which keys have no effect.
+/// Prints the role of each Compose service in the test, and the Compose keys that are ignored.
 fn announce_services(project: &Project, observer: &dyn RunObserver) {
     let setup = if project.await_setup { vec!["`setup_complete`".to_owned()] } else { Vec::new() };
     for (label, names) in [

@@ -2,8 +2,8 @@
 //!
 //! The search for a linearization is exponential in the worst case. The checker limits it by a number of
 //! configurations, which is the same on every machine, but users and CI pipelines need a limit in seconds. So a thread
-//! sleeps until the time is up, and then sets the stop flag that every search polls. What is undecided by then is
-//! `Unknown`: a slow machine may decide less, but never something else.
+//! sleeps until the time is up, and then sets the stop flag that every search polls. A search that is stopped returns
+//! `Unknown`, so a slow machine can cause more Unknown verdicts, but never a wrong one.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

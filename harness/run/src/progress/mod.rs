@@ -10,7 +10,7 @@ use crate::history::recorder::{Recorder, RecorderError};
 use crate::lock;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Interval between two lines in a log, which also gets one at each phase.
+/// How often the status is printed if stderr is not a terminal. It is also printed at the start of each phase.
 const LOG_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Shows the progress of a run to the user.
@@ -26,7 +26,7 @@ struct State {
     is_hidden: bool,
     faults: usize,
     recorder: Option<Recorder>,
-    last: Option<(Instant, u64)>,
+    previous_sample: Option<(Instant, u64)>,
 }
 
 impl ProgressDisplay {
@@ -35,7 +35,7 @@ impl ProgressDisplay {
         ProgressDisplay::counting(Some(planned_faults))
     }
 
-    /// Creates the display for a run whose faults may not be known in advance.
+    /// Creates the display. With `None`, the number of faults is not known in advance, and none is shown.
     pub fn counting(planned_faults: Option<usize>) -> Arc<ProgressDisplay> {
         Arc::new(ProgressDisplay { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
@@ -73,7 +73,7 @@ impl ProgressDisplay {
         Some(lock(&self.state).recorder.as_ref()?.clock().origin)
     }
 
-    /// Finishes the history of a run that was stopped. *Returns* whether there is one.
+    /// Flushes and closes the history of a run that was stopped. Returns whether a complete history file exists.
     pub(crate) fn finish_history(&self) -> bool {
         let state = lock(&self.state);
         let finished = state.recorder.as_ref().map(Recorder::finish);
@@ -111,10 +111,11 @@ impl State {
         let now = Instant::now();
         let counts = self.recorder.as_ref().map_or_default(Recorder::tally);
         let total = counts.ok + counts.fail + counts.info;
-        let (since, before) = self.last.unwrap_or((start, 0));
-        let seconds = now.duration_since(since).as_secs_f64();
-        let rate = if seconds > 0.0 { total.saturating_sub(before) as f64 / seconds } else { 0.0 };
-        self.last = Some((now, total));
+        let (previous_time, previous_total) = self.previous_sample.unwrap_or((start, 0));
+        let seconds = now.duration_since(previous_time).as_secs_f64();
+        let rate =
+            if seconds > 0.0 { total.saturating_sub(previous_total) as f64 / seconds } else { 0.0 };
+        self.previous_sample = Some((now, total));
         let elapsed = now.duration_since(start).as_secs_f64();
         let faults =
             planned_faults.map_or_default(|it| format!("  {} of {it} faults", self.faults));

@@ -1,7 +1,7 @@
 //! The progress display of this process: one status line on standard error.
 //!
-//! On a terminal it is redrawn below all other output. A log gets it after a period of silence, because CI systems
-//! end jobs that print nothing. Nothing here starts a thread, which would keep a run from entering its namespaces.
+//! On a terminal the line is redrawn below all other output. In a log it is printed after a period of silence, because
+//! CI systems kill jobs that print nothing. It uses no thread, because a process with threads cannot enter namespaces.
 
 use std::io::Write as _;
 use std::sync::{LazyLock, Mutex, MutexGuard};
@@ -25,7 +25,7 @@ fn display() -> MutexGuard<'static, Display> {
     lock(&DISPLAY)
 }
 
-/// Shows `status` if an update is due, which in a log is after `log_interval`. *Requires* that `status` prints nothing.
+/// Shows `status`, at most once per `log_interval` if stderr is no terminal. *Requires* that `status` prints nothing.
 pub fn update(log_interval: Duration, status: impl FnOnce() -> String) {
     let Display { bar, last_output } = &mut *display();
     if let Some(prefix) = vm::guest::status_prefix(log_interval) {
@@ -52,7 +52,7 @@ pub fn clear() {
     }
 }
 
-/// Prints `text`, which must be escaped, above the status line.
+/// Prints `text` above the status line. The caller must have escaped its control characters.
 pub fn print_above(text: &str) {
     let mut display = display();
     display.last_output = Instant::now();

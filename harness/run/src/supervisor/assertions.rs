@@ -1,4 +1,5 @@
-//! Records the Antithesis assertions of a run, and turns those about coverage into marks.
+//! Records the Antithesis SDK assertions that nodes and clients have reported. Assertions about coverage, such as
+//! `sometimes`, become *marks*: named hit counts that show which situations the run has reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,25 +18,26 @@ pub(crate) fn record(
     nodes: &BTreeMap<String, Assertions>,
     clients: &Clients,
 ) -> Result<Marks> {
-    let of_clients = clients.workloads.iter().filter_map(|it| Some(it.hooks()?.assertions()));
-    let of_clients: Vec<_> = of_clients.filter(|it| !it.is_empty()).collect();
+    let client_assertions =
+        clients.workloads.iter().filter_map(|it| Some(it.hooks()?.assertions()));
+    let client_assertions: Vec<_> = client_assertions.filter(|it| !it.is_empty()).collect();
     let mut all = Assertions::default();
     let sources = nodes.iter().map(|(node, it)| (&**node, it));
-    for (source, assertions) in sources.chain(of_clients.iter().map(|it| ("a client", it))) {
+    for (source, assertions) in sources.chain(client_assertions.iter().map(|it| ("a client", it))) {
         recorder.note(&note(source, assertions))?;
         all.merge(assertions.clone());
     }
-    gaps(nodes, &of_clients, &all).into_iter().try_for_each(|it| recorder.gap(it))?;
+    gaps(nodes, &client_assertions, &all).into_iter().try_for_each(|it| recorder.gap(it))?;
     let marks = all.iter().filter(|(_, it)| it.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })
     });
     Ok(marks.collect())
 }
 
-/// Returns the gaps for the assertions that never held. `all` has those of `nodes` and `clients`.
+/// Returns the *gaps* (untested claims) for unevaluated assertions. `all` merges `nodes` and `clients`.
 ///
-/// A test command asks for each of its `always` assertions. An instrumented server declares those of its whole code,
-/// which no single run reaches, so only a node without any evaluated one is untested.
+/// Each `always` assertion of a client must be evaluated, or the verdict is Unknown. A server declares the assertions
+/// of its whole code, which no single run reaches, so for a node it suffices that one of them was evaluated.
 fn gaps(
     nodes: &BTreeMap<String, Assertions>,
     clients: &[Assertions],
@@ -50,28 +52,31 @@ fn gaps(
         (it.must_be_evaluated || it.is_coverage) && it.passes == 0 && it.violation.is_none()
     });
     let unevaluated: BTreeSet<&str> = unevaluated.map(|(message, _)| message).collect();
-    let mut unmet = &clients.iter().flat_map(required).collect::<BTreeSet<_>>() & &unevaluated;
+    let mut required_unevaluated =
+        &clients.iter().flat_map(required).collect::<BTreeSet<_>>() & &unevaluated;
     let mut gaps = Vec::new();
-    if !unmet.is_empty() {
-        let detail = format!("assertions of a client were never evaluated: {}", list(&unmet));
+    if !required_unevaluated.is_empty() {
+        let detail =
+            format!("assertions of a client were never evaluated: {}", list(&required_unevaluated));
         gaps.push(Reason::AssertionNotEvaluated.because(detail).into());
     }
     for (node, assertions) in nodes {
-        let own = required(assertions);
-        if !own.is_empty() && own.is_subset(&unevaluated) {
-            let detail = format!("no `always` assertion of {node} was evaluated: {}", list(&own));
+        let node_required = required(assertions);
+        if !node_required.is_empty() && node_required.is_subset(&unevaluated) {
+            let detail =
+                format!("no `always` assertion of {node} was evaluated: {}", list(&node_required));
             gaps.push(Reason::AssertionNotEvaluated.because(detail).on(node).into());
-            unmet.extend(own);
+            required_unevaluated.extend(node_required);
         }
     }
-    let others = list(&(&unevaluated - &unmet));
+    let others = list(&(&unevaluated - &required_unevaluated));
     if !others.is_empty() {
         gaps.push(Gap::scope(format!("assertions that were never evaluated as true: {others}")));
     }
     gaps
 }
 
-/// Returns the note on the assertions inside `node`.
+/// Returns the history note with the number of passed assertions of `node`, and its failed assertions.
 pub fn note(node: &str, assertions: &Assertions) -> notes::Assertions {
     let passed = assertions.iter().filter(|(_, it)| !it.is_coverage && it.passes > 0).count();
     let failed = assertions

@@ -1,4 +1,4 @@
-//! The packet captures of a run: a file for each node.
+//! Captures each node's packets into a pcap file, if the suite sets `pcap`.
 
 use anyhow::{Context, Result, bail};
 use cluster::Cluster;
@@ -30,7 +30,7 @@ impl Captures {
         Ok(Captures(captures))
     }
 
-    /// Completes the files. An incomplete one does not affect the verdict.
+    /// Stops the captures, and tells the user about missing packets. An incomplete capture does not affect the verdict.
     pub(crate) fn finish(self, progress: &ProgressDisplay) {
         for (node, capture) in self.0 {
             let problem = match capture.finish() {

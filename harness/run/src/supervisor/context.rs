@@ -1,4 +1,4 @@
-//! What all phases of a run share.
+//! The references that all phases of a run share.
 
 use anyhow::Result;
 use checker::notes::Phase;
@@ -14,7 +14,7 @@ use crate::progress::ProgressDisplay;
 /// The inputs and outputs of a run.
 #[derive(Clone, Copy)]
 pub struct RunContext<'r> {
-    /// The suite with its faults drawn.
+    /// The suite, with all random choices made.
     pub plan: &'r Plan,
     /// The workloads, and how they reach the nodes.
     pub clients: &'r Clients,
@@ -24,9 +24,9 @@ pub struct RunContext<'r> {
     pub progress: &'r ProgressDisplay,
     /// Writes the history.
     pub recorder: &'r Recorder,
-    /// Tracks which nodes have served which operations.
+    /// Tracks availability: which nodes have answered which operations.
     pub service: &'r ServiceLog,
-    /// The source of the faults, if they are not planned.
+    /// Set if the cluster was started by `schism up`, so that its faults come from the control socket.
     pub session: Option<&'r LiveSession>,
 }
 

@@ -1,7 +1,7 @@
-//! Extends a deadline by the time that the machine has taken from it.
+//! Extends a deadline by *stall time* (`LostTime`): time in which nodes waited for a CPU, or the harness did not run.
 //!
-//! A server that is stuck is idle, and gets no extension. Extensions are limited, so on a starved
-//! machine a correct server can still miss its deadline. That is recorded, and the miss is then no
+//! A hung server does not wait for a CPU, so it gets no extension. Extensions are limited, so on an overloaded machine
+//! a correct server can still miss its deadline. The history then records the starvation, and the miss is not a
 //! violation.
 
 use std::time::Duration;
@@ -14,39 +14,38 @@ use cluster::starvation::LostTime;
 use crate::millis;
 use crate::supervisor::Supervisor;
 
-/// A shorter extension would not suffice to observe quiescence.
+/// The shortest extension. A shorter one would be too short to see the cluster become quiescent.
 const EXTENSION_MIN: Duration = Duration::from_secs(1);
-/// All extensions together are at most this many times as long as the timeout.
+/// All extensions together are at most this multiple of the timeout.
 pub(crate) const EXTENSIONS_MAX: u32 = 3;
 
 /// The extensions of one deadline.
 pub(crate) struct CpuCredit {
     timeout: Duration,
-    lost: LostTime,
+    stall_meter: LostTime,
     granted: Duration,
 }
 
-/// What follows when a deadline has passed.
 #[derive(Debug, PartialEq, Eq)]
 enum Expiry {
     Extended(Duration),
     Missed,
-    /// The machine took most of the time, and the extensions cannot make up for it.
+    /// The extensions are used up, and at least half of the wait was stall time.
     Starved,
 }
 
 impl CpuCredit {
     pub(crate) fn start(timeout: Duration, cluster: &Cluster) -> CpuCredit {
-        CpuCredit { timeout, lost: LostTime::start(cluster), granted: Duration::ZERO }
+        CpuCredit { timeout, stall_meter: LostTime::start(cluster), granted: Duration::ZERO }
     }
 
     /// Returns how much longer to wait now that the deadline has passed, or `None` to give up.
     pub(crate) fn extend(&mut self, supervisor: &Supervisor<'_>) -> Result<Option<Duration>> {
-        let period = self.lost.add(supervisor.cluster.waits());
+        let period = self.stall_meter.add(supervisor.cluster.waits());
         match expire(self.timeout, self.granted, period) {
-            Expiry::Extended(more) => {
-                self.granted += more;
-                Ok(Some(more))
+            Expiry::Extended(extension) => {
+                self.granted += extension;
+                Ok(Some(extension))
             }
             Expiry::Missed => Ok(None),
             Expiry::Starved => {
@@ -59,14 +58,14 @@ impl CpuCredit {
     }
 }
 
-/// Decides the end of a wait that has lasted for `period`: its `timeout`, and the extensions `granted`.
+/// Decides what happens when a deadline passes. `period` is the whole wait: `timeout` plus the extensions `granted`.
 fn expire(timeout: Duration, granted: Duration, period: Period) -> Expiry {
-    let owed = period.lost.saturating_sub(granted);
+    let uncompensated_stall = period.lost.saturating_sub(granted);
     let available = timeout.saturating_mul(EXTENSIONS_MAX).saturating_sub(granted);
-    if owed < Period::LOST_MIN {
+    if uncompensated_stall < Period::LOST_MIN {
         Expiry::Missed
     } else if available >= EXTENSION_MIN {
-        Expiry::Extended(owed.clamp(EXTENSION_MIN, available))
+        Expiry::Extended(uncompensated_stall.clamp(EXTENSION_MIN, available))
     } else if period.is_starved() {
         Expiry::Starved
     } else {
@@ -85,7 +84,7 @@ mod tests {
         loop {
             let length = timeout + granted;
             match expire(timeout, granted, Period::new(length, length.mul_f64(share))) {
-                Expiry::Extended(more) => granted += more,
+                Expiry::Extended(extension) => granted += extension,
                 end => return (end, length),
             }
         }

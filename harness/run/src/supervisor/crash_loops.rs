@@ -1,7 +1,9 @@
-//! Keeps a restart policy from hiding a crash loop.
+//! Detects crash loops that a node's restart policy would otherwise hide.
 //!
-//! An exit at start-up or with `may-exit` is tolerated only if the node stays up in the end. No fixed uptime shows
-//! that, so after the faults its process must outlive those that have exited.
+//! An exit during start-up, or of a node with `may-exit`, is *tolerated*: the node is restarted, and no crash is
+//! reported. That is only right if the node eventually stays up. So after all faults have healed, its current process
+//! must run for 1.5 times the longest uptime of its earlier processes. A node that keeps exiting instead is recorded as
+//! crashed, or, if the cause is unclear, as a *gap*: an unexplained symptom that makes the verdict Unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,14 +17,14 @@ use tokio::time::{Instant, sleep};
 use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
 
-/// Allows for uptimes that vary, together with a factor of 1.5.
+/// Added to the required uptime, because the time until a node crashes varies.
 const UPTIME_MARGIN: Duration = Duration::from_secs(1);
 
 /// A wait, without faults, for restarted nodes to stay up.
 pub(crate) struct StabilityWatch {
     start: Instant,
     was_announced: bool,
-    /// The nodes whose crash loops are recorded. An excused loop must not hide another.
+    /// The nodes whose crash loop is recorded. That record may be a mere gap, so the other nodes are still watched.
     looping: BTreeSet<String>,
 }
 
@@ -31,12 +33,12 @@ impl StabilityWatch {
         StabilityWatch { start: Instant::now(), was_announced: false, looping: BTreeSet::new() }
     }
 
-    /// Returns whether the wait is over. A node that still exits after `phases.quiesce` is recorded as crashed.
+    /// Returns whether every restarted node is stable or has a recorded crash loop, or there is no need to wait.
     pub(crate) async fn is_over(&mut self, supervisor: &mut Supervisor<'_>) -> Result<bool> {
         supervisor.record_crashes()?;
         let suite = &supervisor.run.plan.suite;
-        let is_test = !suite.workloads.is_empty() || supervisor.run.session.is_some();
-        let may_be_valid = is_test && !supervisor.scheduler.has_seen_crash();
+        let tests_anything = !suite.workloads.is_empty() || supervisor.run.session.is_some();
+        let may_be_valid = tests_anything && !supervisor.scheduler.has_seen_crash();
         if !may_be_valid || !suite.expects_recovery() {
             return Ok(true);
         }
@@ -60,25 +62,27 @@ impl StabilityWatch {
         exits.iter().filter(|it| it.time > self.start).count()
     }
 
+    /// Returns a crash with the end of the node's log, if the node still exits repeatedly after `phases.quiesce`.
     fn crash_loop(&self, supervisor: &Supervisor<'_>, name: &str) -> Option<Crash> {
-        let last = supervisor.cluster.nodes()[name].supervision.tolerated.last()?;
-        let is_late = last.time > self.start + supervisor.run.plan.suite.phases.quiesce;
+        let exit = supervisor.cluster.nodes()[name].supervision.tolerated.last()?;
+        let is_late = exit.time > self.start + supervisor.run.plan.suite.phases.quiesce;
         // One exit may be the late effect of a fault, such as a stale connection.
         (is_late && self.count_exits(supervisor, name) > 1).then(|| Crash {
             node: name.to_owned(),
-            status: format!("{} in a crash loop, while no fault was active", last.status),
-            cause: last.ending.cause.clone(),
-            last_output: last.ending.excerpt.clone(),
+            status: format!("{} in a crash loop, while no fault was active", exit.status),
+            cause: exit.ending.cause.clone(),
+            last_output: exit.ending.excerpt.clone(),
         })
     }
 
-    /// Records a crash loop as a violation, unless it may be intended, or caused by a peer that is still down.
+    /// Records a crash loop as a violation, or as a gap if the node may be a periodic job or a peer is unhealthy.
     async fn record(&self, supervisor: &mut Supervisor<'_>, crash: &Crash) -> Result<()> {
         let node = &supervisor.cluster.nodes()[&crash.node];
         let mut exits = node.supervision.tolerated.iter().filter(|it| it.time > self.start);
-        let gap = |detail: String| Reason::NodeKeepsExiting.because(detail).on(&crash.node);
+        let keeps_exiting =
+            |detail: String| Reason::NodeKeepsExiting.because(detail).on(&crash.node);
         if node.launch.may_be_job && exits.all(|it| it.status.code == Some(0)) {
-            return supervisor.run.recorder.gap(gap(format!(
+            return supervisor.run.recorder.gap(keeps_exiting(format!(
                 "{} keeps exiting with code 0. If it is a periodic task, list it in `no-faults`",
                 crash.node
             )));
@@ -93,7 +97,7 @@ impl StabilityWatch {
             None => supervisor.scheduler.record_crash(crash),
             Some(why) => {
                 let detail = format!("{} keeps exiting, perhaps because {why}", crash.node);
-                supervisor.run.recorder.gap(gap(detail))
+                supervisor.run.recorder.gap(keeps_exiting(detail))
             }
         }
     }
@@ -105,22 +109,22 @@ impl StabilityWatch {
         if exits.is_empty() || node.supervision.has_completed {
             return true;
         }
-        let mut longest = exits.iter().map(|it| it.uptime).max().unwrap_or_default();
+        let mut max_uptime = exits.iter().map(|it| it.uptime).max().unwrap_or_default();
         if run.session.is_some() {
-            // A session may have been idle for hours before a fault.
-            longest = longest.min(run.plan.suite.recovery_timeout());
+            // In an interactive session (`schism up`) an earlier process may have run for hours, so cap the wait.
+            max_uptime = max_uptime.min(run.plan.suite.recovery_timeout());
         }
-        let required = longest * 3 / 2 + UPTIME_MARGIN;
-        let is_stable = node.uptime().is_some_and(|it| it >= required);
+        let min_uptime = max_uptime * 3 / 2 + UPTIME_MARGIN;
+        let is_stable = node.uptime().is_some_and(|it| it >= min_uptime);
         if !is_stable && !std::mem::replace(&mut self.was_announced, true) {
             run.progress
-                .note(&format!("{name} was restarted, and must now stay up for {required:.0?}"));
+                .note(&format!("{name} was restarted, and must now stay up for {min_uptime:.0?}"));
         }
         is_stable
     }
 }
 
-/// Waits until each restarted node stays up or is in a crash loop, and lists the tolerated exits.
+/// Waits until each restarted node is stable or in a crash loop, and then lists the tolerated exits in the report.
 pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let mut watch = StabilityWatch::start();
     while !watch.is_over(supervisor).await? {
@@ -130,7 +134,7 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
     for (name, node) in supervisor.cluster.nodes() {
         let exits = &node.supervision.tolerated;
         let mut at_start = exits.iter().filter(|it| !it.is_during_test);
-        // A service may exit until its peers are up, and rely on its policy. A fatal signal is no such exit.
+        // A service may exit until its peers are up, and rely on being restarted. That does not explain a fatal signal.
         if let Some(exit) = at_start.clone().find(|it| has_fatal_signal(it.status)) {
             let detail = format!("{name} {} during start-up: {}", exit.status, exit.ending.excerpt);
             supervisor.run.recorder.gap(Reason::CrashAtStart.because(detail).on(name))?;

@@ -1,16 +1,12 @@
-//! Appoints another primary when the first is lost, for servers that do not elect one themselves.
+//! Acts as the failover manager for primary-replica servers that do not elect a primary themselves.
 //!
-//! It acts as the failover manager that such servers use in production. If a majority of the nodes has not reached the
-//! primary for a second, the one among them that has received most is promoted. The others are
-//! started again as soon as they reach it, and follow it. An earlier primary that still runs goes on
-//! answering its clients until then: nothing stops it.
+//! If a majority of the nodes has not reached the primary for a second, the most up-to-date node of that majority is
+//! promoted. Every other node is restarted as its replica once it can reach it. Until then, an old primary keeps
+//! answering its clients. A primary that is merely slow is not replaced, or a fault-free run could lose writes.
 //!
-//! A primary that is merely slow is not replaced: that would lose writes in a run without faults.
-//!
-//! Before the choice it is fenced: partitioned from the other nodes, until it follows the new primary.
-//! Otherwise a replica could confirm a write to it that the new primary never sees. So with
-//! synchronous replication nothing is lost: a majority has a node with every write that was
-//! confirmed, and none is confirmed later.
+//! Before the successor is chosen, the old primary is *fenced*: partitioned from the other nodes until it is a replica.
+//! Otherwise a replica could acknowledge a write that the new primary never sees. With synchronous replication nothing
+//! is then lost: some node of the majority has every acknowledged write, and no more are acknowledged.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,26 +21,24 @@ use tokio::time::Instant;
 use crate::history::recorder::Recorder;
 use crate::nemesis::FaultScheduler;
 
-/// How long the primary may be missing.
+/// How long the primary may be unreachable before it is replaced.
 const PRIMARY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Appoints the primary of a cluster.
 pub(crate) struct Failover {
     recorder: Recorder,
     /// The primary and its replicas.
     nodes: Vec<String>,
     primary: String,
-    /// Since when the primary is missing.
     missing_since: Option<Instant>,
-    /// Earlier primaries that do not follow the primary yet, and the one that is being replaced.
+    /// The old primaries that are not replicas of the new primary yet, including the one that is being replaced.
     fenced: BTreeSet<String>,
-    /// Nodes that have yet to be started again, to follow the primary.
-    followers: BTreeSet<String>,
-    /// Nodes that were started again and do not answer yet, because they copy its data.
-    copying: BTreeSet<String>,
+    /// The nodes that have yet to be restarted as replicas of the new primary.
+    pending_replicas: BTreeSet<String>,
+    /// The restarted replicas that do not answer yet, because they are copying the primary's data.
+    syncing: BTreeSet<String>,
     /// A pending query for the roles of all nodes.
     role_query: Option<JoinHandle<ReportedRoles>>,
-    /// The running promotion of a node.
+    /// The node that is being promoted, and the task that promotes it.
     promotion: Option<(String, JoinHandle<Result<()>>)>,
 }
 
@@ -57,8 +51,8 @@ impl Failover {
             nodes,
             missing_since: None,
             fenced: BTreeSet::new(),
-            followers: BTreeSet::new(),
-            copying: BTreeSet::new(),
+            pending_replicas: BTreeSet::new(),
+            syncing: BTreeSet::new(),
             role_query: None,
             promotion: None,
         }
@@ -74,15 +68,15 @@ impl Failover {
         }
     }
 
-    /// Whether the nodes follow the primary, as far as they can.
+    /// Whether no failover is in progress: the primary is reachable, and all running nodes replicate from it.
     pub(crate) fn is_settled(&self) -> bool {
-        let nodes = [&self.fenced, &self.followers, &self.copying];
+        let nodes = [&self.fenced, &self.pending_replicas, &self.syncing];
         self.missing_since.is_none()
             && self.promotion.is_none()
             && nodes.iter().all(|it| it.is_empty())
     }
 
-    /// Does what is due, without waiting for any node.
+    /// Advances the failover by one step, without waiting for any node.
     pub(crate) async fn poll(
         &mut self,
         cluster: &mut Cluster,
@@ -93,11 +87,11 @@ impl Failover {
                 Ok(()) => {
                     self.missing_since = None;
                     let nodes = self.nodes.iter().cloned();
-                    self.followers = nodes.filter(|node| *node != name).collect();
+                    self.pending_replicas = nodes.filter(|node| *node != name).collect();
                     let from = Some(std::mem::replace(&mut self.primary, name.clone()));
                     self.recorder.note(&notes::Failover { from, to: name, failed: None })?;
                 }
-                // It is tried again, perhaps with another node.
+                // A later poll retries the promotion, perhaps with another node.
                 Err(error) => {
                     let failed = Some(format!("{error:#}"));
                     self.recorder.note(&notes::Failover { from: None, to: name, failed })?;
@@ -115,7 +109,7 @@ impl Failover {
         }
         let roles = role_query.await?;
         self.role_query = None;
-        self.copying.retain(|node| !roles.contains_key(node));
+        self.syncing.retain(|node| !roles.contains_key(node));
         let nodes = self.nodes.clone();
         let is_faulted = self.is_primary_faulted(cluster, scheduler, &nodes);
         let links = &*cluster.links();
@@ -132,7 +126,7 @@ impl Failover {
         }
         if let Some(next) = successor(&self.primary, &nodes, &roles, connects) {
             if self.fenced.insert(self.primary.clone()) {
-                // The others are asked again, because they may have received more until now.
+                // Choose the successor at the next poll, because replicas may have received writes before the fence.
                 return cluster.links().fence(&self.fenced, &nodes);
             }
             cluster.appoint_primary(&next)?;
@@ -142,46 +136,48 @@ impl Failover {
         Ok(())
     }
 
-    /// Whether the primary is down, held by a fault or not back from one, or partitioned from a majority
-    /// of running `nodes`.
+    /// Whether the primary is down, paused, still restarting, or partitioned from a majority of `nodes`.
     fn is_primary_faulted(
         &self,
         cluster: &mut Cluster,
         scheduler: &FaultScheduler,
         nodes: &[String],
     ) -> bool {
-        let held: BTreeSet<_> =
+        let faulted_nodes: BTreeSet<_> =
             scheduler.held_nodes().into_iter().chain(scheduler.restarting_nodes()).collect();
-        let up: Vec<_> =
-            nodes.iter().filter(|it| cluster.is_running(it) && !held.contains(*it)).collect();
+        let up: Vec<_> = nodes
+            .iter()
+            .filter(|it| cluster.is_running(it) && !faulted_nodes.contains(*it))
+            .collect();
         let reached = up
             .iter()
             .filter(|it| ***it == self.primary || cluster.links().connects(&self.primary, it));
         !up.contains(&&self.primary) || reached.count() <= nodes.len() / 2
     }
 
-    /// Starts nodes again that reach the primary, unless a fault holds them. A node that is down
-    /// follows the primary when it is started.
+    /// Restarts the pending replicas that can reach the primary, unless a fault controls their process. A node that is
+    /// down needs no restart here: it becomes a replica at its next start.
     async fn start_followers(
         &mut self,
         cluster: &mut Cluster,
         scheduler: &FaultScheduler,
     ) -> Result<()> {
-        let held = scheduler.held_nodes();
-        self.followers.retain(|node| cluster.is_running(node));
-        let mut is_due = |node: &String| {
-            !held.contains(node) && cluster.links().would_connect(&self.primary, node)
+        let faulted_nodes = scheduler.held_nodes();
+        self.pending_replicas.retain(|node| cluster.is_running(node));
+        let mut can_restart = |node: &String| {
+            !faulted_nodes.contains(node) && cluster.links().would_connect(&self.primary, node)
         };
-        let due: Vec<String> = self.followers.iter().filter(|node| is_due(node)).cloned().collect();
-        self.followers.retain(|node| !due.contains(node));
-        self.copying.extend(due.iter().cloned());
-        cluster.kill(&due).await?;
+        let to_restart: Vec<String> =
+            self.pending_replicas.iter().filter(|node| can_restart(node)).cloned().collect();
+        self.pending_replicas.retain(|node| !to_restart.contains(node));
+        self.syncing.extend(to_restart.iter().cloned());
+        cluster.kill(&to_restart).await?;
         let fenced = self.fenced.len();
-        self.fenced.retain(|node| self.followers.contains(node));
+        self.fenced.retain(|node| self.pending_replicas.contains(node));
         if self.fenced.len() < fenced {
             cluster.links().fence(&self.fenced, &self.nodes)?;
         }
-        cluster.restart(&due).await
+        cluster.restart(&to_restart).await
     }
 }
 
@@ -196,7 +192,7 @@ fn has_majority(
     roles.contains_key(node) && reached > nodes.len() / 2
 }
 
-/// Returns the node that has received most among those with a majority.
+/// Returns the node with the highest replication offset (`received`) among those that reach a majority.
 fn successor(
     primary: &str,
     nodes: &[String],

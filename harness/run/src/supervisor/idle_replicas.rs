@@ -1,4 +1,4 @@
-//! Records the replicas that got no traffic, because a verdict says nothing about them.
+//! Records the replicas that got no traffic. They are untested, so each is a *gap* that makes the verdict Unknown.
 
 use anyhow::Result;
 use checker::Reason;
@@ -6,7 +6,7 @@ use checker::notes::Backends;
 
 use crate::supervisor::Supervisor;
 
-/// Records the roles on which no client is placed, so that reports do not take their nodes for idle.
+/// Records the nodes of roles without clients, such as storage behind a router, so that reports do not call them idle.
 pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
     let plan = supervisor.run.plan;
     let has_client = |node: &String| plan.clients.iter().any(|it| it.nodes.contains(node));

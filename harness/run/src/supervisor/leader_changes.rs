@@ -1,4 +1,4 @@
-//! Counts how often the leader changes from the start of the faults on, for the report.
+//! Counts the leader changes since the faults began, for the report. The cluster's `Journal` logs each new leader.
 
 use std::collections::VecDeque;
 
@@ -17,18 +17,18 @@ impl LeaderChanges {
         LeaderChanges { journal: journal.clone(), initial: Vec::new() }
     }
 
-    /// Forgets the elections so far.
+    /// Discards the elections so far, and remembers which of `nodes` lead now.
     pub(crate) fn start(&mut self, nodes: Vec<String>) {
         self.journal.take_new_leaders();
         self.initial = nodes.into_iter().filter(|node| self.journal.leads(node)).collect();
     }
 
-    /// Returns the number of changes, if any leader was seen.
+    /// Returns the history note with the number of leader changes, or `None` if no leader was ever seen.
     pub(crate) async fn note(&self, cluster: &Cluster) -> Option<Leaders> {
         if !cluster.watches_leaders() {
             return None;
         }
-        // An expensive `leader` check is polled seldom, and may not have seen the last election.
+        // Ask once more: an expensive `leader` check is polled rarely, and may have missed the last election.
         leadership::ask(cluster.probes()).await;
         let LeaderChanges { journal, initial } = self;
         let later = journal.take_new_leaders();
@@ -44,7 +44,7 @@ impl LeaderChanges {
     }
 }
 
-/// Counts the claims by which a node replaces one of a group's `leaders`.
+/// Counts the `claims` of leadership by nodes that are not among the `leaders`. Each replaces the oldest leader.
 fn count<T: PartialEq>(mut leaders: VecDeque<T>, claims: impl Iterator<Item = T>) -> u64 {
     let mut changes = 0;
     for node in claims {

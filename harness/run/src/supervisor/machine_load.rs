@@ -1,4 +1,5 @@
-//! Records the delays that the machine causes, so that they are not held against the servers.
+//! Measures CPU starvation and stalls of the test machine, and records them in the history as a `starved` note, so that
+//! checkers do not blame the servers for those delays.
 
 use std::time::Duration;
 
@@ -11,13 +12,12 @@ use cluster::starvation::{LostTime, Starvation};
 
 use crate::history::recorder::Recorder;
 
-/// The source of a run's `starved` note.
 pub(crate) struct MachineLoad {
     starvation: Starvation,
     stalls: StallWatch,
-    /// `None` until the first sample.
-    lost: Option<LostTime>,
-    /// From the first sample to the last.
+    /// Measures the time for which nodes waited for a CPU, or the harness did not run. `None` until the first sample.
+    stall_meter: Option<LostTime>,
+    /// The time from the first sample to the last, and how much of it was lost to such stalls.
     period: Period,
     is_recorded: bool,
 }
@@ -27,17 +27,17 @@ impl MachineLoad {
         MachineLoad {
             starvation: Starvation::default(),
             stalls: StallWatch::start(),
-            lost: None,
+            stall_meter: None,
             period: Period::default(),
             is_recorded: false,
         }
     }
 
-    /// Samples the nodes' CPU waits. `now` is the time since the clients began.
+    /// Samples how long each node has waited for a CPU. `now` is the time since the clients started.
     pub(crate) fn sample(&mut self, now: Duration, cluster: &Cluster) {
-        let lost = self.lost.get_or_insert_with(|| LostTime::start(cluster));
+        let stall_meter = self.stall_meter.get_or_insert_with(|| LostTime::start(cluster));
         let counts = cluster.waits();
-        self.period = lost.add(counts.clone());
+        self.period = stall_meter.add(counts.clone());
         self.starvation.look(now, counts);
     }
 
@@ -54,8 +54,8 @@ impl MachineLoad {
         recorder.note(&self.starvation.note())
     }
 
-    /// Records the measurements of a run that has ended while its clients worked. A stall after their
-    /// work needs no note, because it has extended the deadlines.
+    /// Records the note if the run was cut short before `record` was called. Stalls after the clients have stopped need
+    /// no note, because deadlines are extended for them.
     pub(crate) fn record_if_missing(&mut self, recorder: &Recorder) -> Result<()> {
         if self.is_recorded { Ok(()) } else { self.record(MachineDelays::default(), recorder) }
     }

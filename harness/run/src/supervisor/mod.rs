@@ -1,5 +1,5 @@
-//! Supervises the nodes throughout a run: restarts them by their policies, records their crashes,
-//! fails over, and follows the membership.
+//! Supervises the nodes throughout a run: restarts them by their policies, records their crashes, promotes a new
+//! primary where servers cannot, and waits for elections and membership changes.
 
 pub mod assertions;
 mod captures;
@@ -43,13 +43,13 @@ pub(crate) use self::probe_client::ProbeClient;
 pub(crate) use self::ready_nodes::await_ready_nodes;
 pub(crate) use self::recovery_timer::RecoveryTimer;
 
-/// The cluster of a run, with everything that changes its nodes.
+/// The cluster of a run, with the components that act on it or watch it.
 pub(crate) struct Supervisor<'r> {
     pub(crate) run: RunContext<'r>,
     pub(crate) cluster: Cluster,
     pub(crate) scheduler: FaultScheduler,
     pub(crate) elections: ElectionWatch,
-    /// One for each target whose servers do not elect their primary.
+    /// One failover manager for each replica set whose servers do not elect their own primary.
     failovers: Vec<Failover>,
 }
 
@@ -77,7 +77,7 @@ impl<'r> Supervisor<'r> {
         self.cluster.supervise().await
     }
 
-    /// Finds out which node the servers have begun with as their primary.
+    /// Asks the servers which node is their initial primary.
     pub(crate) async fn find_primary(&mut self) {
         for failover in &mut self.failovers {
             failover.find_primary(&self.cluster).await;
@@ -88,7 +88,7 @@ impl<'r> Supervisor<'r> {
     pub(crate) fn record_crashes(&mut self) -> Result<()> {
         for crash in self.cluster.take_crashes()? {
             self.scheduler.record_crash(&crash)?;
-            // The verdict of a session may be hours away.
+            // Warn at once in an interactive session, whose verdict may be hours away.
             if self.run.session.is_some() {
                 let Crash { node, status, last_output, .. } = crash;
                 let text = format!("{node} has crashed: {status}; end of its log: {last_output}");
@@ -104,7 +104,7 @@ impl<'r> Supervisor<'r> {
         self.scheduler.heal(&mut self.cluster).await
     }
 
-    /// Restarts the nodes that have exited on a corrupted file. Returns whether there was one.
+    /// Restarts the nodes that have exited on a corrupted file. Returns whether any node was restarted.
     pub(crate) async fn replace_corrupted_disks(&mut self) -> Result<bool> {
         self.scheduler.replace_corrupted_disks(&mut self.cluster).await
     }
@@ -142,7 +142,7 @@ impl<'r> Supervisor<'r> {
         Ok(())
     }
 
-    /// Carries on with the changes that the scheduler has begun. Returns `None` as soon as they are complete.
+    /// Waits for the membership changes and commands in progress. Returns the reason if they exceed `timeout`.
     pub(crate) async fn await_changes(&mut self, timeout: Duration) -> Result<Option<String>> {
         let deadline = Instant::now() + timeout;
         while self.scheduler.has_overdue_change() {
@@ -157,7 +157,7 @@ impl<'r> Supervisor<'r> {
         Ok(None)
     }
 
-    /// Waits until no membership change is in progress. After `deadline`, describes the one that still is.
+    /// Waits until members agree that no membership change is in progress. After `deadline`, returns why they do not.
     pub(crate) async fn settle_members(&mut self, deadline: Instant) -> Result<Option<String>> {
         let mut groups = self.cluster.groups.to_vec();
         groups.retain(|it| self.scheduler.changed_groups.contains(&it.name));
@@ -175,22 +175,22 @@ impl<'r> Supervisor<'r> {
         Ok(None)
     }
 
-    /// Returns the nodes that are members now.
+    /// Returns the nodes that serve clients and are members now, as opposed to spare nodes outside the cluster.
     pub(crate) fn members(&self) -> Vec<Node> {
         let nodes = self.run.clients.nodes.iter().filter(|(name, _)| !self.cluster.is_spare(name));
         nodes.map(|(name, &address)| (name.clone(), address)).collect()
     }
 
-    /// Returns the members that the clients of `load` may use, and the others. If their nodes have
-    /// all left, they may use any.
-    pub(crate) fn members_by_placement(&self, load: &Load) -> (Vec<Node>, Vec<Node>) {
-        let names = self.run.plan.suite.nodes_of(&load.placement);
+    /// Splits the members into those that the clients of `workload` may use, and the others. If all of the workload's
+    /// nodes have left the cluster, its clients may use any member.
+    pub(crate) fn members_by_placement(&self, workload: &Load) -> (Vec<Node>, Vec<Node>) {
+        let names = self.run.plan.suite.nodes_of(&workload.placement);
         let (placed, others): (Vec<_>, _) =
             self.members().into_iter().partition(|(name, _)| names.contains(name));
         if placed.is_empty() { (others, placed) } else { (placed, others) }
     }
 
-    /// Returns `fault` with members in the place of spare nodes, unless the suite names its nodes.
+    /// Returns `fault` with each node that is not a member now replaced by a member, unless the suite names the nodes.
     pub(crate) fn with_spares_replaced(
         &mut self,
         fault: &PlannedFault,

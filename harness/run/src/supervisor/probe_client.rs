@@ -1,4 +1,4 @@
-//! Sends single operations to chosen nodes.
+//! Sends *probes*: single operations that the harness itself sends to chosen nodes, to see whether they have recovered.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,10 +25,10 @@ pub(crate) struct ProbeClient {
     timeout_max: Duration,
     /// The latency of the last successful operation.
     pub(crate) latency: Duration,
-    /// How the last operation has failed, if it has.
+    /// How the last operation failed. It is meaningless if that operation succeeded.
     pub(crate) failure: RequestFailure,
     recorder: Recorder,
-    /// Whether operations enter the history. A corrupt value is reported in any case.
+    /// Whether the probes are recorded in the history. A corrupt value is reported either way.
     pub(crate) is_recording: bool,
 }
 
@@ -39,11 +39,11 @@ impl ProbeClient {
         connector: Arc<dyn Connector>,
     ) -> ProbeClient {
         let suite = &run.plan.suite;
-        let timeouts = suite.workloads.iter().map(|load| load.timeout);
-        // After the deadline there is no time for a slow server's timeout to grow step by step.
+        let timeouts = suite.workloads.iter().map(|workload| workload.timeout);
+        // Past the recovery deadline there is no time to double the timeout repeatedly, so start with a long one.
         let is_late = timer.elapsed() >= suite.recovery_timeout();
-        let late = is_late.then(|| suite.recovery_timeout() / 10);
-        let timeouts = timeouts.chain(late).chain([timer.slowest_answer() * 2]);
+        let late_timeout = is_late.then(|| suite.recovery_timeout() / 10);
+        let timeouts = timeouts.chain(late_timeout).chain([timer.slowest_answer() * 2]);
         ProbeClient {
             connector,
             connections: BTreeMap::new(),
@@ -111,7 +111,7 @@ impl ProbeClient {
             })?;
         }
         client.broken().cloned().map_or(Ok(()), Err)?;
-        // A new connection may succeed where this one keeps failing.
+        // Reuse the connection only after a success, because a new one may work where this one keeps failing.
         if client.is_usable() && matches!(completion, Completion::Ok(..)) {
             self.latency = start.elapsed();
             self.connections.insert(name.clone(), client);
@@ -119,7 +119,7 @@ impl ProbeClient {
         Ok(completion)
     }
 
-    /// A client may report its own timeout as a definite error, so the time decides first.
+    /// Classifies a failure, first by elapsed time, because a client may report its own timeout as an error reply.
     fn classify(&self, start: Instant, has_reply: bool) -> RequestFailure {
         match has_reply {
             _ if start.elapsed() >= self.timeout => RequestFailure::TimedOut,

@@ -1,4 +1,4 @@
-//! Checks that the nodes are ready at the end of a session without a workload, where no client would notice a hang.
+//! Checks that the nodes are ready after a `schism up` session without a workload, where no client would see a hang.
 
 use anyhow::Result;
 use checker::Reason;
@@ -8,7 +8,8 @@ use tokio::time::{Instant, sleep};
 use crate::POLL_INTERVAL;
 use crate::supervisor::Supervisor;
 
-/// Waits until the members agree on a leader, and each that runs passes its `ready` check. Records those that do not in `timeouts.recovery`.
+/// Waits until the members agree on a leader, and each running node passes its `ready` check. A node that is not ready
+/// within `timeouts.recovery` is recorded as a *gap*, which makes the verdict Unknown.
 pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let run = supervisor.run;
     if run.session.is_none() || !run.plan.suite.expects_recovery() {
@@ -21,16 +22,16 @@ pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result
     }
     let deadline = Instant::now() + run.plan.suite.recovery_timeout();
     let mut pending = supervisor.cluster.probes();
-    // The others may need the node that has crashed.
+    // Stop after a crash: the run is already invalid, and the other nodes may depend on the crashed one.
     while !supervisor.scheduler.has_seen_crash() {
         pending.retain(|name, _| supervisor.cluster.is_running_or_restarting(name));
-        let is_last_round = Instant::now() >= deadline;
+        let is_last_attempt = Instant::now() >= deadline;
         let checks = pending.iter().map(|(name, probe)| async move {
             Some((name.clone(), probe.answers(probe.request_timeout()).await.err()?))
         });
         let results = supervisor.cluster.supervising(join_all(checks)).await?;
         let failures: Vec<_> = results.into_iter().flatten().collect();
-        if failures.is_empty() || is_last_round {
+        if failures.is_empty() || is_last_attempt {
             return failures.into_iter().try_for_each(|(name, error)| {
                 let detail = format!("{name} was not ready at the end of the session: {error:#}");
                 run.recorder.gap(Reason::NotRecovered.because(detail).on(name))

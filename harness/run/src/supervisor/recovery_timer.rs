@@ -1,4 +1,4 @@
-//! Shares `timeouts.recovery` among all waits for the cluster to serve again, and paces their retries.
+//! Times the waits for the cluster to become available after the faults. All waits share `timeouts.recovery`.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,14 +12,14 @@ use crate::supervisor::{CpuCredit, Supervisor};
 
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// A longer wait is announced.
+/// The user is told about a wait once it has lasted this long.
 const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// How long the cluster has had to recover from its faults, and how slowly it answers.
 pub(crate) struct RecoveryTimer {
     start: Instant,
     slowest_answer: Duration,
-    /// Shared like the timeout, because nodes also wait for a CPU between the loops.
+    /// Extends the deadline by the time for which nodes waited for a CPU. All retry loops share it, like the timeout.
     credit: Arc<Mutex<CpuCredit>>,
 }
 
@@ -42,7 +42,7 @@ impl RecoveryTimer {
         self.start.elapsed()
     }
 
-    /// Gives the cluster all of `timeouts.recovery` again, after a partition by the harness.
+    /// Gives the cluster all of `timeouts.recovery` again, after the harness itself has partitioned nodes to read them.
     pub(crate) fn restart(&mut self) {
         self.start = Instant::now();
     }
@@ -52,7 +52,7 @@ impl RecoveryTimer {
         self.start += since.elapsed();
     }
 
-    /// Returns the longest latency with which a server began to answer again.
+    /// Returns the highest latency of a first successful reply from a recovering node.
     pub(crate) fn slowest_answer(&self) -> Duration {
         self.slowest_answer
     }
@@ -61,14 +61,14 @@ impl RecoveryTimer {
         self.slowest_answer = self.slowest_answer.max(latency);
     }
 
-    /// Returns how long a wait may take that begins now. All waits share `timeouts.recovery`, which counts
-    /// from the end of the planned phases. Other steps may have used that up, so each gets at least a tenth.
+    /// Returns the time limit for a wait that begins now: the rest of `timeouts.recovery`, which counts from the end of
+    /// the planned phases. Earlier waits may have used it up, so each wait gets at least a tenth of it.
     pub(crate) fn time_left(&self, suite: &Suite) -> Duration {
         let timeout = suite.recovery_timeout();
         timeout.saturating_sub(self.elapsed()).max(timeout / 10)
     }
 
-    /// Begins a wait.
+    /// Starts a retry loop whose deadline is `time_left` from now.
     pub(crate) fn retries(&self, supervisor: &Supervisor<'_>) -> Retries {
         let start = Instant::now();
         let deadline = start + self.time_left(&supervisor.run.plan.suite);
@@ -77,8 +77,7 @@ impl RecoveryTimer {
 }
 
 impl Retries {
-    /// Pauses after `error`, and returns whether to try again. A crash has decided the verdict, and
-    /// so ends all waiting.
+    /// Backs off after `error`, and returns whether to retry: not after the deadline, nor after a node has crashed.
     pub(crate) async fn may_retry(
         &mut self,
         supervisor: &mut Supervisor<'_>,

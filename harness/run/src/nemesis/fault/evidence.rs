@@ -1,8 +1,7 @@
-//! The evidence of a fault: what was measured of it.
+//! The evidence of a fault: named measurements of its effect, which are recorded in the history when the fault ends.
 //!
-//! It is recorded in the history with the fault. The checker uses it to decide whether the fault
-//! had any effect, and readers see how strong it was. Nothing is assumed: a sent signal is no
-//! evidence, but a wait status is.
+//! The checker uses them to decide whether the fault had any effect, and the report shows how strong it was. Only
+//! observations count: sending a signal is no evidence, but the process's wait status is.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -48,8 +47,7 @@ impl Evidence {
         self.notes.insert(name.to_owned(), json!(value));
     }
 
-    /// Records a measurement of each node. For a single node, the value is recorded without its
-    /// name.
+    /// Records a measurement of each node. For a single node, the value is recorded without its name.
     pub fn note_each<T: Serialize>(&mut self, name: &str, by_node: &BTreeMap<String, T>) {
         let single = if by_node.len() == 1 { by_node.values().next() } else { None };
         self.notes.insert(name.to_owned(), single.map_or_else(|| json!(by_node), |it| json!(it)));
@@ -80,7 +78,7 @@ impl Evidence {
     }
 }
 
-/// Converts a duration to the format of the history.
+/// Converts a duration to a JSON number of milliseconds, as the history stores it.
 pub fn millis(duration: Duration) -> Value {
     json!(crate::millis(duration))
 }

@@ -1,4 +1,5 @@
-//! Measures whether impaired links were as bad as requested.
+//! Compares the packet counters of impaired links (`Carried`) with the requested delay, loss and other impairments, to
+//! decide whether they took effect.
 
 use std::time::Duration;
 
@@ -15,15 +16,15 @@ use super::Evidence;
 
 /// Size of an Ethernet frame with a TCP acknowledgement, in bits.
 const PACKET_BITS_MIN: u64 = 66 * 8;
-/// Above this rate in bits per second, sending the shortest packet takes less time than its detour. A limit then shows
-/// only in packets that exceed it.
-const SLOW_RATE_MAX: u64 = 10_000_000;
-/// Affected packets count for a fault only if it is expected to affect at least this many.
-const EXPECTED_MIN: f64 = 0.01;
-/// If so many events are expected, the probability that none occurs is one in half a billion.
+/// Above this rate limit in bits per second, the time to send a small packet is hidden by the emulator's own overhead.
+/// The limit then shows only in throttled or dropped packets, not in the mean delay.
+const MEASURABLE_RATE_MAX: u64 = 10_000_000;
+/// Affected packets are attributed to a fault only if the expected number of packets that it affects is at least this.
+const EXPECTED_PACKETS_MIN: f64 = 0.01;
+/// If this many random events are expected, the probability that none occurs is one in half a billion.
 const CERTAIN_COUNT_MIN: f64 = 20.0;
 
-/// Records what the `impaired` links carried between two readings.
+/// Records as evidence what happened to packets on the `impaired` links between two readings of the counters.
 pub fn measure_links(
     impaired: &Impaired,
     before: &LinkStatistics,
@@ -37,9 +38,9 @@ pub fn measure_links(
     }
 }
 
-/// Returns what permanently impaired links have carried since the start of the cluster.
+/// Returns the counters of the links that emulate a WAN, which are impaired for the whole run.
 ///
-/// *Errors*: if they were certainly better than the suite demands.
+/// *Errors*: if the counters prove that the configured impairment was not applied.
 pub(crate) fn measure_wan(wan: &Impaired, carried: &LinkStatistics) -> Result<Wan> {
     let sum = carried_by(&wan.links, &LinkStatistics::new(), carried);
     let note = Wan(describe(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
@@ -64,7 +65,7 @@ fn describe(sum: &Carried) -> Vec<(&'static str, u64)> {
     counts.into_iter().filter(|(_, count)| *count > 0).chain(mean).collect()
 }
 
-/// Returns what the links of `links` carried between two readings, in total.
+/// Returns the increase of the counters between two readings, summed over `links`.
 fn carried_by(links: &Grudge, before: &LinkStatistics, after: &LinkStatistics) -> Carried {
     let read = |reading: &LinkStatistics, link: &(String, String)| {
         reading.get(link).copied().unwrap_or_default()
@@ -91,8 +92,7 @@ fn combined(one: Carried, other: Carried, combine: fn(u64, u64) -> u64) -> Carri
     }
 }
 
-/// Returns whether the measurements show the requested impairment: at least one effect, and no
-/// effect that is missing.
+/// Returns whether the measurements show the requested impairment: at least one effect, and no effect that is missing.
 fn shows_impairment(impairment: &Impairment, sum: &Carried) -> bool {
     let mean = mean_delay(sum);
     let delay_min = if impairment.reorder > 0.0 {
@@ -100,11 +100,11 @@ fn shows_impairment(impairment: &Impairment, sum: &Carried) -> bool {
     } else {
         impairment.delay.saturating_sub(impairment.jitter).max(impairment.delay / 2)
     };
-    let was_late = !delay_min.is_zero() && mean >= delay_min;
+    let was_delayed = !delay_min.is_zero() && mean >= delay_min;
     // With a limited rate, packets must take at least as long as sending the shortest one takes.
     let send_time = |rate| Duration::from_nanos(PACKET_BITS_MIN * 1_000_000_000 / rate);
-    let was_slow = impairment.rate.is_some_and(|rate| {
-        sum.throttled + sum.overflowed > 0 || rate <= SLOW_RATE_MAX && mean >= send_time(rate)
+    let was_rate_limited = impairment.rate.is_some_and(|rate| {
+        sum.throttled + sum.overflowed > 0 || rate <= MEASURABLE_RATE_MAX && mean >= send_time(rate)
     });
     let requested = [
         (impairment.loss, sum.lost),
@@ -112,11 +112,12 @@ fn shows_impairment(impairment: &Impairment, sum: &Carried) -> bool {
         (impairment.reorder, sum.overtaken),
         (impairment.corrupt, sum.corrupted),
     ];
-    // A count that this fault can hardly explain belongs to one that overlaps it.
-    let has_affected_packets = requested.into_iter().any(|(share, count)| {
-        count > 0 && share * sum.packets.max(sum.delivered) as f64 >= EXPECTED_MIN
+    // Ignore a count that this fault is very unlikely to have caused: it comes from an overlapping fault.
+    let has_affected_packets = requested.into_iter().any(|(probability, count)| {
+        count > 0 && probability * sum.packets.max(sum.delivered) as f64 >= EXPECTED_PACKETS_MIN
     });
-    (was_late || was_slow || has_affected_packets) && !lacks_expected_effect(impairment, sum)
+    (was_delayed || was_rate_limited || has_affected_packets)
+        && !lacks_expected_effect(impairment, sum)
 }
 
 /// Returns whether an expected effect is missing that should almost certainly have occurred.
@@ -124,17 +125,18 @@ fn shows_impairment(impairment: &Impairment, sum: &Carried) -> bool {
 /// Rare effects may not occur in a short time, duplicates may be dropped because a queue is full,
 /// and a packet that skips the delay overtakes others only if there are any.
 fn lacks_expected_effect(impairment: &Impairment, sum: &Carried) -> bool {
-    let late = sum.delivered as f64 * (1.0 - impairment.reorder);
-    let is_punctual = late > CERTAIN_COUNT_MIN && mean_delay(sum) < half_of_delay(impairment);
-    let by_chance = [
+    let delayed_packets = sum.delivered as f64 * (1.0 - impairment.reorder);
+    let lacks_delay =
+        delayed_packets > CERTAIN_COUNT_MIN && mean_delay(sum) < half_of_delay(impairment);
+    let random_effects = [
         (impairment.loss, sum.lost, sum.packets),
         (impairment.duplicate, sum.duplicated + sum.overflowed, sum.delivered),
         (impairment.corrupt, sum.corrupted, sum.delivered),
     ];
-    let is_missing = |(share, count, packets): (f64, u64, u64)| {
-        count == 0 && share * packets as f64 > CERTAIN_COUNT_MIN
+    let is_missing = |(probability, count, packets): (f64, u64, u64)| {
+        count == 0 && probability * packets as f64 > CERTAIN_COUNT_MIN
     };
-    is_punctual || by_chance.into_iter().any(is_missing)
+    lacks_delay || random_effects.into_iter().any(is_missing)
 }
 
 /// Returns half of the expected mean delay, in which packets that skip the delay count as zero.

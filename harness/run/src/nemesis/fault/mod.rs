@@ -1,7 +1,7 @@
 //! The interface between the scheduler and an active fault.
 //!
-//! Each act of a plan has a [`Nemesis`]. Its evidence is measured from outside the node, except
-//! for disk operations, which only the node's file layer can count.
+//! Each *act* (planned injection of a fault) gets its own [`Nemesis`], which injects it, heals it and records evidence.
+//! Evidence is measured from outside the node, except for disk operations, which only the node's file layer can count.
 
 mod evidence;
 mod links;
@@ -31,8 +31,7 @@ pub trait Nemesis: Send + 'static {
     }
     /// Ends the fault.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed>;
-    /// Returns whether the fault has ended. `poll` is called until then, also after
-    /// [`Healed::Continues`].
+    /// Whether the fault's work is done. `poll` is called until then, even after `heal` returned [`Healed::Continues`].
     fn is_over(&self) -> bool {
         true
     }
@@ -46,8 +45,7 @@ pub trait Nemesis: Send + 'static {
         Ok(())
     }
 
-    /// Takes the place of [`Nemesis::measure`] if the nodes are not back in time. They may still
-    /// come back, so the run can be valid.
+    /// Called instead of [`Nemesis::measure`] if the restarted nodes do not answer in time. They may yet recover.
     fn give_up(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
     }
@@ -56,9 +54,9 @@ pub trait Nemesis: Send + 'static {
 /// How far an injected fault has got.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum FaultProgress {
-    /// It is still on its way to its effect.
+    /// The injection is still in progress, such as a running command or membership change.
     Applying,
-    /// Its effect lasts until it is healed.
+    /// The fault is in effect, and stays so until it is healed.
     Active,
     /// It has done its work, and has nothing to undo.
     Complete,
@@ -72,7 +70,7 @@ pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
     })
 }
 
-/// The entry of scenarios, whose steps the scheduler runs itself.
+/// The registry entry for scenarios. It has no nemesis, because the scheduler runs their steps itself.
 pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
 /// Returns the nemesis that carries out `act`. *Requires* that it is no scenario.
@@ -99,10 +97,9 @@ pub struct FaultContext<'a> {
 pub enum Healed {
     /// Nothing.
     Over,
-    /// These nodes were just started, and are not back yet. The caller follows them in the
-    /// background, so that other faults begin on time.
+    /// These nodes were just restarted. The scheduler waits for them in the background, so other faults begin on time.
     Started(Vec<String>),
-    /// The cluster goes on with a change that was begun, until [`Nemesis::is_over`].
+    /// The fault's work, such as a membership change, is still running. It is polled until [`Nemesis::is_over`].
     Continues,
 }
 

@@ -1,4 +1,5 @@
-//! Wraps every disk fault, so that it counts only if the server's data was on the disk.
+//! Checks that a disk fault hit the server's data. Disk faults affect only the node's data directory (`{{data}}`), so a
+//! server that keeps its data elsewhere would pass without being tested.
 
 use anyhow::Result;
 use async_trait::async_trait;
@@ -9,16 +10,16 @@ use plan::targets::Capability;
 
 use super::{Evidence, FaultContext, FaultProgress, Healed, Nemesis};
 
-/// A fault of the disks of `nodes`.
+/// Wraps the nemesis of a fault that affects the disks of `nodes`, and checks its effect when it ends.
 pub(super) struct OnDisk {
     pub(super) nemesis: Box<dyn Nemesis>,
     pub(super) nodes: Vec<String>,
 }
 
 impl OnDisk {
-    /// Withdraws the fault's effect if it missed the data.
+    /// Marks the fault as ineffective if a node recovered from files elsewhere, or no node used its data directory.
     fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
-        let mut unused = Vec::new();
+        let mut misses = Vec::new();
         for node in &self.nodes {
             let DataLocation { is_disk_used, written_elsewhere, written_instead, recovered_from } =
                 cluster.disk(node)?.locate_data()?;
@@ -33,21 +34,21 @@ impl OnDisk {
                 remedy(cluster, node, written_instead.as_deref().or(written_elsewhere.as_deref()));
             if !is_disk_used && (written_elsewhere.is_some() || !has_storage_role(cluster)?) {
                 let instead = written_elsewhere.map_or_default(|it| format!(", but wrote {it}"));
-                unused.push(format!(
+                misses.push(format!(
                     "{node} had written nothing to {{{{data}}}} except logs, PID or configuration files{instead}; \
                      {remedy}. For a server without files, use `kill`"
                 ));
             } else if let Some(file) = written_instead
                 && !has_storage_role(cluster)?
             {
-                unused.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {remedy}"));
+                misses.push(format!("{node} changed nothing in {{{{data}}}} while it served, but wrote {file}; {remedy}"));
             } else if let Some(file) = written_elsewhere {
                 evidence.note_unchecked(&format!(
                     "disk faults did not reach files outside {{{{data}}}}, such as {file}"
                 ));
             }
         }
-        if let Some(why) = unused.first().filter(|_| unused.len() == self.nodes.len()) {
+        if let Some(why) = misses.first().filter(|_| misses.len() == self.nodes.len()) {
             evidence.note(FaultWindow::REASON, why);
             evidence.set_effective(false);
         }
@@ -71,7 +72,7 @@ fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
 impl Nemesis for OnDisk {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.finish_restarts(&self.nodes).await?;
-        // A server that injects disk faults itself cannot miss its data.
+        // The bundled store injects disk faults in its own file layer, where they always hit its data.
         if !cx.cluster.plan.suite.cluster.supports(Capability::FileOperations) {
             self.nodes.clear();
         }

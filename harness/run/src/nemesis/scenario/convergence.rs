@@ -1,4 +1,5 @@
-//! Detects that a cluster has converged, without blocking the run.
+//! Implements the scenario step `await: convergence`. A background task checks that all nodes are healthy, that no
+//! shard has two leaders and, if no workload is writing, that the replicas are equal.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,7 +23,7 @@ pub(super) struct ConvergenceQuery {
 }
 
 impl ConvergenceQuery {
-    /// Returns whether a check has just succeeded, and otherwise keeps checking.
+    /// Returns whether the latest check has succeeded. If not, makes sure that another check is running.
     pub(super) fn poll(&mut self, cx: &RoundContext<'_>) -> bool {
         if let Some(Ok(result)) = self.task.try_join_next() {
             self.last_error = result.err();
@@ -31,29 +32,30 @@ impl ConvergenceQuery {
             }
         }
         if self.task.is_empty() {
-            // Replicas need never be equal while a workload writes.
-            let compares = cx.cluster.plan.suite.workloads.is_empty();
-            self.task.spawn(check(cx.cluster.probes(), compares));
+            // While a workload writes, the replicas of a correct cluster may never be equal.
+            let compare_replicas = cx.cluster.plan.suite.workloads.is_empty();
+            self.task.spawn(check(cx.cluster.probes(), compare_replicas));
         }
         false
     }
 }
 
-async fn check(nodes: BTreeMap<String, Probe>, compares: bool) -> Result<(), String> {
+async fn check(nodes: BTreeMap<String, Probe>, compare_replicas: bool) -> Result<(), String> {
     tokio::time::sleep(POLL_INTERVAL).await;
     for (name, node) in &nodes {
         let health = node.check_health(nodes.len() - 1, NODE_TIMEOUT).await;
         health.map_err(|error| format!("{name}: {error:#}"))?;
     }
     check_single_leaders(&nodes).await?;
-    if !compares {
+    if !compare_replicas {
         return Ok(());
     }
     quiesce(&nodes, Duration::ZERO, POLL_INTERVAL).await?;
     compare_dependencies(&nodes).await
 }
 
-/// A deposed primary may look healthy, and accept writes that it will lose. Only built-in clients tell shards apart.
+/// Fails if two nodes claim to lead the same shard: a deposed primary may look healthy, and accept writes that it will
+/// lose. Nodes are skipped unless their client is built in, because only those clients report the shard.
 async fn check_single_leaders(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
     for (name, probe) in nodes {

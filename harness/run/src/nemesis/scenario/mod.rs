@@ -1,4 +1,5 @@
-//! Runs scenarios. The scheduler treats each fault that a step starts like a planned one.
+//! Runs scenarios: scripted sequences of steps that start faults, stop them and wait for events. A *round* is one pass
+//! through the steps. The scheduler treats each fault that a step starts like a planned fault.
 
 mod convergence;
 pub(super) mod live;
@@ -22,18 +23,16 @@ use super::FaultScheduler;
 use super::recording::describe;
 use crate::nemesis::fault::Evidence;
 
-/// The scenarios of a run.
 #[derive(Default)]
 pub(super) struct Scenarios {
     pub(super) active: BTreeMap<u64, ActiveScenario>,
     /// The nodes whose clients are paused.
     paused: watch::Sender<BTreeSet<String>>,
-    /// Whether one has ended without a complete round. The run is then unknown at best, and the cluster may
-    /// be beyond repair, so the schedule waits for no later one.
+    /// Whether a scenario has ended without completing a round. The verdict is then Unknown at best, and the cluster
+    /// may be beyond repair, so later scenarios get no extra time.
     has_given_up: bool,
 }
 
-/// What a round works on.
 struct RoundContext<'a> {
     cluster: &'a mut Cluster,
     scheduler: &'a mut FaultScheduler,
@@ -44,7 +43,7 @@ pub(super) struct ActiveScenario {
     act: Arc<ScenarioAct>,
     round: ScenarioRound,
     completed: usize,
-    /// Why each of the other rounds ended early.
+    /// For each round that ended early, the reason.
     abandoned: Vec<String>,
 }
 
@@ -58,13 +57,13 @@ impl FaultScheduler {
         !self.scenarios.active.is_empty()
     }
 
-    /// Whether `fault` is an active scenario whose first round is worth waiting for.
+    /// Whether `fault` is an active scenario that has not completed a round yet, and may get extra time to do so.
     pub(crate) fn lacks_round(&self, fault: u64) -> bool {
         let scenario = self.scenarios.active.get(&fault);
         scenario.is_some_and(|it| it.completed == 0 && !self.scenarios.has_given_up)
     }
 
-    /// Whether `fault` is a scenario that may go on with its first round, when its end has been due for `waited`.
+    /// Whether the scenario `fault`, which is `waited` past its planned end, may continue in order to complete a round.
     pub(crate) fn is_in_overtime(&self, fault: u64, waited: Duration) -> bool {
         let scenario = self.scenarios.active.get(&fault).filter(|_| self.lacks_round(fault));
         scenario.and_then(|it| it.act.overtime).is_some_and(|limit| waited < limit)
@@ -79,7 +78,7 @@ impl FaultScheduler {
         self.record_begin(Kind::Info, describe(fault))
     }
 
-    /// Takes all steps that are due. Scenarios overlap only in edited plans, and then take turns.
+    /// Executes the steps that are ready. Scenarios overlap only in hand-edited plans, and then run one after another.
     pub(crate) async fn advance_scenario(&mut self, cluster: &mut Cluster) -> Result<()> {
         let Some((number, mut scenario)) = self.scenarios.active.pop_first() else { return Ok(()) };
         if scenario.advance(&mut RoundContext { cluster, scheduler: self }).await? {
@@ -93,7 +92,7 @@ impl FaultScheduler {
     pub(super) async fn end_scenario(&mut self, cluster: &mut Cluster, number: u64) -> Result<()> {
         let Some(mut scenario) = self.scenarios.active.remove(&number) else { return Ok(()) };
         self.scenarios.has_given_up |= scenario.completed == 0;
-        // The time limit always interrupts a last round, which matters only if that was stuck.
+        // The time limit always interrupts the last round. Report that only if it was stuck or none completed.
         if scenario.completed == 0 || scenario.round.time_in_step() > scenario.fault.lasting / 3 {
             scenario.abandoned.push(format!("`lasting` ran out {}", scenario.round.position(self)));
         }
@@ -101,7 +100,7 @@ impl FaultScheduler {
         scenario.record_end(self)
     }
 
-    /// Returns a number for a fault of `step`.
+    /// Allocates a number for a fault that a step starts, and notes the `round` and `step` in its evidence.
     fn number_step_fault(&mut self, cluster: &Cluster, round: usize, step: usize) -> u64 {
         let fault = self.next_fault_number(cluster);
         let note = self.step_notes.entry(fault).or_default();
@@ -110,7 +109,7 @@ impl FaultScheduler {
         fault
     }
 
-    /// Makes logs and reports call a fault what `schism ctl` calls it.
+    /// Attaches the label by which `schism ctl` knows `fault`, so that logs and reports use the same name.
     fn set_label(&mut self, fault: u64, label: &str) {
         self.step_notes.entry(fault).or_default().insert(FaultWindow::LABEL.into(), label.into());
     }

@@ -1,4 +1,5 @@
-//! The order of nodes from which the selectors of a round choose.
+//! Orders the nodes by leadership for one pass through a scenario. Selectors such as `leader` or `minority` pick their
+//! nodes by position in this order (`Bindings::order`).
 
 use cluster::leadership::LeaderQuery;
 use itertools::Itertools as _;
@@ -6,13 +7,13 @@ use plan::fault::selector::Bindings;
 
 use super::RoundContext;
 
-/// Returns all nodes that lead. The leader of another shard may have been too slow for `query`, and must not count as a
-/// new leader later.
+/// Returns the leaders that `query` found, plus the last known ones. The leader of another shard may have answered
+/// `query` too late, and must not be mistaken for a newly elected leader afterwards.
 pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<String> {
     query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect()
 }
 
-/// Orders the nodes for the selectors: the leader, its followers with those that faults hold last, and other roles.
+/// Sorts the nodes: the leader, its followers (last those `held` by a kill or pause), and then other roles.
 pub(super) fn put_leader_first(
     bindings: &mut Bindings,
     query: &mut LeaderQuery,

@@ -1,4 +1,5 @@
-//! One pass through the steps of a scenario.
+//! Executes a *round*: one pass through the steps of a scenario. A round first *binds* selectors such as `leader` to
+//! nodes. A `start` step then draws *acts* (single injections) from the round's seed, and passes them to the scheduler.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,18 +51,18 @@ pub(super) struct ScenarioRound {
     /// Empty until the round has begun.
     pub(super) bindings: Bindings,
     leader: LeaderQuery,
-    /// The index of the current step, and when that began.
+    /// The index of the current step.
     step: usize,
-    since: Instant,
-    /// The share of its time that a current `sleep-up-to` takes.
-    sleep_share: f64,
+    step_started_at: Instant,
+    /// The random fraction of its maximum for which the current step sleeps, if it is a `sleep-up-to`.
+    sleep_fraction: f64,
     listener: Option<Listener>,
     pub(super) faults: Vec<StepFault>,
-    /// The faults that a step or their duration has ended.
+    /// The numbers of the faults that have ended, by a `stop` step or because their duration was over.
     pub(super) stopped: Vec<u64>,
 }
 
-/// A fault that a step has drawn. Its times count from `drawn_at`.
+/// A fault that a step has drawn. The times in `planned` are relative to `drawn_at`.
 pub(super) struct StepFault {
     step: usize,
     pub(super) source: FaultStep,
@@ -74,7 +75,7 @@ impl ScenarioRound {
     pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> ScenarioRound {
         let mut rng = Seed(act.seed).stream(&format!("round/{}", act.round.unwrap_or(number)));
         let (bindings, leader, listener, faults, stopped) = Default::default();
-        let (since, sleep_share) = (Instant::now(), rng.random());
+        let (step_started_at, sleep_fraction) = (Instant::now(), rng.random());
         ScenarioRound {
             shuffled_nodes: shuffled(&act.nodes, &mut rng),
             entry,
@@ -84,15 +85,15 @@ impl ScenarioRound {
             bindings,
             leader,
             step: 0,
-            since,
-            sleep_share,
+            step_started_at,
+            sleep_fraction,
             listener,
             faults,
             stopped,
         }
     }
 
-    /// Takes steps until one has to wait. After the last one, faults with a duration run their course.
+    /// Executes steps until one has to wait. After the last step, waits until all faults with a duration have ended.
     pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<RoundState> {
         if self.bindings.order.is_empty() && !self.bind(cx) {
             return Ok(RoundState::Waiting);
@@ -116,8 +117,8 @@ impl ScenarioRound {
 
     pub(super) fn next_step(&mut self) {
         self.step += 1;
-        self.since = Instant::now();
-        self.sleep_share = self.rng.random();
+        self.step_started_at = Instant::now();
+        self.sleep_fraction = self.rng.random();
     }
 
     pub(super) fn steps_mut(&mut self) -> &mut Vec<ScenarioStep> {
@@ -138,7 +139,7 @@ impl ScenarioRound {
     }
 
     pub(super) fn time_in_step(&self) -> Duration {
-        self.since.elapsed()
+        self.step_started_at.elapsed()
     }
 
     /// Describes how far the round has come.
@@ -158,7 +159,7 @@ impl ScenarioRound {
         }
     }
 
-    /// Chooses the nodes, once earlier faults have released them. Returns whether it has.
+    /// Binds the selectors once all nodes are free of faults and any needed leader is known. Returns whether it did.
     fn bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
         if !cx.scheduler.recovering.is_empty() || !cx.scheduler.claimed_nodes().is_empty() {
             return false;
@@ -172,7 +173,7 @@ impl ScenarioRound {
         if self.act.steps.iter().any(|it| it.awaited_role().is_some()) {
             bindings.leaders = known_leaders(&self.leader, cx);
         }
-        (self.bindings, self.since) = (bindings, Instant::now());
+        (self.bindings, self.step_started_at) = (bindings, Instant::now());
         !self.bindings.order.is_empty()
     }
 
@@ -183,7 +184,7 @@ impl ScenarioRound {
         scenario::bindings(steps, members, &cluster.plan.suite)
     }
 
-    /// Returns the bindings of `steps` around the current leader, or why `query` has found none yet.
+    /// Returns the bindings of `steps` with the current leader first, or why `query` has found no leader yet.
     pub(super) fn bindings_around_leader(
         &self,
         steps: &[ScenarioStep],
@@ -194,7 +195,7 @@ impl ScenarioRound {
         put_leader_first(&mut bindings, query, cx)?;
         let new_leader = self.bindings.new_leader.clone();
         let mut leaders = known_leaders(query, cx);
-        // An active fault may have deposed the leader of another role already.
+        // Keep the earlier leaders of other roles, because an active fault may already have deposed them.
         if !self.faults.is_empty() && !self.bindings.leaders.is_empty() {
             leaders.retain(|it| bindings.order.contains(it));
             let former = self.bindings.leaders.iter();
@@ -223,9 +224,9 @@ impl ScenarioRound {
                     self.faults.iter().find(|it| it.source.label == *label).map(|it| it.step);
                 self.stop(|it| Some(it.step) == step, cx).await?;
             }
-            ScenarioStep::Sleep(time) => return Ok(self.since.elapsed() >= *time),
+            ScenarioStep::Sleep(time) => return Ok(self.step_started_at.elapsed() >= *time),
             ScenarioStep::SleepUpTo(time) => {
-                return Ok(self.since.elapsed() >= time.mul_f64(self.sleep_share));
+                return Ok(self.step_started_at.elapsed() >= time.mul_f64(self.sleep_fraction));
             }
             ScenarioStep::PauseClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
@@ -247,13 +248,13 @@ impl ScenarioRound {
     }
 
     fn keep_waiting(&self) -> Result<bool> {
-        if self.act.timeout.is_some_and(|it| self.since.elapsed() > it) {
+        if self.act.timeout.is_some_and(|it| self.step_started_at.elapsed() > it) {
             return Err(ImpossibleStep("`timeout` ran out".to_owned()).into());
         }
         Ok(false)
     }
 
-    /// Starts to listen for the next event. A log line or file operation may be caused by the steps just before.
+    /// Listens early for the next `await`, because the steps before it may cause the log line or file operation.
     fn listen(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         let next = self.act.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
         if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
@@ -287,7 +288,7 @@ impl ScenarioRound {
         Ok(!self.stopped.iter().any(|fault| cx.scheduler.recovering.contains_key(fault)))
     }
 
-    /// Returns the acts that `source` will draw after so many other steps, without consuming random numbers.
+    /// Returns the acts that `source` will draw after `steps_before` other steps, without consuming random numbers.
     pub(super) fn preview(
         &mut self,
         source: &FaultStep,
@@ -297,7 +298,7 @@ impl ScenarioRound {
     ) -> Result<Vec<Act>, ValidationError> {
         let position = self.rng.get_word_pos();
         for _ in 0..steps_before {
-            let _sleep_share: f64 = self.rng.random();
+            let _sleep_fraction: f64 = self.rng.random();
         }
         let acts = source.draw(bindings, suite, &mut self.rng);
         self.rng.set_word_pos(position);
@@ -371,10 +372,10 @@ impl ScenarioRound {
 
     async fn stop(
         &mut self,
-        is_due: impl Fn(&StepFault) -> bool,
+        should_stop: impl Fn(&StepFault) -> bool,
         cx: &mut RoundContext<'_>,
     ) -> Result<()> {
-        while let Some(index) = self.faults.iter().position(&is_due) {
+        while let Some(index) = self.faults.iter().position(&should_stop) {
             let fault = self.faults.remove(index).planned.fault;
             cx.scheduler.end_fault(cx.cluster, fault).await?;
             self.stopped.push(fault);

@@ -1,4 +1,4 @@
-//! Detects the events that scenarios wait for. Nothing here blocks the run.
+//! Detects the events (`Trigger`s) that a scenario's `await` steps wait for, by non-blocking polls.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -25,12 +25,12 @@ pub(super) enum Listener {
     Convergence(ConvergenceQuery),
     Exit(Vec<String>),
     Log(Vec<Watcher>),
-    File { pattern: FilePattern, nodes: Vec<String>, before: u64 },
+    File { pattern: FilePattern, nodes: Vec<String>, initial_count: u64 },
     Operations { countdown: Arc<Mutex<Countdown>>, count: u64, deadline: Option<Instant> },
 }
 
 impl Listener {
-    /// Returns `None` for the events that the round detects itself.
+    /// Starts to listen for `trigger`. Returns `None` for leader changes and recovery, which the caller detects itself.
     pub(super) fn start(
         trigger: &Trigger,
         bindings: &Bindings,
@@ -55,8 +55,8 @@ impl Listener {
             }
             Trigger::File { pattern, nodes } => {
                 let nodes = select(nodes)?;
-                let before = count_file_operations(cx.cluster, &nodes, pattern)?;
-                Listener::File { pattern: pattern.clone(), nodes, before }
+                let initial_count = count_file_operations(cx.cluster, &nodes, pattern)?;
+                Listener::File { pattern: pattern.clone(), nodes, initial_count }
             }
             Trigger::Operations { count, names, at_most, nodes } => {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
@@ -69,7 +69,7 @@ impl Listener {
         }))
     }
 
-    /// Returns a clause on how far a wait for operations has come.
+    /// Describes how many of the awaited operations have succeeded, as the end of a sentence in an error message.
     pub(super) fn progress(&self) -> Option<String> {
         let Listener::Operations { countdown, count, .. } = self else { return None };
         let remaining = lock(countdown).remaining;
@@ -84,18 +84,18 @@ impl Listener {
             Listener::Convergence(query) => query.poll(cx),
             Listener::Exit(nodes) => nodes.iter().any(|node| !cx.cluster.is_running(node)),
             Listener::Log(logs) => logs.iter_mut().any(|log| log.poll().unwrap_or(false)),
-            Listener::File { pattern, nodes, before } => {
-                count_file_operations(cx.cluster, nodes, pattern)? > *before
+            Listener::File { pattern, nodes, initial_count } => {
+                count_file_operations(cx.cluster, nodes, pattern)? > *initial_count
             }
             Listener::Operations { countdown, count, deadline } => {
                 let remaining = lock(countdown).remaining;
-                let is_late = deadline.is_some_and(|it| Instant::now() >= it);
-                if is_late && remaining > 0 {
+                let is_past_deadline = deadline.is_some_and(|it| Instant::now() >= it);
+                if is_past_deadline && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let gap = format!("a scenario's full wait for {count} operations: {cause}");
                     cx.scheduler.recorder.not_checked(&gap)?;
                 }
-                is_late || remaining == 0
+                is_past_deadline || remaining == 0
             }
         })
     }
@@ -113,7 +113,7 @@ fn count_file_operations(
     nodes.iter().map(|node| cluster.disk(node)?.count_operations(pattern)).sum()
 }
 
-/// Counts down the matching operations that begin and succeed.
+/// Counts down the client operations with one of `names`, on one of `nodes`, that begin during the wait and succeed.
 pub(super) struct Countdown {
     names: Vec<String>,
     nodes: Vec<String>,

@@ -1,7 +1,7 @@
-//! Finds the nodes that are able to elect a leader.
+//! Finds the connected majority of a node group, which is expected to elect a leader.
 //!
-//! Only stopped processes and complete partitions leave such nodes. Under any other fault, such as a
-//! one-way partition or a slow disk, a correct protocol may never finish an election.
+//! An election is expected only if every active fault is a *clean outage*: a kill, a pause or a two-way partition. With
+//! a one-way partition or a slow disk, for example, even a correct protocol may never finish an election.
 
 use cluster::Cluster;
 use plan::fault::{Act, FaultTag};
@@ -20,25 +20,25 @@ pub(super) fn connected_majority(
         return None;
     }
     let members: Vec<_> = cluster.probes().into_keys().collect();
-    let held = scheduler.held_nodes();
+    let faulted_nodes = scheduler.held_nodes();
     let mut running = members.clone();
-    running.retain(|it| cluster.is_running(it) && !held.contains(it));
+    running.retain(|it| cluster.is_running(it) && !faulted_nodes.contains(it));
     let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
     let links = &*cluster.links();
     let mut side = majority_side(&voters, &running, |one, other| links.connects(one, other))?;
-    // An election may need another role, such as a lock service.
+    // An election may depend on nodes of another role, such as a lock service, so all of those must be reachable.
     let can_elect = others.iter().all(|it| side.contains(it))
         && scheduler.restarting_nodes().all(|it| !side.contains(&it));
     side.retain(|it| group.contains(it));
     can_elect.then_some(side)
 }
 
-/// Whether `act` only stops processes, or blocks links in both directions and on all ports.
+/// Whether a fault only kills or pauses nodes (`SharesNodes`), or blocks links in both directions and on all ports.
 fn is_clean_outage(act: &Act) -> bool {
     act.has(FaultTag::SharesNodes) || act.sides().is_some() && !act.has(FaultTag::NeedsNamespaces)
 }
 
-/// Returns those of `running` that reach exactly each other, and include most `voters`.
+/// Returns the `running` nodes that all reach each other and no other node, if they include a majority of `voters`.
 fn majority_side(
     voters: &[String],
     running: &[String],

@@ -1,8 +1,8 @@
-//! Watches whether each group's connected majority has exactly one leader.
+//! Checks that the connected majority of each node group has exactly one leader.
 //!
-//! The journal's roles may be old, so they only raise a suspicion. The nodes are then asked until
-//! exactly one leads. One that outlasts `must-elect-within` is a violation. Without that key, several
-//! leaders make the run unknown, because some systems have them by design.
+//! If the last known roles show no leader or several, an [`UnsettledPeriod`] begins, and the nodes are polled until
+//! exactly one leads. A period that outlasts `must-elect-within` is a violation. Without that key, lasting concurrent
+//! leaders are only a *gap*, which makes the verdict Unknown, because some systems have several leaders by design.
 
 mod majority;
 mod suspicion;
@@ -17,24 +17,23 @@ use cluster::Cluster;
 use plan::suite::Suite;
 
 use self::majority::connected_majority;
-use self::suspicion::Suspicion;
+use self::suspicion::UnsettledPeriod;
 use crate::history::recorder::Recorder;
 use crate::millis;
 use crate::nemesis::FaultScheduler;
 
-/// A run waits for so many deadlines at most, which leaves room for the time that the machine takes.
+/// A run waits for an election for at most this multiple of the deadline, which leaves room for machine stalls.
 const DEADLINES_MAX: u32 = 4;
 
-/// The elections of a run.
 pub(crate) struct ElectionWatch {
     recorder: Recorder,
     deadline: Option<Duration>,
-    /// For how long several leaders are tolerated without a deadline.
+    /// How long concurrent leaders are tolerated if the suite sets no `deadline`.
     multiple_leaders_max: Duration,
-    /// The groups that have had a leader. Others may need none, or have a broken check.
-    led_groups: BTreeSet<String>,
-    /// The open suspicions, by the name of the group.
-    suspicions: BTreeMap<String, Suspicion>,
+    /// The groups in which a leader was ever seen. Other groups may need none, or their `leader` check may be broken.
+    groups_with_leader: BTreeSet<String>,
+    /// The periods in progress, by the name of the node group.
+    unsettled_periods: BTreeMap<String, UnsettledPeriod>,
     has_missed_deadline: bool,
 }
 
@@ -44,13 +43,13 @@ impl ElectionWatch {
             recorder,
             deadline: suite.election_deadline(),
             multiple_leaders_max: suite.recovery_timeout(),
-            led_groups: BTreeSet::new(),
-            suspicions: BTreeMap::new(),
+            groups_with_leader: BTreeSet::new(),
+            unsettled_periods: BTreeMap::new(),
             has_missed_deadline: false,
         }
     }
 
-    /// Does the periodic work, without waiting for any node.
+    /// Begins, advances and ends the unsettled period of each group, without waiting for any node.
     pub(crate) fn poll(&mut self, cluster: &mut Cluster, scheduler: &FaultScheduler) -> Result<()> {
         if !cluster.watches_leaders() {
             return Ok(());
@@ -60,25 +59,25 @@ impl ElectionWatch {
             let majority = connected_majority(group, cluster, scheduler).unwrap_or_default();
             let mut leaders: Vec<_> = cluster.last_known_leaders().cloned().collect();
             if leaders.iter().any(|it| group.contains(it)) {
-                self.led_groups.insert(group.name.clone());
+                self.groups_with_leader.insert(group.name.clone());
             }
             leaders.retain(|it| majority.contains(it));
             let needs_leader = self.deadline.is_some()
                 && !majority.is_empty()
-                && self.led_groups.contains(&group.name);
-            match self.suspicions.remove(&group.name) {
-                Some(mut suspicion) if suspicion.continues_with(&majority, &leaders) => {
-                    suspicion.poll(cluster, &leaders);
-                    self.has_missed_deadline |= self.is_overdue(&suspicion);
-                    self.suspicions.insert(group.name.clone(), suspicion);
+                && self.groups_with_leader.contains(&group.name);
+            match self.unsettled_periods.remove(&group.name) {
+                Some(mut period) if period.continues_with(&majority, &leaders) => {
+                    period.poll(cluster, &leaders);
+                    self.has_missed_deadline |= self.is_overdue(&period);
+                    self.unsettled_periods.insert(group.name.clone(), period);
                     continue;
                 }
-                Some(suspicion) => self.record(&suspicion)?,
+                Some(period) => self.record(&period)?,
                 None => {}
             }
             if leaders.len() > 1 || leaders.is_empty() && needs_leader {
-                let suspicion = Suspicion::new(majority, needs_leader);
-                self.suspicions.insert(group.name.clone(), suspicion);
+                let period = UnsettledPeriod::new(majority, needs_leader);
+                self.unsettled_periods.insert(group.name.clone(), period);
             }
         }
         Ok(())
@@ -86,29 +85,29 @@ impl ElectionWatch {
 
     /// Whether a connected majority has yet to settle on one leader.
     pub(crate) fn is_pending(&self) -> bool {
-        self.suspicions.values().any(|it| !it.has_separate_shards())
+        self.unsettled_periods.values().any(|it| !it.has_separate_shards())
     }
 
-    /// Whether the end of a run, which has been due for `waited`, must wait for a majority to settle on one leader.
+    /// Whether the end of the run, which is already delayed by `waited`, must keep waiting for a single leader.
     pub(crate) fn is_settling(&self, waited: Duration) -> bool {
-        // Time that the machine has lost does not count against rivals.
+        // Wait for twice the limit, because machine stalls do not count towards the duration of concurrent leaders.
         let awaits_demotion = self.deadline.is_none()
             && !self.has_missed_deadline
             && waited < self.multiple_leaders_max * 2;
         self.is_pending() && (awaits_demotion || self.may_wait(waited))
     }
 
-    /// Whether a step that has been due for `waited` may still wait for an election.
+    /// Whether a step of the run that is already delayed by `waited` may keep waiting for an election.
     pub(crate) fn may_wait(&self, waited: Duration) -> bool {
         !self.has_missed_deadline
-            && !self.led_groups.is_empty()
+            && !self.groups_with_leader.is_empty()
             && self.deadline.is_some_and(|it| waited < it * DEADLINES_MAX)
     }
 
-    /// Records the remaining suspicions, and why the suite's deadline was not checked.
+    /// Records the periods that are still open, and the reason if `must-elect-within` could not be checked.
     pub(crate) fn finish(&mut self, suite: &Suite) -> Result<()> {
-        let is_undecided =
-            !self.has_missed_deadline && self.suspicions.values().any(|it| !it.seems_settled());
+        let is_undecided = !self.has_missed_deadline
+            && self.unsettled_periods.values().any(|it| !it.seems_settled());
         self.record_remaining()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
@@ -117,7 +116,7 @@ impl ElectionWatch {
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",
             ),
-            Some(_) if self.led_groups.is_empty() => self.recorder.gap(
+            Some(_) if self.groups_with_leader.is_empty() => self.recorder.gap(
                 Reason::LeaderNotObserved
                     .because("no node ever passed the target's `leader` check"),
             ),
@@ -130,17 +129,17 @@ impl ElectionWatch {
     }
 
     pub(crate) fn record_remaining(&mut self) -> Result<()> {
-        std::mem::take(&mut self.suspicions).values().try_for_each(|it| self.record(it))
+        std::mem::take(&mut self.unsettled_periods).values().try_for_each(|it| self.record(it))
     }
 
-    fn is_overdue(&self, suspicion: &Suspicion) -> bool {
-        suspicion.longest > self.deadline.unwrap_or(self.multiple_leaders_max)
+    fn is_overdue(&self, period: &UnsettledPeriod) -> bool {
+        period.longest_duration > self.deadline.unwrap_or(self.multiple_leaders_max)
     }
 
-    fn record(&self, suspicion: &Suspicion) -> Result<()> {
-        let duration = suspicion.confirmed_at - suspicion.since;
-        if !self.is_overdue(suspicion) {
-            if self.deadline.is_some_and(|it| suspicion.may_exceed(it)) {
+    fn record(&self, period: &UnsettledPeriod) -> Result<()> {
+        let duration = period.last_seen_at - period.first_seen_at;
+        if !self.is_overdue(period) {
+            if self.deadline.is_some_and(|it| period.may_exceed(it)) {
                 self.recorder.gap(Reason::LeaderNotObserved.because(
                     "an election may have missed `must-elect-within`, but the machine was too \
                      busy or the `leader` check did not answer",
@@ -151,14 +150,14 @@ impl ElectionWatch {
         if self.deadline.is_none() {
             return self.recorder.gap(Reason::SeveralLeaders.because(format!(
                 "{} each claimed to lead for {duration:.0?} while they were connected",
-                suspicion.rivals.join(" and ")
+                period.concurrent_leaders.join(" and ")
             )));
         }
         let mut note = ElectionTimeout::default();
-        note.majority.clone_from(&suspicion.majority);
-        note.leaders.clone_from(&suspicion.rivals);
-        note.have_leaders_changed = suspicion.have_leaders_changed;
-        note.since_ms = millis(suspicion.since - self.recorder.clock().beginning());
+        note.majority.clone_from(&period.majority);
+        note.leaders.clone_from(&period.concurrent_leaders);
+        note.have_leaders_changed = period.have_leaders_changed;
+        note.since_ms = millis(period.first_seen_at - self.recorder.clock().beginning());
         note.duration_ms = millis(duration);
         self.recorder.note(&note)
     }

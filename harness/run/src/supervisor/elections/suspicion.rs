@@ -1,8 +1,9 @@
-//! A period in which a connected majority seems to have no leader, or several.
+//! Measures a period in which a connected majority has no leader or several, for the check of `must-elect-within`.
 //!
-//! It lasts until exactly one node leads, however the claims change meanwhile. Nodes answer at different
-//! times, so a change from one pair to another can look like a single leader. That ends the period only
-//! if it is still so after the nodes were asked again.
+//! The period begins and ends by the cluster's *journal* of last known roles, which may be stale. Its duration counts
+//! only between *sightings*: queries that the whole majority answered, and that showed no leader or several. Nodes
+//! answer at different times, so a change from one pair of leaders to another can look like a single leader. The period
+//! therefore ends only if the journal still shows a single leader after the nodes were asked again.
 
 use std::time::Duration;
 
@@ -16,33 +17,33 @@ use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
 
 const QUERY_PAUSE: Duration = Duration::from_millis(500);
-/// A longer gap between two answers counts as this much, because a leader may have come and gone.
-const GAP_MAX: Duration = Duration::from_secs(2);
+/// A longer interval between two sightings counts as only this long, because a leader may have come and gone.
+const INTERVAL_MAX: Duration = Duration::from_secs(2);
 
-pub(super) struct Suspicion {
+pub(super) struct UnsettledPeriod {
     pub(super) majority: Vec<String>,
-    /// Whether having no leader is suspicious too.
+    /// Whether having no leader counts as unsettled too.
     needs_leader: bool,
-    /// The leaders at the last confirmation.
+    /// The leaders at the last sighting.
     leaders: Option<Vec<String>>,
-    /// The leaders at the last confirmation that had several.
-    pub(super) rivals: Vec<String>,
+    /// The leaders at the last sighting that showed several.
+    pub(super) concurrent_leaders: Vec<String>,
     pub(super) have_leaders_changed: bool,
     state: State,
-    /// The times of the first and the last confirmation.
-    pub(super) since: Instant,
-    pub(super) confirmed_at: Instant,
-    /// The time between consecutive confirmations, without the time that the machine took.
-    confirmed_for: Duration,
-    /// The maximum of `confirmed_for`.
-    pub(super) longest: Duration,
-    /// For how long the nodes have been asked, whether or not they answered.
-    asked_for: Duration,
+    /// The times of the first and the last sighting.
+    pub(super) first_seen_at: Instant,
+    pub(super) last_seen_at: Instant,
+    /// The time that counts against the deadline: the intervals between sightings, minus stall time.
+    counted_duration: Duration,
+    /// The maximum that `counted_duration` has reached. CPU starvation can reset that count.
+    pub(super) longest_duration: Duration,
+    /// How long the nodes have been polled while unsettled, whether or not they answered.
+    polling_duration: Duration,
     polled_at: Instant,
-    /// `None` until the first poll.
-    lost: Option<LostTime>,
-    /// The lost time at the last query. `None`: that query confirmed nothing.
-    lost_before: Option<Duration>,
+    /// Measures *stall time*, in which nodes waited for a CPU or the harness did not run. `None` until the first poll.
+    stall_meter: Option<LostTime>,
+    /// The total stall time at the last sighting. `None` if a node has failed to answer a query since.
+    previous_stall_time: Option<Duration>,
     query: JoinSet<ReportedRoles>,
 }
 
@@ -51,36 +52,36 @@ enum State {
     Unsettled,
     /// The journal shows a single leader, and the nodes are asked again.
     Verifying,
-    /// They have answered. The period ends if the journal still shows a single leader.
+    /// The nodes have answered again. The period ends if the journal still shows a single leader.
     Verified,
-    /// Each of these leaders has other data, so they are no rivals.
+    /// Each of these nodes leads a different shard, so they do not conflict.
     SeparateShards(Vec<String>),
 }
 
-impl Suspicion {
-    pub(super) fn new(majority: Vec<String>, needs_leader: bool) -> Suspicion {
+impl UnsettledPeriod {
+    pub(super) fn new(majority: Vec<String>, needs_leader: bool) -> UnsettledPeriod {
         let now = Instant::now();
-        Suspicion {
+        UnsettledPeriod {
             majority,
             needs_leader,
             leaders: None,
-            rivals: Vec::new(),
+            concurrent_leaders: Vec::new(),
             have_leaders_changed: false,
             state: State::Unsettled,
-            since: now,
-            confirmed_at: now,
-            confirmed_for: Duration::ZERO,
-            longest: Duration::ZERO,
-            asked_for: Duration::ZERO,
+            first_seen_at: now,
+            last_seen_at: now,
+            counted_duration: Duration::ZERO,
+            longest_duration: Duration::ZERO,
+            polling_duration: Duration::ZERO,
             polled_at: now,
-            lost: None,
-            lost_before: None,
+            stall_meter: None,
+            previous_stall_time: None,
             query: JoinSet::default(),
         }
     }
 
-    /// Whether the period goes on, given the journal's `leaders`. A node that joins or leaves the
-    /// majority may rightly start another election.
+    /// Whether the period goes on, given the journal's `leaders`. It ends if the majority changes, because that may
+    /// rightly start another election.
     pub(super) fn continues_with(&self, majority: &[String], leaders: &[String]) -> bool {
         self.majority == majority
             && match &self.state {
@@ -90,13 +91,13 @@ impl Suspicion {
             }
     }
 
-    /// Keeps asking the nodes. Their answers also reach the journal, which has these `leaders`.
+    /// Keeps querying the nodes for their roles, which also updates the journal. `leaders` come from the journal.
     pub(super) fn poll(&mut self, cluster: &Cluster, leaders: &[String]) {
         self.advance_to(Instant::now());
-        let lost = self.lost.get_or_insert_with(|| LostTime::start(cluster));
+        let stall_meter = self.stall_meter.get_or_insert_with(|| LostTime::start(cluster));
         if let Some(Ok(roles)) = self.query.try_join_next() {
-            let lost = lost.total(cluster);
-            self.observe(&roles, Instant::now(), lost);
+            let stall_time = stall_meter.total(cluster);
+            self.observe(&roles, Instant::now(), stall_time);
         } else {
             self.follow_journal(leaders);
         }
@@ -119,10 +120,11 @@ impl Suspicion {
         self.state != State::Unsettled
     }
 
-    /// Whether the election may have missed `deadline`. A slow check gets time to report its end.
+    /// Whether the election may have missed `deadline`. A slow `leader` check gets extra time to report the winner.
     pub(super) fn may_exceed(&self, deadline: Duration) -> bool {
-        self.confirmed_at - self.since > deadline
-            || !self.has_separate_shards() && self.asked_for > deadline + deadline.max(GAP_MAX)
+        self.last_seen_at - self.first_seen_at > deadline
+            || !self.has_separate_shards()
+                && self.polling_duration > deadline + deadline.max(INTERVAL_MAX)
     }
 
     fn is_acceptable(&self, leaders: &[String]) -> bool {
@@ -131,7 +133,7 @@ impl Suspicion {
 
     fn advance_to(&mut self, now: Instant) {
         if !self.seems_settled() {
-            self.asked_for += (now - self.polled_at).min(GAP_MAX);
+            self.polling_duration += (now - self.polled_at).min(INTERVAL_MAX);
         }
         self.polled_at = now;
     }
@@ -140,7 +142,7 @@ impl Suspicion {
         match (&self.state, self.is_acceptable(leaders)) {
             (State::Unsettled, true) => {
                 self.state = State::Verifying;
-                // The answers to an earlier query verify nothing.
+                // Cancel the pending query, because its answers may be older than the journal's.
                 self.query = JoinSet::default();
             }
             (State::Verifying | State::Verified, false) => self.state = State::Unsettled,
@@ -148,12 +150,12 @@ impl Suspicion {
         }
     }
 
-    fn observe(&mut self, roles: &ReportedRoles, now: Instant, lost: Duration) {
+    fn observe(&mut self, roles: &ReportedRoles, now: Instant, stall_time: Duration) {
         if self.state == State::Verifying {
             self.state = State::Verified;
         }
         if roles.len() < self.majority.len() {
-            self.lost_before = None;
+            self.previous_stall_time = None;
             return;
         }
         let leaders = roles.keys().filter(|it| roles[*it].leads).cloned().collect_vec();
@@ -163,37 +165,37 @@ impl Suspicion {
         if leaders.len() > 1 && leaders.iter().map(|it| &roles[it].group).all_unique() {
             self.state = State::SeparateShards(leaders);
         } else {
-            self.confirm(leaders, now, lost);
+            self.record_sighting(leaders, now, stall_time);
         }
     }
 
-    fn confirm(&mut self, leaders: Vec<String>, now: Instant, lost: Duration) {
+    fn record_sighting(&mut self, leaders: Vec<String>, now: Instant, stall_time: Duration) {
         self.state = State::Unsettled;
         match &self.leaders {
             Some(before) => self.have_leaders_changed |= *before != leaders,
-            None => self.since = now,
+            None => self.first_seen_at = now,
         }
         if !leaders.is_empty() {
-            self.rivals.clone_from(&leaders);
+            self.concurrent_leaders.clone_from(&leaders);
         }
         self.leaders = Some(leaders);
-        if let Some(before) = self.lost_before.replace(lost) {
-            self.count(Period::new(now - self.confirmed_at, lost.saturating_sub(before)));
+        if let Some(before) = self.previous_stall_time.replace(stall_time) {
+            self.count(Period::new(now - self.last_seen_at, stall_time.saturating_sub(before)));
         }
-        self.confirmed_at = now;
+        self.last_seen_at = now;
     }
 
-    /// Counts the `gap` between two confirmations against the deadline.
-    fn count(&mut self, gap: Period) {
-        // Starvation can spoil a round of votes, after which the election begins again.
-        self.confirmed_for = if gap.is_starved() && self.leaders.as_ref().is_some_and(Vec::is_empty)
-        {
-            Duration::ZERO
-        } else {
-            let total = (self.confirmed_for + gap.length).saturating_sub(gap.lost);
-            total.min(self.confirmed_for + GAP_MAX)
-        };
-        self.longest = self.longest.max(self.confirmed_for);
+    /// Adds the `interval` between two sightings, minus its stall time (`lost`), to `counted_duration`.
+    fn count(&mut self, interval: Period) {
+        // CPU starvation can make a round of voting time out, so a leaderless period starts counting from zero.
+        self.counted_duration =
+            if interval.is_starved() && self.leaders.as_ref().is_some_and(Vec::is_empty) {
+                Duration::ZERO
+            } else {
+                let total = (self.counted_duration + interval.length).saturating_sub(interval.lost);
+                total.min(self.counted_duration + INTERVAL_MAX)
+            };
+        self.longest_duration = self.longest_duration.max(self.counted_duration);
     }
 }
 
@@ -209,7 +211,7 @@ mod tests {
 
     #[test]
     fn lost_time_and_missing_answers_do_not_count_against_the_deadline() {
-        let mut suspicion = Suspicion::new(nodes(), true);
+        let mut period = UnsettledPeriod::new(nodes(), true);
         let start = Instant::now();
         for (now_ms, answers, lost_ms, confirmed_ms) in [
             (500, 2, 0, 0),
@@ -222,62 +224,62 @@ mod tests {
             (61_000, 2, 540, 0),
         ] {
             let roles = nodes().into_iter().take(answers).map(|it| (it, Leadership::default()));
-            let lost = Duration::from_millis(lost_ms);
-            suspicion.observe(&roles.collect(), start + Duration::from_millis(now_ms), lost);
-            assert_eq!(suspicion.confirmed_for.as_millis(), confirmed_ms, "at {now_ms} ms");
+            let stall_time = Duration::from_millis(lost_ms);
+            period.observe(&roles.collect(), start + Duration::from_millis(now_ms), stall_time);
+            assert_eq!(period.counted_duration.as_millis(), confirmed_ms, "at {now_ms} ms");
         }
     }
 
     /// Feeds the answers of three nodes every half second, each as the digits of the nodes that lead.
-    /// Returns the suspicion, and whether it has lasted.
-    fn watch(answers: &[&str]) -> (Suspicion, bool) {
+    /// Returns the period, and whether it has lasted.
+    fn watch(answers: &[&str]) -> (UnsettledPeriod, bool) {
         let majority = ["1", "2", "3"].map(str::to_owned).to_vec();
-        let mut suspicion = Suspicion::new(majority.clone(), true);
-        let start = suspicion.since;
+        let mut period = UnsettledPeriod::new(majority.clone(), true);
+        let start = period.first_seen_at;
         for (index, answer) in (0..).zip(answers) {
             let leaders = answer.chars().map(String::from).collect_vec();
             let standing = |it| Leadership { leads: leaders.contains(it), ..Leadership::default() };
             let roles = majority.iter().map(|it| (it.clone(), standing(it))).collect();
-            suspicion.observe(&roles, start + QUERY_PAUSE * index, Duration::ZERO);
-            if !suspicion.continues_with(&majority, &leaders) {
-                return (suspicion, false);
+            period.observe(&roles, start + QUERY_PAUSE * index, Duration::ZERO);
+            if !period.continues_with(&majority, &leaders) {
+                return (period, false);
             }
-            suspicion.follow_journal(&leaders);
+            period.follow_journal(&leaders);
         }
-        (suspicion, true)
+        (period, true)
     }
 
     #[test]
     fn the_time_runs_until_exactly_one_node_leads() {
-        for (answers, rivals) in [
+        for (answers, concurrent_leaders) in [
             (["12", "23", "13", "12", "23"], ["2", "3"]),
             (["", "12", "", "12", ""], ["1", "2"]),
             // The nodes answered on both sides of a change.
             (["12", "2", "23", "3", "13"], ["1", "3"]),
         ] {
-            let (suspicion, has_lasted) = watch(&answers);
-            assert!(has_lasted && suspicion.have_leaders_changed, "{answers:?}");
-            assert_eq!(suspicion.longest, QUERY_PAUSE * 4, "{answers:?}");
-            assert_eq!(suspicion.rivals, rivals);
+            let (period, has_lasted) = watch(&answers);
+            assert!(has_lasted && period.have_leaders_changed, "{answers:?}");
+            assert_eq!(period.longest_duration, QUERY_PAUSE * 4, "{answers:?}");
+            assert_eq!(period.concurrent_leaders, concurrent_leaders);
         }
     }
 
     #[test]
     fn a_single_leader_in_two_consecutive_answers_ends_the_period() {
         for answers in [["12", "12", "2", "2"], ["", "", "1", "3"]] {
-            let (suspicion, has_lasted) = watch(&answers);
-            assert!(!has_lasted && !suspicion.have_leaders_changed, "{answers:?}");
-            assert_eq!(suspicion.longest, QUERY_PAUSE);
+            let (period, has_lasted) = watch(&answers);
+            assert!(!has_lasted && !period.have_leaders_changed, "{answers:?}");
+            assert_eq!(period.longest_duration, QUERY_PAUSE);
         }
     }
 
     #[test]
     fn a_check_that_hangs_does_not_show_a_timely_election() {
-        let mut suspicion = Suspicion::new(nodes(), true);
-        let start = suspicion.since;
+        let mut period = UnsettledPeriod::new(nodes(), true);
+        let start = period.first_seen_at;
         for (seconds, may_exceed) in [(60, false), (62, false), (64, false), (66, true)] {
-            suspicion.advance_to(start + Duration::from_secs(seconds));
-            assert_eq!(suspicion.may_exceed(Duration::from_secs(3)), may_exceed, "{seconds} s");
+            period.advance_to(start + Duration::from_secs(seconds));
+            assert_eq!(period.may_exceed(Duration::from_secs(3)), may_exceed, "{seconds} s");
         }
     }
 
@@ -290,9 +292,9 @@ mod tests {
                 ..Leadership::default()
             });
             let roles = nodes().into_iter().zip(leaders).collect();
-            let mut suspicion = Suspicion::new(nodes(), true);
-            suspicion.observe(&roles, Instant::now(), Duration::ZERO);
-            assert_eq!(suspicion.has_separate_shards(), are_separate);
+            let mut period = UnsettledPeriod::new(nodes(), true);
+            period.observe(&roles, Instant::now(), Duration::ZERO);
+            assert_eq!(period.has_separate_shards(), are_separate);
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The calls that wait for an event. Each has its own listener, so several can wait at once.
+//! Handles `schism ctl await`: calls that wait for an event (a `Trigger`) in a live cluster. Each call has its own
+//! listener, so several can wait at once. *Bindings* map selectors such as `leader` to nodes.
 
 use anyhow::{Result, bail};
 use cluster::Cluster;
@@ -26,8 +27,8 @@ impl LiveScenario {
             validate_step(&call.step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
         }
         // Here `leader` is the node that led before the last fault, as in `await exit leader`.
-        let is_unbound = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
-        if is_unbound || *trigger == Trigger::Leader {
+        let must_find_leader = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
+        if must_find_leader || *trigger == Trigger::Leader {
             match self.bind(call, cx) {
                 Binding::Waiting(reason) => return Ok(CallState::Waiting(reason.to_owned())),
                 Binding::Fresh(bindings) => self.rebind(Some(bindings)),
@@ -46,7 +47,7 @@ impl LiveScenario {
             _ => {
                 if call.listener.is_none() {
                     call.listener = self.start_listener(trigger, &call.step, cx)?;
-                    // This is no step, because a repetition would wait for the line to be logged once more.
+                    // Record no step for a line that was already logged: a replay would wait for it to appear again.
                     if self.was_logged(trigger, cx.cluster)? {
                         return Ok(CallState::Done);
                     }
@@ -67,24 +68,26 @@ impl LiveScenario {
         cx: &RoundContext<'_>,
     ) -> Result<CallState> {
         let bindings = &mut self.round.bindings;
-        let is_new = !matches!(trigger, Trigger::LeaderOf(_));
+        let wants_new_leader = !matches!(trigger, Trigger::LeaderOf(_));
         let nodes = trigger.candidates(bindings, &cx.cluster.plan.suite)?;
         let leader = match call.leader.poll(cx.cluster, &nodes) {
             Ok(leader) => leader,
-            Err(reason) if !is_new => return Ok(CallState::Waiting(reason.to_owned())),
+            Err(reason) if !wants_new_leader => return Ok(CallState::Waiting(reason.to_owned())),
             Err(_) => {
                 let group = |node: &String| cx.cluster.nodes()[node].probe.node.group();
                 let is_peer = |it: &&String| nodes.iter().any(|node| group(it).contains(node));
-                let mut former: Vec<_> = bindings.leaders.iter().filter(is_peer).cloned().collect();
-                if former.is_empty() {
-                    former.clone_from(&bindings.leaders);
+                let mut former_leaders: Vec<_> =
+                    bindings.leaders.iter().filter(is_peer).cloned().collect();
+                if former_leaders.is_empty() {
+                    former_leaders.clone_from(&bindings.leaders);
                 }
-                let reason = format!("no node has replaced {} as the leader", former.join(" or "));
+                let reason =
+                    format!("no node has replaced {} as the leader", former_leaders.join(" or "));
                 return Ok(CallState::Waiting(reason));
             }
         };
         call.answer = leader_answer(&leader);
-        if is_new {
+        if wants_new_leader {
             bindings.new_leader = Some(leader);
             self.has_leader_changed = true;
         }
@@ -115,7 +118,7 @@ impl LiveScenario {
         }
     }
 
-    /// Whether an awaited line was logged between the last fault and the call.
+    /// Whether a line that matches `trigger` was logged after the last fault began or ended, but before this call.
     fn was_logged(&self, trigger: &Trigger, cluster: &Cluster) -> Result<bool> {
         let Trigger::Log { pattern, nodes } = trigger else { return Ok(false) };
         let pattern = Regex::new(pattern)?;

@@ -1,4 +1,5 @@
-//! The calls that start and heal faults.
+//! Handles the `schism ctl` calls that start and heal faults in a live cluster. Each accepted call is appended as a
+//! step to the session's scenario (`self.round`). A fault has a *label*, and consists of *acts* (single injections).
 
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
@@ -29,17 +30,17 @@ impl LiveScenario {
     pub(super) async fn start(
         &mut self,
         fault: &FaultStep,
-        fresh: Option<Bindings>,
+        new_bindings: Option<Bindings>,
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
         let mut fault = self.with_unique_label(fault)?;
-        let bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
+        let bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
         fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
         let steps = [&self.round.act.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
         validate_together(&steps, &bindings, &cx.cluster.plan.suite)?;
-        // A `sleep` and perhaps an `await: leader` will precede the step.
-        let steps_before = 1 + usize::from(fresh.is_some());
+        // Dry-run the step. Its random choices depend on the steps recorded first: `sleep`, and maybe `await: leader`.
+        let steps_before = 1 + usize::from(new_bindings.is_some());
         for act in self.round.preview(&fault, &bindings, steps_before, &cx.cluster.plan.suite)? {
             self.check_allowed(&act, cx)?;
             let planned = PlannedFault { act, ..cx.cluster.plan.faults[0].clone() };
@@ -50,7 +51,7 @@ impl LiveScenario {
             bound.map_err(|error| Refused(format!("{error:#}")))?;
         }
         self.record_pause();
-        self.rebind(fresh);
+        self.rebind(new_bindings);
         let earlier = self.numbers(&|_| true);
         self.take_step(ScenarioStep::Start(fault), cx).await?;
         call.faults = Some(self.numbers(&|it| !earlier.contains(&it.planned.fault)));
@@ -84,7 +85,7 @@ impl LiveScenario {
         Ok(CallState::Done)
     }
 
-    /// Heals the faults with the label, kind or node `pattern`, and waits for their nodes.
+    /// Heals the faults whose label, kind or node is `pattern`, and waits until their nodes have recovered.
     pub(super) async fn heal(
         &mut self,
         pattern: &str,
@@ -104,15 +105,17 @@ impl LiveScenario {
         if !call.waits {
             return Ok(CallState::Done);
         }
-        let own = call.faults.as_deref().unwrap_or_default();
-        let state =
-            poll_recovery(if pattern == ALL_FAULTS { &self.round.stopped } else { own }, cx)?;
+        let healed_faults = call.faults.as_deref().unwrap_or_default();
+        let state = poll_recovery(
+            if pattern == ALL_FAULTS { &self.round.stopped } else { healed_faults },
+            cx,
+        )?;
         if let CallState::Done = state {
-            for (index, fault) in own.iter().enumerate() {
+            for (index, fault) in healed_faults.iter().enumerate() {
                 call.answer.json["faults"][index]["took_effect"] =
                     json!(!cx.scheduler.ineffective.contains_key(fault));
             }
-            if !own.is_empty() && cx.scheduler.recovering.is_empty() {
+            if !healed_faults.is_empty() && cx.scheduler.recovering.is_empty() {
                 self.record_wait(Trigger::Recovery, call.arrived);
             }
         }
@@ -124,7 +127,7 @@ impl LiveScenario {
             let act = injected(fault, scheduler);
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
                 || act.kind() == pattern
-                // Every node is on some side of a partition.
+                // Network faults are not matched by node, because every node is on some side of a partition.
                 || act.links.is_none() && act.nodes.iter().any(|it| it == pattern)
         });
         // A fault may have ended by itself just before its caller heals it.
@@ -150,22 +153,22 @@ impl LiveScenario {
         Ok(())
     }
 
-    /// Stops the faults that are complete, and those that a test template has healed.
+    /// Records a `stop` step for each fault that has finished its work, or that was healed from elsewhere.
     pub(super) async fn stop_completed(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
-        let open = self.labels(&|it| {
+        let unfinished = self.labels(&|it| {
             let fault = it.planned.fault;
             !it.has_begun
                 || cx.scheduler.wait_reason(fault).is_some()
                 || progress(fault, cx.scheduler).is_some_and(|it| it != FaultProgress::Complete)
         });
-        let completed = self.labels(&|it| !open.contains(&it.source.label));
+        let completed = self.labels(&|it| !unfinished.contains(&it.source.label));
         if !completed.is_empty() {
             self.record_pause();
         }
         self.stop(&completed, cx).await
     }
 
-    /// Cancels the faults of an abandoned call that the scheduler has not injected yet.
+    /// Cancels the faults of a timed-out or disconnected call, if the scheduler has not injected them yet.
     pub(super) async fn withdraw(
         &mut self,
         call: &OpenCall,
@@ -191,7 +194,7 @@ impl LiveScenario {
         Ok(fault)
     }
 
-    /// Refuses what the validation of a plan would, and a fault whose nodes are not available.
+    /// Refuses an act that is invalid in a plan, that this cluster cannot inject, or whose nodes are busy or down.
     fn check_allowed(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
         act.validate(&cx.cluster.plan.suite, &[])?;
         cx.cluster.links().check_support(act).map_err(|error| Refused(format!("{error:#}")))?;
@@ -220,10 +223,10 @@ impl LiveScenario {
                 .faults
                 .iter()
                 .filter(|it| it.planned.act.reserved_nodes().contains(node));
-            let is_in_the_way = |it: &&StepFault| {
+            let conflicts = |it: &&StepFault| {
                 are_conflicting(&it.planned.act, act) || it.planned.act.kind() == act.kind()
             };
-            if let Some(StepFault { source, .. }) = holders.find(is_in_the_way) {
+            if let Some(StepFault { source, .. }) = holders.find(conflicts) {
                 bail!(Refused(format!("{} already affects {node}; heal that first", source.label)));
             }
             if !cx.cluster.is_running_or_restarting(node) {
@@ -290,7 +293,7 @@ fn progress(fault: u64, scheduler: &FaultScheduler) -> Option<FaultProgress> {
     scheduler.active.get(&fault).map(|it| it.nemesis.progress())
 }
 
-/// Returns the act with the nodes that the scheduler has chosen among its candidates.
+/// Returns the act of `fault` as it was injected, with its final nodes, or as it was planned if it is not active.
 fn injected<'a>(fault: &'a StepFault, scheduler: &'a FaultScheduler) -> &'a Act {
     scheduler.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.fault.act)
 }

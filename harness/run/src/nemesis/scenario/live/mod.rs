@@ -1,8 +1,8 @@
-//! A scenario whose steps arrive while it runs.
+//! Executes the `schism ctl` calls of a live session, and records them as a scenario that replays the session.
 //!
-//! Calls wait side by side, and each appends its step to one [`ScenarioRound`] once that step can be taken. The time between
-//! them becomes `sleep` steps. So the round's steps always repeat the session, with the same random choices, and a call
-//! that is refused or cancelled before its step leaves no trace.
+//! Calls wait concurrently. When a call's step is ready, it is appended to a single [`ScenarioRound`] (one pass through
+//! a scenario), and the time since the previous step becomes a `sleep` step. A replay therefore makes the same random
+//! choices, and refused or cancelled calls leave no trace. *Bindings* map selectors such as `leader` to nodes.
 
 mod events;
 mod faults;
@@ -29,16 +29,16 @@ use super::trigger::Listener;
 use crate::nemesis::FaultScheduler;
 use crate::nemesis::control::{CallError, ControlAnswer, Responder, StepRequest};
 
-/// The longest recorded pause while no fault is active.
+/// Idle time without an active fault is cut to this length in the recording.
 const IDLE_MAX: Duration = Duration::from_secs(10);
-/// How long a fault that does not name the leader waits for one.
-const BASELINE_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a fault that does not target the leader waits to learn who leads.
+const OPTIONAL_LEADER_TIMEOUT: Duration = Duration::from_millis(500);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
 pub(crate) struct LiveScenario {
     round: ScenarioRound,
     calls: Vec<OpenCall>,
-    /// The time up to which the steps account for the session.
+    /// The time up to which the recorded steps cover the session.
     recorded_until: Instant,
     /// When a fault was last seen to be active.
     last_active: Instant,
@@ -57,20 +57,20 @@ struct OpenCall {
     waits: bool,
     leader: LeaderQuery,
     listener: Option<Listener>,
-    /// The faults that the call has started or stopped, once it has.
+    /// The numbers of the faults that the call has started or stopped. `None` until it has done so.
     faults: Option<Vec<u64>>,
     answer: ControlAnswer,
 }
 
 enum CallState {
     Done,
-    /// Says why, for the error after a timeout.
+    /// Holds the reason for waiting, which becomes the error message after a timeout.
     Waiting(String),
 }
 
-/// Whether the selectors of a step can be resolved.
+/// The result of looking up the leader for a step's selectors.
 enum Binding {
-    /// The round's bindings apply.
+    /// The round's existing bindings still apply.
     Unchanged,
     Fresh(Bindings),
     Waiting(&'static str),
@@ -113,7 +113,7 @@ impl LiveScenario {
         self.calls.last().map_or(max, |it| (it.arrived.elapsed() / 4).clamp(POLL_INTERVAL_MIN, max))
     }
 
-    /// Works on each open call, and replies to those that are over. An error is one of the harness.
+    /// Advances each open call, and replies to those that are finished. An error ends the whole run.
     pub(crate) async fn advance(
         &mut self,
         cluster: &mut Cluster,
@@ -151,7 +151,7 @@ impl LiveScenario {
         scheduler: &mut FaultScheduler,
     ) -> Result<()> {
         self.record_pause();
-        // A fault with a duration would otherwise run its course in a repetition.
+        // Record explicit `stop` steps, or a replay would let faults with a duration run to their end.
         let cx = &mut RoundContext { cluster, scheduler };
         self.stop(&self.labels(&|_| true), cx).await?;
         self.round.heal(cx).await
@@ -182,32 +182,32 @@ impl LiveScenario {
         if let ScenarioStep::Await(trigger) = &step {
             return self.await_event(trigger, call, cx);
         }
-        let fresh = match self.bind(call, cx) {
+        let new_bindings = match self.bind(call, cx) {
             Binding::Waiting(reason) => return Ok(CallState::Waiting(reason.to_owned())),
             Binding::Unchanged => None,
             Binding::Fresh(bindings) => Some(bindings),
         };
-        let mut bindings = fresh.clone().unwrap_or_else(|| self.round.bindings.clone());
+        let mut bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
         validate_step(&step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
         if let ScenarioStep::Start(fault) = &step {
-            return self.start(fault, fresh, call, cx).await;
+            return self.start(fault, new_bindings, call, cx).await;
         }
         self.record_pause();
-        self.rebind(fresh);
+        self.rebind(new_bindings);
         self.take_step(step, cx).await.map(|()| CallState::Done)
     }
 
-    /// Looks for the leader if the step names it, or if a later `await new-leader` must know who led before it.
+    /// Looks up the leader if the step targets it, or so that a later `await new-leader` knows the previous leader.
     fn bind(&self, call: &mut OpenCall, cx: &RoundContext<'_>) -> Binding {
         let is_needed = call.step.needs_leader();
-        let is_baseline = call.step.fault().is_some()
+        let is_useful_later = call.step.fault().is_some()
             && (self.round.faults.is_empty() || self.has_leader_changed)
             && cx.cluster.plan.suite.cluster.supports(Capability::Leader);
-        if !is_needed && !is_baseline {
+        if !is_needed && !is_useful_later {
             return Binding::Unchanged;
         }
         let may_find_leader =
-            !call.leader.has_been_answered || call.arrived.elapsed() < BASELINE_TIMEOUT;
+            !call.leader.has_been_answered || call.arrived.elapsed() < OPTIONAL_LEADER_TIMEOUT;
         match self.round.bindings_around_leader(
             std::slice::from_ref(&call.step),
             &mut call.leader,
@@ -219,8 +219,8 @@ impl LiveScenario {
         }
     }
 
-    fn rebind(&mut self, fresh: Option<Bindings>) {
-        if let Some(bindings) = fresh {
+    fn rebind(&mut self, new_bindings: Option<Bindings>) {
+        if let Some(bindings) = new_bindings {
             self.round.bindings = bindings;
             self.has_leader_changed = false;
             self.record(ScenarioStep::Await(Trigger::Leader));
@@ -242,7 +242,7 @@ impl LiveScenario {
         self.round.next_step();
     }
 
-    /// Appends a `sleep` for the time that no step accounts for.
+    /// Appends a `sleep` step for the time since `recorded_until`.
     fn record_pause(&mut self) {
         let active = self.last_active.saturating_duration_since(self.recorded_until);
         let pause = self.recorded_until.elapsed().min(active + IDLE_MAX);
@@ -250,7 +250,7 @@ impl LiveScenario {
         self.recorded_until = Instant::now();
     }
 
-    /// Appends an `await`. The pause before it goes to the next `sleep`, because the event may fall into that pause.
+    /// Appends an `await` step. Idle time before it goes into the next `sleep`, or a replay could miss the event.
     fn record_wait(&mut self, trigger: Trigger, since: Instant) {
         let waited = since.max(self.recorded_until).elapsed();
         self.awaited += self.recorded_until.elapsed().min(waited + IDLE_MAX);
@@ -259,7 +259,7 @@ impl LiveScenario {
     }
 }
 
-/// Separates the errors of one call from those that end the run.
+/// Converts `error` into a reply if it concerns only this call. Other errors are returned, and end the run.
 fn call_error(error: anyhow::Error) -> Result<CallError> {
     if let Some(ValidationError { message, help, path }) = error.downcast_ref() {
         let key = path.iter().rev().find_map(|step| match step {
