@@ -6,7 +6,7 @@ use std::str::FromStr;
 /// The significance level: the accepted probability of a wrong conclusion.
 const ALPHA: f64 = 0.05;
 
-/// How often a bug has shown.
+/// In how many of the earlier runs a bug occurred.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct BugRate {
     failures: u32,
@@ -25,7 +25,7 @@ impl FromStr for BugRate {
     }
 }
 
-/// Valid runs in a row. It is displayed as what they prove, if the runs are independent.
+/// A number of valid runs in a row. `Display` explains how strongly they indicate a fix, assuming independent runs.
 pub struct ConsecutivePasses {
     /// The number of valid runs.
     pub count: usize,

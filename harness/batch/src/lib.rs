@@ -1,6 +1,6 @@
-//! Executes many runs, each in a process of its own, and records their results.
+//! Executes many test runs, each in a child process, and records their results.
 //!
-//! [`executor`] serves every command that makes several runs. [`runs`] has batches, shards and their merged reports.
+//! [`executor`] runs them concurrently. [`runs`] has batches (suites × seeds), which CI jobs can split and merge.
 
 pub mod confidence;
 pub mod executor;
@@ -43,7 +43,7 @@ pub fn read_plan(path: &Path) -> Result<Plan> {
     Ok(Plan::parse(&name, &text)?)
 }
 
-/// Returns a new directory below `runs` for the runs of this process.
+/// Returns the path of this process's output directory below `runs`, named after the time and the process ID.
 pub fn home(runs: &Path) -> PathBuf {
     let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
     runs.join(format!("{now}-{}", std::process::id()))

@@ -1,4 +1,4 @@
-//! The result of a run with a verdict, and the kinds of its anomalies.
+//! The result of a finished run, as read by commands that make many runs, such as `shrink` and `sweep`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,9 +15,9 @@ pub struct RunOutcome {
     pub verdict: Verdict,
     /// The findings of each checker.
     pub findings: Vec<Finding>,
-    /// The distinct failures.
+    /// The distinct kinds of failure, each with the signature that identifies it across runs.
     pub symptoms: Vec<Symptom>,
-    /// Which of the suite's known failures occurred.
+    /// Which of the failures that the suite lists as known (expected) occurred.
     pub known: Option<KnownOutcome>,
     /// Number of operations of all clients.
     pub operations: u64,
@@ -27,14 +27,14 @@ pub struct RunOutcome {
     pub directory: PathBuf,
 }
 
-/// Returns the signatures of the anomalies in `findings` without their causes, each once, in their order.
+/// Returns each distinct pair of checker and anomaly type in `findings` as a signature, in order of appearance.
 pub fn kinds(findings: &[Finding]) -> Vec<Signature> {
     let symptoms = Symptom::all(findings, None, None).into_iter().map(|it| it.signature);
     symptoms.map(|it| Signature::new(&it.checker, &it.anomaly)).unique().collect()
 }
 
 impl RunOutcome {
-    /// Returns the verdict on everything but the known failures.
+    /// Returns the verdict that remains if the suite's known failures are ignored.
     pub fn conclusion(&self) -> Verdict {
         self.known.as_ref().map_or(self.verdict, |it| it.conclusion)
     }
@@ -44,7 +44,6 @@ impl RunOutcome {
         self.known.as_ref().map_or_else(|| self.findings.clone(), |it| it.unlisted(&self.findings))
     }
 
-    /// Returns whether the failure with this `signature` has occurred.
     pub(crate) fn shows(&self, signature: &Signature) -> bool {
         self.symptoms.iter().any(|it| it.signature == *signature)
     }

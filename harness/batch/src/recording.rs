@@ -1,6 +1,6 @@
-//! Runs the cluster of a plan in a virtual machine that records it, or replays such a recording.
+//! Runs a plan's cluster in a QEMU guest that records the execution, or replays such a recording deterministically.
 //!
-//! The history is checked outside of the guest, by [`Pipeline::check`](run::pipeline::Pipeline::check).
+//! The guest returns an [`Ending`]: how the run ended. The history is checked afterwards, on the host.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use vm::{Ending, Recording, StopPoint, Tools};
 
 use super::executor::{signal_count, watch_signals};
 
-/// The guest time that a run may take besides its phases.
+/// The guest time that a run may take beyond its planned phases before it counts as hung.
 const HANG_MARGIN: Duration = Duration::from_mins(30);
 
 struct GuestConsole<'a>(&'a dyn RunObserver);
@@ -34,7 +34,7 @@ impl vm::Console for GuestConsole<'_> {
     }
 }
 
-/// Runs the cluster in a guest. Fails only if the run cannot be set up.
+/// Runs and records the cluster in a guest. Only setup errors are returned; later ones are part of the [`Ending`].
 pub fn record(
     plan: &Plan,
     directory: &RunDirectory,
@@ -43,7 +43,7 @@ pub fn record(
 ) -> Result<Ending> {
     setup::prepare(plan, observer)?;
     let mut options = plan.suite.record.clone().unwrap_or_default();
-    // The guest resolves the plan's references again.
+    // The guest expands the plan's references to environment variables again, so it needs those variables.
     let text = references::to_yaml(plan)?;
     options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
     let uses_relays = network_mode == NetworkMode::Relays;
@@ -66,7 +66,7 @@ pub fn replay(
     run_guest(observer, |console| recording.replay(directory.path(), stop, console))
 }
 
-/// Calls `run` with signals taken over. An error becomes part of the result.
+/// Installs the signal handlers, and calls `run`. Its error is stored in the returned `Ending`.
 fn run_guest(
     observer: &dyn RunObserver,
     run: impl FnOnce(&GuestConsole<'_>) -> Result<Ending>,
@@ -76,7 +76,7 @@ fn run_guest(
         error: Some(without_repeated_causes(&error)),
         ..Ending::default()
     });
-    // No command of a recording runs outside its guest.
+    // With findings present, the host does not run the plan's checker commands, which belong in the guest.
     ending.command_findings.get_or_insert_default();
     ending
 }
@@ -90,7 +90,7 @@ pub fn run_in_guest(
     let network_mode = format!("{} in QEMU", network_mode.enter()?.network_mode);
     let mut ending =
         run_cluster(plan, directory, network_mode, &ProgressDisplay::new(plan.faults.len()), None);
-    // They may read files that the run has written, which exist only here.
+    // Checker commands may read files that the run has written, which exist only in the guest.
     if ending.origin.is_some() && !checking::commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
         ending.command_findings =

@@ -1,4 +1,4 @@
-//! Repeats a suite with new seeds until an expected violation is found, for `matrix` and `selftest`.
+//! Reruns a suite with new seeds until an expected violation is found, for `schism matrix` and `schism selftest`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ pub struct SeedSearch {
     pub seeds: Seeds,
     /// How long one suite is searched for an expected violation.
     pub timeout: Duration,
-    /// Directory for runs. Only those of searches with an unexpected result are kept.
+    /// The parent of all run directories. A suite's runs are kept only if its result is unexpected.
     pub runs: PathBuf,
     /// Starts and stops the runs.
     pub executor: Executor,
@@ -34,7 +34,7 @@ pub trait SearchProgress {
     /// Whether the results match the expectation, so that their files can be removed.
     fn is_as_expected(&self) -> bool;
 
-    /// Whether the result must be reported even if the search is stopped early.
+    /// Whether the runs so far already give a result, which is then reported even if the search is cancelled.
     fn is_conclusive(&self) -> bool {
         false
     }
@@ -49,27 +49,27 @@ pub struct NextRun {
 }
 
 impl SeedSearch {
-    /// Runs `suite` below `home` until `progress` needs no more runs.
+    /// Runs `suite` with new seeds below `output_dir` until `progress` needs no more runs.
     pub fn repeat<P: SearchProgress>(
         &self,
         suite: &Suite,
-        home: &Path,
+        output_dir: &Path,
         mut progress: P,
     ) -> Result<P> {
         while let Some(NextRun { seed, directory_name }) = progress.next_run(self) {
             let plan = Plan::resolve(suite.clone(), seed);
-            match self.executor.run_plan(&plan, &home.join(directory_name)) {
+            match self.executor.run_plan(&plan, &output_dir.join(directory_name)) {
                 Ok(outcome) => progress.record(seed, &outcome),
                 Err(error) if error.is::<Cancelled>() && progress.is_conclusive() => break,
                 Err(error) => {
                     // The directory is empty if the stopped run was the only one.
-                    let _ = fs::remove_dir(home);
+                    let _ = fs::remove_dir(output_dir);
                     return Err(error);
                 }
             }
         }
         if progress.is_as_expected() {
-            let _ = fs::remove_dir_all(home);
+            let _ = fs::remove_dir_all(output_dir);
         }
         Ok(progress)
     }

@@ -1,4 +1,4 @@
-//! The range of seeds that `--seeds` names.
+//! The range of random seeds given by `--seeds`, written as `101..120` (inclusive) or as a count such as `20`.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,7 +1,7 @@
-//! A suite, plan or benchmark that `bisect` and `compare` run, optionally with another build of its server.
+//! Describes what `schism bisect` and `schism compare` run: a suite, plan or benchmark, and a build of its server.
 //!
-//! A build replaces the target's `program` in a copy of the file. The bundled store is part of schism, so its build
-//! is a `schism` binary, which makes the whole run.
+//! For an external target, the build's path replaces `program` in a copy of the file. The bundled store is part of
+//! schism, so its build is another `schism` binary, which then performs the whole run.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -19,12 +19,11 @@ use super::{write_text, write_yaml};
 /// A suite, plan or benchmark, with the build and the options to run it with.
 #[derive(Clone)]
 pub struct RunSubject {
-    /// The file, or the name of an embedded suite.
+    /// The path of the file, or the name of an embedded suite.
     source: PathBuf,
     document: SubjectFile,
-    /// Another build of schism.
+    /// The `schism` binary that performs the runs. `None` for the current one.
     program: Option<PathBuf>,
-    /// Further options of its command.
     options: Vec<OsString>,
 }
 
@@ -35,7 +34,7 @@ pub enum SubjectFile {
     Suite(Suite),
     /// A plan, which has its own seed.
     Plan(Plan),
-    /// The cluster, and the whole file.
+    /// A benchmark: its cluster and faults as a suite, and the YAML of the whole file.
     Benchmark(Suite, Value),
 }
 
@@ -101,7 +100,7 @@ impl RunSubject {
         Ok(RunSubject { source: copy, document, program: None, options: self.options.clone() })
     }
 
-    /// Returns a run below `directory`. A plan keeps its own seed.
+    /// Returns the command line of a run with `seed` below `directory`. A plan ignores `seed`, because it has its own.
     pub fn job(&self, seed: u64, directory: PathBuf) -> Job {
         let mut arguments = vec![self.command().into(), self.source.clone().into()];
         arguments.extend(self.options.iter().cloned());

@@ -1,7 +1,7 @@
-//! Benchmarks: their files, the load generator that runs them, and the comparison of two builds.
+//! Benchmarks: their files ([`definition`]), the load generator ([`runner`]), and comparisons of results ([`compare`]).
 //!
-//! A benchmark shares only the cluster with a run, because a history would cost more than a fast server needs for an
-//! operation. Its faults are a run without workloads beside the generator.
+//! A benchmark starts its cluster as a test run does, but records no history, which would cost more than a fast server
+//! needs for an operation. Its faults are injected by a test run without workloads, alongside the load generator.
 
 pub mod compare;
 pub mod definition;

@@ -1,4 +1,4 @@
-//! The rows of a sweep without a table file: every combination of the settings on the command line.
+//! Turns lists of options, such as `--r 1,2 --w 2,3`, into a sweep's `Table`, with a row for each combination.
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
@@ -13,9 +13,9 @@ use super::table::{Row, Table};
 /// How long the bundled store tries to reach a quorum, and how long a client of any server waits.
 const QUORUM_TIMEOUT: &str = "200ms";
 const CLIENT_TIMEOUT_MS: u32 = 250;
-/// Operations a second for the bundled store, and for others, where each client may cost a process.
+/// Default operations per second for the bundled store, and for external targets, whose clients cost more.
 const RATE: u32 = 1000;
-const RATE_OF_TARGETS: u32 = 500;
+const EXTERNAL_RATE: u32 = 500;
 
 /// The settings to combine.
 #[derive(Debug, Args)]
@@ -54,7 +54,7 @@ pub struct Axes {
 }
 
 impl Axes {
-    /// Returns a table with a row for each combination. Of several N, each gets the R and W that it allows.
+    /// Returns a table with a row for each combination. Combinations in which R or W exceeds N are left out.
     pub fn table(&self) -> Result<Table> {
         let rows = match &self.target {
             Some(target) => self.target_rows(target)?,
@@ -64,7 +64,7 @@ impl Axes {
             Ok((name, serde_yaml::from_str::<Row>(&row.to_string())?))
         };
         let rows = rows.into_iter().map(row).collect::<Result<_>>();
-        rows.map(Table::of).context("failed to combine the settings")
+        rows.map(Table::from_rows).context("failed to combine the settings")
     }
 
     fn store_rows(&self) -> Result<Vec<(String, Value)>> {
@@ -110,10 +110,10 @@ impl Axes {
         // Redis Cluster needs three primaries, each with a replica.
         let default_nodes = if target == "redis-cluster" { 6 } else { 3 };
         let (nodes, rate) =
-            (self.nodes.unwrap_or(default_nodes), self.rate.unwrap_or(RATE_OF_TARGETS));
+            (self.nodes.unwrap_or(default_nodes), self.rate.unwrap_or(EXTERNAL_RATE));
         let mut clients: Vec<Value> = self.client.iter().map(|client| json!(client)).collect();
         if clients.is_empty() {
-            // The usual clients of a ready-made target have its name.
+            // Null selects the target's default client, which is named after the target.
             clients.push(Value::Null);
         }
         let rows = clients.into_iter().map(|client| {
@@ -133,8 +133,8 @@ impl Axes {
     }
 }
 
-/// Returns the workload of a row. It has a client for every operation that can be in flight, so that those which wait
-/// for a timeout hold up no others. Keys are many, because availability depends on where their replicas are.
+/// Returns a row's workload. It has a client for each operation that can be in flight, so that timeouts delay no other
+/// operation. It has many keys, because a key's availability depends on where its replicas are.
 fn workload(kind: &str, rate: u32, nodes: u8, placement: &str) -> Value {
     json!({
         "workload": { kind: { "keys": 24, "ops-per-key": 20, "read-ratio": 0.5 } },

@@ -1,4 +1,5 @@
-//! The columns of a sweep. Ready-made ones have one fault each, after enough time without it to compare with.
+//! The columns of a sweep: the faults under which each configuration runs. A column comes from the user's table file,
+//! or is a *preset* that `--fault` names: one fault, after a fault-free period that serves as the baseline.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +13,11 @@ use plan::targets::{Capability, ResolvedTarget};
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
-/// The times before, during and after the fault. Three seeds give enough operations for a 99th percentile, and those
-/// that were due during the fault have been sent or shed before clients stop.
-const TIMES_MS: [u64; 3] = [1200, 2500, 300];
-/// These times for other servers, which take longer to accept clients, and may have to elect a leader.
-const TIMES_OF_TARGETS_MS: [u64; 3] = [6000, 6000, 4000];
+/// The durations of warm-up, fault and recovery. Three seeds then give enough operations for a 99th percentile, and
+/// operations scheduled during the fault are sent or dropped before the clients stop.
+const PHASES_MS: [u64; 3] = [1200, 2500, 300];
+/// The same phases for external servers, which take longer to accept clients, and may have to elect a leader.
+const EXTERNAL_PHASES_MS: [u64; 3] = [6000, 6000, 4000];
 
 /// A group of faults with their phases. The keys mean what they do in a suite.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,7 +31,7 @@ pub(super) struct Column {
     #[serde(default, with = "singleton_map_recursive")]
     pub(super) faults: Vec<FaultSpec>,
     #[serde(skip)]
-    pub(super) ready_made: Option<Fault>,
+    pub(super) preset: Option<Fault>,
 }
 
 /// A predefined fault.
@@ -55,16 +56,16 @@ pub enum Fault {
     Wipe,
 }
 
-/// The ready-made columns that the user asked for.
+/// The values of `--fault` and `--lasting`.
 pub struct Faults {
-    /// Empty: the usual ones, unless the table has columns of its own.
+    /// The presets to run. If empty, the defaults are run, unless the table file has its own columns.
     pub kinds: Vec<Fault>,
-    /// `None`: as long as the servers need to react.
+    /// The duration of each fault. `None` chooses one that lets the servers react.
     pub lasting: Option<Duration>,
 }
 
 impl Faults {
-    /// Returns the requested columns, or else those of `defaults`, for these `targets`.
+    /// Returns a column for each requested preset, or else for each of `defaults`, with durations that suit `targets`.
     pub(super) fn columns(
         &self,
         defaults: &[Fault],
@@ -80,7 +81,6 @@ impl Fault {
     pub(super) const DEFAULTS: [Fault; 4] =
         [Fault::Partition, Fault::Delay, Fault::Kill, Fault::Pause];
 
-    /// Returns name and column for rows with these `targets`.
     fn column(
         self,
         lasting: Option<Duration>,
@@ -88,11 +88,11 @@ impl Fault {
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
         let are_lightweight = targets.iter().all(|it| it.info.is_lightweight);
-        let [warm_up, usual, recovery] =
-            if are_lightweight { TIMES_MS } else { TIMES_OF_TARGETS_MS };
-        // A longer fault gets an equally long time without it to compare with.
+        let [warm_up, default_ms, recovery] =
+            if are_lightweight { PHASES_MS } else { EXTERNAL_PHASES_MS };
+        // The fault-free baseline is at least as long as the fault.
         let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up.into());
-        let lasting = lasting.unwrap_or(Duration::from_millis(usual));
+        let lasting = lasting.unwrap_or(Duration::from_millis(default_ms));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
         // Most servers tolerate losing a follower, so a few seeds could miss every weakness.
         let targets_leader =
@@ -108,10 +108,10 @@ impl Fault {
             fault.unwrap_or_default()
         );
         let column = serde_yaml::from_str(&text).expect("a test parses every ready-made column");
-        (value.get_name().to_owned(), Column { ready_made: Some(self), ..column })
+        (value.get_name().to_owned(), Column { preset: Some(self), ..column })
     }
 
-    /// Returns the entry of a suite's `faults`, up to its times.
+    /// Returns the beginning of the fault's YAML in a suite. `column` appends the times and the closing braces.
     fn spec(self) -> Option<&'static str> {
         Some(match self {
             Fault::None => return None,

@@ -1,4 +1,4 @@
-//! The cells of a sweep or a matrix: a suite for each configuration under each fault, and what is expected of it.
+//! The grid of a sweep: a row for each configuration, a column for each fault, and a suite to run in each cell.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -15,10 +15,9 @@ use settings::Policy;
 use super::prediction::Prediction;
 use super::{Fault, theory};
 
-/// The longest part of a directory's name that a row or column gives.
 const SLUG_MAX: usize = 60;
 
-/// Cells row by row, with their headings.
+/// The cells, row by row, and the headings of the rows and columns.
 #[derive(Debug, Default)]
 pub struct Grid {
     /// The headings of the rows.
@@ -27,8 +26,8 @@ pub struct Grid {
     pub faults: Vec<Heading>,
     /// A cell for each row and column that is run.
     pub cells: Vec<Cell>,
-    /// How long the servers take to notice a fault. Zero if that is not known.
-    pub(crate) detection: Duration,
+    /// The servers' failure detection timeout. Zero if it is not known.
+    pub(crate) detection_timeout: Duration,
 }
 
 /// One configuration under one fault.
@@ -40,16 +39,16 @@ pub struct Cell {
     pub fault: String,
     /// The suite that combines both.
     pub suite: Suite,
-    /// `None` for the user's own faults, to which the rules of [`theory`] do not apply.
-    pub(super) ready_made: Option<Fault>,
-    /// The predictions of a table file, or of the built-in table where [`theory`] has none.
+    /// The predefined fault of its column. `None` for the user's own faults, for which [`theory`] predicts nothing.
+    pub(super) preset: Option<Fault>,
+    /// Which properties are expected to hold, according to a table file or to `schism sweep dynamo`.
     pub predictions: Vec<Prediction>,
-    /// How long the servers need before their latencies count.
+    /// The time at the start of a run whose latencies are ignored.
     pub(super) warm_up: Duration,
 }
 
 impl Grid {
-    /// Appends a cell without expectations, and its headings if they are new.
+    /// Appends a cell without predictions, and its headings if they are new.
     pub(super) fn push(&mut self, row: &Heading, column: &Heading, suite: Suite) -> &mut Cell {
         for (headings, heading) in [(&mut self.configurations, row), (&mut self.faults, column)] {
             if headings.iter().all(|it| it.name != heading.name) {
@@ -60,19 +59,19 @@ impl Grid {
             configuration: row.name.clone(),
             fault: column.name.clone(),
             suite,
-            ready_made: None,
+            preset: None,
             predictions: Vec::new(),
             warm_up: Duration::ZERO,
         });
         self.cells.last_mut().expect("a cell was just added")
     }
 
-    /// Returns a name for the next cell's suite and directory. Its number keeps equal slugs apart.
+    /// Returns a name for the next cell's suite and directory. The leading number makes it unique.
     pub(super) fn next_name(&self, row: &str, column: &str) -> String {
         format!("{}-{}-{}", self.cells.len() + 1, slug(row), slug(column))
     }
 
-    /// Names the policies of the bundled store that the cells measure. Empty for other targets.
+    /// Returns a sentence that names the bundled store's conflict policies in these cells. Empty for other targets.
     pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
         let suites = suites.filter(|it| it.cluster.supports(Capability::Placement));
@@ -108,9 +107,9 @@ impl Cell {
         Ok(directory)
     }
 
-    /// Returns what is expected of `checker` in `keyspace`. The last prediction for it overrides theory.
+    /// Returns whether `checker` should pass in `keyspace`: by the last matching prediction, or else by quorum theory.
     pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
-        let theory = || theory::expected(&self.suite, keyspace, self.ready_made?, checker);
+        let theory = || theory::expected(&self.suite, keyspace, self.preset?, checker);
         let prediction = self.predictions.iter().rfind(|it| it.covers(keyspace, checker));
         prediction.map(|it| it.expected.clone()).or_else(theory)
     }

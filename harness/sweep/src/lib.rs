@@ -1,13 +1,9 @@
-//! Runs several configurations under several faults with several seeds, for a page from which to choose one.
+//! `schism sweep`: runs several configurations of a database under several faults, so that users can compare them.
 //!
-//! ```text
-//! options or table file ─► Table ─┬─► Grid: a suite for each cell ─► tally ─┬─► Sweep, with measurements
-//! suite and --vary ───────────────┘                                        └─► matrix of predictions
-//! ```
-//!
-//! All cells are run with one seed before any gets the next. So a machine that changes its speed affects all of them
-//! alike, and a sweep that is interrupted has as many cells as possible. [`matrix`] shares the table, the grid
-//! and the tally, but runs each cell until its predictions are decided, and reads no histories.
+//! A [`Table`] lists configurations (rows) and faults (columns). It expands to a [`Grid`], in which each [`Cell`] is
+//! the suite for one row and column. Each cell runs once per seed, and a [`CellTally`] combines its verdicts. All cells
+//! run with one seed before any gets the next, so changes in the machine's speed affect all of them alike. [`matrix`]
+//! runs the same kind of grid, but only checks predicted verdicts, and measures nothing.
 
 mod axes;
 mod dynamo;
@@ -43,29 +39,29 @@ pub use self::table::Table;
 pub use self::tally::CellTally;
 pub use self::vary::{Variation, vary};
 
-/// How a sweep is carried out.
+/// Runs the cells of a grid, and collects their measurements.
 pub struct SweepRunner {
     /// The seeds with which each cell is run.
     pub seeds: Seeds,
-    /// The directory of the sweep.
+    /// The output directory, with the run directories below `cells/`.
     pub home: PathBuf,
     /// Starts and stops the runs.
     pub executor: Executor,
-    /// The command that repeats the sweep.
+    /// The command line that reproduces the sweep, for its report.
     pub repeat: String,
 }
 
-/// The results of the runs that ended.
+/// The results of the runs that finished.
 pub struct Measurements {
-    /// The verdicts and figures of each cell, as they are saved.
+    /// The verdicts, availability and latencies of each cell, as saved in `sweep.json`.
     pub sweep: Sweep,
-    /// The samples of each cell of `sweep`.
+    /// The raw measurements behind each cell of `sweep`, in the same order.
     pub samples: Vec<Samples>,
 }
 
 impl SweepRunner {
-    /// Runs all cells, and calls `report` with a line for each run. Returns the results, and whether all runs could be
-    /// made: those before a failure or a signal are not lost.
+    /// Runs all cells, and calls `report` with a progress line for each run. Returns the results of the finished runs,
+    /// together with the error or signal that stopped the sweep early, if any.
     pub fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
         let started = jiff::Timestamp::now();
         let start = Instant::now();
@@ -83,15 +79,18 @@ impl SweepRunner {
             self.executor.for_each(tasks, work, |(seed, index), (outcome, history)| {
                 runs += 1;
                 let cell = &grid.cells[index];
-                let left =
+                let time_left =
                     format_time_left(start.elapsed().mul_f64((total - runs) as f64 / runs as f64));
                 let result = tallies[index].describe(&outcome);
-                report(&format!("{runs}/{total}  {}, seed {seed}: {result}{left}", cell.title()));
+                report(&format!(
+                    "{runs}/{total}  {}, seed {seed}: {result}{time_left}",
+                    cell.title()
+                ));
                 tallies[index].add(seed, &outcome);
                 let keyspaces = cell.suite.workloads.iter().map(|it| it.workload.keyspace());
                 for keyspace in keyspaces.unique() {
                     let empty = || {
-                        Samples::new(&cell.suite.cluster.datacentres, grid.detection)
+                        Samples::new(&cell.suite.cluster.datacentres, grid.detection_timeout)
                             .after(cell.warm_up)
                     };
                     samples.entry((index, keyspace)).or_insert_with(empty).add(&history, keyspace);
@@ -117,21 +116,21 @@ impl SweepRunner {
         (Measurements { sweep, samples: samples.into_values().collect() }, result)
     }
 
-    /// Makes one run. Its history is read here, so that reading does not disturb the next run.
+    /// Runs `cell` with one seed. The history is read in this task, so that reading does not disturb the next run.
     fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(RunOutcome, History)> {
         let plan = Plan::resolve(cell.suite.clone(), seed);
         let outcome = self.executor.run_plan(&plan, &directory.join(seed.to_string()))?;
         let files = RunDirectory::open(&outcome.directory)?;
         for node in cell.suite.node_names() {
-            // The data of hundreds of clusters would fill the disk. If some stays, that does no harm.
+            // The data of hundreds of clusters would fill the disk. A failure to remove it is harmless.
             let _ = fs::remove_dir_all(files.node(&node).join("data"));
         }
         Ok((outcome, read_history(&files.history())?))
     }
 }
 
-fn format_time_left(left: Duration) -> String {
-    match left.as_secs() / 60 {
+fn format_time_left(time_left: Duration) -> String {
+    match time_left.as_secs() / 60 {
         0 => String::new(),
         minutes => format!("; {minutes} min left"),
     }

@@ -1,7 +1,7 @@
-//! The predictions in one cell of a table file: a property holds, or is violated for a given reason.
+//! Parses the expected verdicts that a sweep's table file gives for one configuration under one fault (a cell).
 //!
-//! The syntax of a cell is `LIN✗ inversion NLW✓`. A mark follows the file's name for a property, and the words after
-//! a violated one are the reason. `✓` alone means all properties, and `~` means no prediction.
+//! In `LIN✗ inversion NLW✓`, the property `LIN` is predicted to be violated for the reason "inversion", and `NLW` to
+//! hold. The file maps such abbreviations to checkers. `✓` alone means that all hold, and `~` means no prediction.
 
 use std::collections::BTreeMap;
 
@@ -9,18 +9,18 @@ use itertools::Itertools as _;
 use results::sweep::Expected;
 
 const MARKS: [char; 2] = ['✓', '✗'];
-/// Characters that people take for one of the marks.
+/// Look-alikes of the marks, which are rejected with an error.
 const SIMILAR_MARKS: [char; 12] = ['✔', '✅', '☑', '√', '🗸', '✘', '✕', '✖', '❌', '❎', '☒', '🗴'];
 
 /// The prediction for one property, or for all.
 #[derive(Clone, Debug)]
 pub struct Prediction {
-    /// The file's name for the property. Empty: all properties.
+    /// The property's abbreviation in the table file. Empty for all properties.
     pub(super) property: String,
     /// The checkers that report its violation.
     pub(super) checkers: Vec<String>,
     pub(super) expected: Expected,
-    /// `None`: all keyspaces of the cell.
+    /// The keyspace to which it applies. `None` for all keyspaces of the cell.
     pub(super) keyspace: Option<String>,
 }
 
@@ -35,9 +35,7 @@ impl Prediction {
     }
 }
 
-/// Parses a cell whose suite runs the checkers `available`. `names` maps names of properties to checkers.
-///
-/// *Errors* are messages for the author of the table.
+/// Parses `cell`, whose suite runs the checkers `available`. `names` maps the abbreviations of properties to checkers.
 pub(crate) fn parse(
     cell: &str,
     names: &BTreeMap<String, String>,

@@ -1,4 +1,5 @@
-//! The table file of `schism sweep` and `schism matrix`, whose rows and columns combine into suites.
+//! The table file of `schism sweep` and `schism matrix`. Its `rows` are cluster configurations with workloads, and its
+//! `columns` are faults with phases. Each pair of a row and a column becomes a suite, one cell of a [`Grid`].
 
 use std::collections::BTreeMap;
 
@@ -23,13 +24,13 @@ pub struct Table {
     rows: IndexMap<String, Row>,
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     columns: IndexMap<String, Column>,
-    /// A header with `row` and the names of columns, then lines with the name of a row and its predictions.
+    /// The expected verdicts: a header (`row`, then column names), then a line for each row with its name and cells.
     #[serde(default, skip_serializing, rename = "table")]
     predictions: Option<Vec<Vec<Option<String>>>>,
-    /// The checker of each property that predictions name.
+    /// Maps the abbreviations used in the predictions, such as `LIN`, to checkers.
     #[serde(default, skip_serializing)]
     properties: BTreeMap<String, String>,
-    /// Name and text of the file, if there is one.
+    /// The file's name and text, for error messages. `None` if the table was built from options.
     #[serde(skip)]
     source: Option<(String, String)>,
 }
@@ -48,7 +49,7 @@ pub(super) struct Row {
 }
 
 impl Table {
-    pub(super) fn of(rows: IndexMap<String, Row>) -> Table {
+    pub(super) fn from_rows(rows: IndexMap<String, Row>) -> Table {
         Table { rows, ..Table::default() }
     }
 
@@ -58,7 +59,7 @@ impl Table {
         Ok(Table { source: Some((name.to_owned(), text.to_owned())), ..table })
     }
 
-    /// Returns a cell for each row under each of the table's own columns and of `faults`.
+    /// Returns a grid with a cell for each row under each of the table's columns and each predefined fault in `faults`.
     pub fn compose(&self, faults: &Faults) -> Result<Grid> {
         if self.rows.is_empty() {
             return Err(
@@ -73,14 +74,14 @@ impl Table {
             let name = grid.next_name(row.0, column.0);
             let cell =
                 add_cell(&mut grid, name, row, column).map_err(|it| self.locate_error(it))?;
-            let same =
+            let predicted_cell =
                 predicted.iter().find(|it| (&it.configuration, &it.fault) == (row.0, column.0));
-            cell.predictions = same.map_or_default(|it| it.predictions.clone());
+            cell.predictions = predicted_cell.map_or_default(|it| it.predictions.clone());
         }
         Ok(grid)
     }
 
-    /// Returns the cells that the key `table` lists, in its order.
+    /// Returns a grid of only the cells that have an entry in the predictions, in that order.
     pub fn compose_predicted(&self) -> Result<Grid> {
         self.predicted_cells().map_err(|it| self.locate_error(it))
     }
@@ -99,11 +100,11 @@ impl Table {
                 return Err(ValidationError::at(steps!["table", number], message));
             }
             let row = look_up(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
-            for (place, text) in line.iter().enumerate().skip(1) {
+            for (index, text) in line.iter().enumerate().skip(1) {
                 let column =
-                    look_up(&self.columns, "columns", header[place].as_deref(), [0, place])?;
+                    look_up(&self.columns, "columns", header[index].as_deref(), [0, index])?;
                 let cell_error =
-                    |message: String| ValidationError::at(steps!["table", number, place], message);
+                    |message: String| ValidationError::at(steps!["table", number, index], message);
                 let name = format!("{}-{}", row.0, column.0);
                 if grid.cells.iter().any(|cell| cell.suite.suite == name) {
                     return Err(cell_error(format!("`{name}` appears twice")));
@@ -144,7 +145,7 @@ impl Table {
     }
 }
 
-/// Looks up `name`, which is at this line and column of the predictions.
+/// Finds the row or column `name` in `all`. An error points to the given line and column of the predictions.
 fn look_up<'t, T>(
     all: &'t IndexMap<String, T>,
     kind: &str,
@@ -199,7 +200,7 @@ fn add_cell<'g>(
     })?;
     let cell =
         grid.push(&heading(configuration, &row.about), &heading(fault, &column.about), suite);
-    cell.ready_made = column.ready_made;
+    cell.preset = column.preset;
     Ok(cell)
 }
 

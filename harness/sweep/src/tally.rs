@@ -1,7 +1,7 @@
-//! Combines the runs of a cell into a verdict on each property.
+//! Combines the runs of a sweep's cell (one configuration under one fault) into a verdict on each property.
 //!
-//! One violation decides. Otherwise a property holds if some run was conclusive: its faults took effect, and it had
-//! the evidence that a valid run needs.
+//! A property is violated if any run violated it. Otherwise it holds if some run was conclusive, which means that the
+//! run's faults took effect and enough operations succeeded.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,9 +15,9 @@ use results::sweep::{self, Expected, PropertyVerdict, Samples};
 use super::grid::Cell;
 use super::theory;
 
-/// The checkers that say whether a keyspace was tested, which is no property of the database.
+/// These checkers report whether a keyspace was tested enough, and not a property of the database.
 const PRECONDITIONS: [&str; 2] = ["activity", PropertyVerdict::EVIDENCE];
-/// The checker of nodes that ended by themselves, which no configuration may do.
+/// The checker that reports nodes that exited unexpectedly, which is a violation in every configuration.
 const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
@@ -52,22 +52,28 @@ impl<'c> CellTally<'c> {
         self.runs.len() as u64
     }
 
-    /// Returns the verdict of `checkers` on one keyspace, or on all. The other runs make up for one that only the test
-    /// or the machine left unknown.
+    /// Returns the worst verdict of `checkers` on `keyspace` (`None`: all) over all runs. An unknown run is ignored
+    /// unless the reason may be a bug in the server.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let is_counted = |run: &&CellRun| {
-            let mut gaps = run.findings_for(keyspace, checkers).flat_map(|it| &it.undecided);
-            run.verdict(keyspace, checkers) != Verdict::Unknown || gaps.any(Undecided::may_be_a_bug)
+            let mut reasons = run.findings_for(keyspace, checkers).flat_map(|it| &it.undecided);
+            run.verdict(keyspace, checkers) != Verdict::Unknown
+                || reasons.any(Undecided::may_be_a_bug)
         };
         Verdict::worst(
             self.runs.values().filter(is_counted).map(|run| run.verdict(keyspace, checkers)),
         )
     }
 
-    /// Returns the results of `keyspace`. Links are relative to `home`, so that it can be moved. *Requires* a run.
-    pub(super) fn summarize(&self, keyspace: &str, samples: &Samples, home: &Path) -> sweep::Cell {
+    /// Returns the results of `keyspace`, with paths relative to `output_dir`. *Requires* at least one run.
+    pub(super) fn summarize(
+        &self,
+        keyspace: &str,
+        samples: &Samples,
+        output_dir: &Path,
+    ) -> sweep::Cell {
         let link = |run: &CellRun| {
-            run.directory.strip_prefix(home).unwrap_or(&run.directory).display().to_string()
+            run.directory.strip_prefix(output_dir).unwrap_or(&run.directory).display().to_string()
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
         let findings = self.runs.values().flat_map(|run| run.findings_about(Some(keyspace)));
@@ -93,20 +99,20 @@ impl<'c> CellTally<'c> {
         }
     }
 
-    /// Describes the outcome of a run for a line of progress. Weak configurations are there to show anomalies, so
-    /// only a violation that theory rules out is called invalid.
+    /// Describes a run for a progress line. Weak configurations are expected to show anomalies, so a run is called
+    /// invalid only if it violates a property that was expected to hold.
     pub(super) fn describe(&self, outcome: &RunOutcome) -> String {
         let violated = outcome.findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
-        let (ruled_out, possible): (Vec<_>, Vec<_>) = violated.partition(|it| {
+        let (unexpected, allowed): (Vec<_>, Vec<_>) = violated.partition(|it| {
             let keyspace = it.keyspace.as_deref().unwrap_or_default();
             self.expected(keyspace, &it.checker) == Some(Expected::Holds)
         });
         let names =
             |findings: &[&Finding]| findings.iter().map(|it| &it.checker).unique().join(", ");
-        if !ruled_out.is_empty() {
-            format!("invalid, although theory guarantees {}", names(&ruled_out))
-        } else if !possible.is_empty() {
-            format!("anomalies that nothing rules out ({})", names(&possible))
+        if !unexpected.is_empty() {
+            format!("invalid, although theory guarantees {}", names(&unexpected))
+        } else if !allowed.is_empty() {
+            format!("anomalies that nothing rules out ({})", names(&allowed))
         } else {
             outcome.verdict.to_string()
         }
@@ -130,7 +136,7 @@ impl<'c> CellTally<'c> {
     }
 }
 
-/// Makes every property unknown that was not violated, and adds the baseline as the reason.
+/// For a cell whose operations fail even without a fault: downgrades valid properties to unknown, and adds the reason.
 fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
     for property in &mut *properties {
         property.verdict = property.verdict.max(Verdict::Unknown);
@@ -144,7 +150,7 @@ fn mark_failing_baseline(properties: &mut Vec<PropertyVerdict>) {
     });
 }
 
-/// Whether a finding is shown as a property. Those about the whole run are shown only if they are violations.
+/// Whether a finding is shown as a property. A finding without a keyspace is shown only if it is a violation.
 fn is_property(finding: &Finding) -> bool {
     finding.verdict() == Verdict::Invalid
         || finding.keyspace.is_some() && !PRECONDITIONS.contains(&finding.checker.as_str())

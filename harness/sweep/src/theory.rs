@@ -1,8 +1,8 @@
-//! What the theory of quorums says of a keyspace of the bundled store under a ready-made fault.
+//! Predicts from quorum theory which checkers pass on a keyspace of the bundled store under a sweep's predefined fault.
 //!
 //! Strict quorums with R + W > N overlap, so a read sees every completed write. Linearizability also needs reads that
-//! write back, and versions that do not come from clocks: the policy `register`. Its writes read first and its reads
-//! may write, so there each operation needs the larger of R and W.
+//! write back, and versions that do not come from clocks, as in the policy `register` (ABD). Its writes read first and
+//! its reads may write, so each of its operations needs max(R, W) replicas.
 
 use checker::pbs::PartialQuorum;
 use plan::suite::Suite;
@@ -41,8 +41,8 @@ pub(super) fn expected(
     checker: &str,
 ) -> Option<Expected> {
     let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
-    let load = suite.workloads.iter().find(|load| load.workload.keyspace() == keyspace)?;
-    let is_register = matches!(load.workload.without_command(), WorkloadSpec::Register(_));
+    let entry = suite.workloads.iter().find(|entry| entry.workload.keyspace() == keyspace)?;
+    let is_register = matches!(entry.workload.without_command(), WorkloadSpec::Register(_));
     if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
         return None;
     }
@@ -74,30 +74,29 @@ impl Case {
     }
 
     fn stale_reads(&self) -> Expected {
-        if self.fault == Fault::Partition && self.serves_both_sides() {
+        if self.fault == Fault::Partition && self.is_split_brain() {
             return Breaks("one side of the partition reads while the other writes".into());
         }
         match self.write_loss() {
             // A read shows the loss only if it comes before the next write of its key.
             Some(Breaks(why) | MayBreak(why)) => MayBreak(why),
-            _ => self.overlap_gap().map_or(Holds, |why| MayBreak(why.into())),
+            _ => self.why_quorums_miss().map_or(Holds, |why| MayBreak(why.into())),
         }
     }
 
     fn lost_writes(&self) -> Expected {
-        let is_outranked = self.policy == Policy::Register && self.overlap_gap().is_some();
+        let is_outranked = self.policy == Policy::Register && self.why_quorums_miss().is_some();
         let outranked =
             MayBreak("a write that reads a stale version loses to an older write".into());
         self.write_loss().unwrap_or(if is_outranked { outranked } else { Holds })
     }
 
-    /// Returns why a read quorum can miss a write quorum.
-    fn overlap_gap(&self) -> Option<&'static str> {
+    fn why_quorums_miss(&self) -> Option<&'static str> {
         let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
         (self.quorum.miss() > 0.0).then_some("R + W ≤ N").or(sloppy)
     }
 
-    /// Returns how the fault itself loses acknowledged writes.
+    /// Returns the expected violation if the fault itself can lose acknowledged writes.
     fn write_loss(&self) -> Option<Expected> {
         match self.fault {
             Fault::PowerLoss if self.sync == Sync::Never => {
@@ -117,12 +116,12 @@ impl Case {
     }
 
     /// Whether some key can be read on one side of a partition into halves and written on the other.
-    fn serves_both_sides(&self) -> bool {
+    fn is_split_brain(&self) -> bool {
         let PartialQuorum { replicas, read, write } = self.quorum;
-        let more = read.max(write);
-        let fewer = if self.policy == Policy::Register { more } else { read.min(write) };
-        let fits = fewer <= self.nodes / 2 && more <= self.nodes.div_ceil(2);
-        fits && (self.is_sloppy || fewer + more <= replicas)
+        let larger = read.max(write);
+        let smaller = if self.policy == Policy::Register { larger } else { read.min(write) };
+        let fits = smaller <= self.nodes / 2 && larger <= self.nodes.div_ceil(2);
+        fits && (self.is_sloppy || smaller + larger <= replicas)
     }
 }
 

@@ -1,4 +1,4 @@
-//! The sweep of a suite: a row for each combination of values of its variables.
+//! Implements `schism sweep SUITE --vary NAME=A,B`: builds a grid with a row for each combination of variable values.
 
 use std::str::FromStr;
 
@@ -41,7 +41,7 @@ impl FromStr for Variation {
     }
 }
 
-/// Returns the grid of the suite `text`. Ready-made `faults` replace its own faults and phases.
+/// Returns the grid for the suite `text`. Predefined `faults`, if any, replace the suite's faults and phases.
 pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -> Result<Grid> {
     let keeps_faults = faults.kinds.is_empty();
     ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
@@ -64,7 +64,7 @@ pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -
                 ..suite.clone()
             };
             validate(&suite).map_err(|it| anyhow!("--fault does not fit {name}: {it}"))?;
-            grid.push(&row, &heading(fault, &column.about), suite).ready_made = column.ready_made;
+            grid.push(&row, &heading(fault, &column.about), suite).preset = column.preset;
         }
         if keeps_faults {
             let column = if suite.faults.is_empty() {
@@ -94,14 +94,14 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Vari
             Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|it| {
                 if name.is_empty() { it } else { it.with_context(&format!("with {name}")) }
             })?;
-        // A sweep reports every violation, and fails only on those that theory rules out.
+        // Known failures do not apply: a sweep reports every violation, and fails only on unexpected ones.
         suite.known_failures.clear();
         Ok(Variant { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
     });
     variants.collect()
 }
 
-/// Refuses rows that would compare a configuration with itself.
+/// Fails if two rows have the same suite, because the sweep would compare a configuration with itself.
 fn refuse_equal_rows(grid: &Grid) -> Result<()> {
     let mut rows: Vec<Variant> = Vec::new();
     for cell in grid.cells.iter().step_by(grid.faults.len()) {

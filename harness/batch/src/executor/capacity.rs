@@ -1,25 +1,25 @@
-//! Decides whether the machine has the capacity for another run.
+//! Decides from the CPU load whether the machine can take one more concurrent run.
 //!
-//! Runs differ a hundredfold in the CPU time they need, so no fixed number fits. Another one starts whenever the
-//! CPUs have had time to spare, unless the runs so far predict that it would use this up. Idle time alone
-//! misleads, because a cluster is idle until its first election.
+//! Runs differ a hundredfold in CPU time, so no fixed limit fits. A run may start if the CPUs were idle enough
+//! recently, and the average use per run predicts that they will remain so. Idle time alone would mislead, because a
+//! new cluster is idle until its first election.
 
 use std::num::NonZero;
 use std::time::{Duration, Instant};
 
 use procfs::{CpuTime, CurrentSI as _, KernelStats};
 
-/// Over how long the load is measured. A run that was started before has begun to work by then.
+/// The interval over which CPU load is measured. It is long enough for a newly started run to begin its work.
 const WINDOW: Duration = Duration::from_millis(700);
 /// The weight of a window in the averages, which thus span about ten seconds.
 const SMOOTHING: f64 = 0.07;
-/// The share of its time that the machine must have been idle, unless the caller asks for another.
+/// By default, a run starts only if more than this fraction of the CPU time is idle.
 pub(super) const IDLE_MIN: f64 = 0.25;
-/// The most runs for each CPU. It limits memory, and holds where `/proc/stat` shows the host of a container.
+/// The most runs per CPU. This bounds memory, and applies even if `/proc/stat` describes a container's host.
 const RUNS_PER_CPU: usize = 4;
 
 pub(super) struct Capacity {
-    /// The number of runs at once that the user has asked for.
+    /// A fixed number of concurrent runs (`--jobs`), which replaces the measurement.
     jobs: Option<usize>,
     idle_min: f64,
     measured_at: Instant,
@@ -64,7 +64,7 @@ impl Capacity {
         }
     }
 
-    /// Whether a run may start beside so many others.
+    /// Whether another run may start while `running` runs are active.
     pub(super) fn admits(&mut self, running: usize) -> bool {
         match self.jobs {
             Some(jobs) => running < jobs,
@@ -82,7 +82,7 @@ impl Capacity {
     }
 }
 
-/// The time of all CPUs since the machine started.
+/// The idle and total time of all CPUs since boot, in clock ticks.
 #[derive(Clone, Copy, Default)]
 struct Ticks {
     idle: f64,

@@ -1,11 +1,8 @@
-//! Executes the runs of every command that makes more than one.
+//! Executes runs concurrently, for every command that makes more than one run.
 //!
-//! ```text
-//! tasks -Executor::for_each-> a thread each -Executor::run-> a process for each run -> ProcessOutput -> RunOutcome
-//! ```
-//!
-//! A task is one run, or a sequence of runs that depend on each other's results. Each run needs its own process,
-//! because it must enter its namespaces before it has threads. The kernel kills that process when its task's thread ends.
+//! A *task* is one run, or a sequence of runs that depend on each other's results. Each task gets a thread. Each run
+//! gets a child process, because it must enter its Linux namespaces while it is still single-threaded. The kernel kills
+//! that process when its task's thread ends.
 //!
 //! *Invariant*: work that a time limit, a signal or a failure leaves undone is reported as an error, never as a result.
 
@@ -38,23 +35,23 @@ use super::outcome::RunOutcome;
 
 /// How often tasks, processes, the time and the CPU load are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// The silence after which a log gets a status line.
+/// When output goes to a log instead of a terminal, a status line is printed after this long without output.
 pub const LOG_INTERVAL: Duration = Duration::from_secs(15);
 
-/// The limits and options of a command's runs. Clones stop together.
+/// Starts and stops the runs of a command. Stopping an executor also stops all its clones.
 #[derive(Clone, Debug, Default)]
 pub struct Executor {
-    /// Concurrent tasks. `None`: by CPU load.
+    /// The number of concurrent tasks. `None` adapts it to the CPU load.
     pub jobs: Option<usize>,
-    /// Without `jobs`, the idle share of the CPUs from which another task starts.
+    /// Without `jobs`, another task starts only if more than this fraction of the CPU time is idle.
     pub idle_min: f64,
-    /// How long a stopped run may take to check what it has recorded, before it is killed.
+    /// How long a stopped run may take to check the history that it has so far, before it is killed.
     pub grace: Duration,
     /// Further command-line options of each run.
     pub options: Vec<String>,
-    /// Whether to measure the load that the servers of each run cause.
+    /// Whether to measure the CPU and disk use of each run's servers, which decides whether a run may be retried.
     pub measures_load: bool,
-    /// Waivers that are added to each plan.
+    /// Added to each plan. A waiver accepts a reason that would otherwise make the verdict unknown.
     waivers: Vec<checker::Waiver>,
     deadline: Option<Instant>,
     stopped: Arc<OnceLock<(Cancelled, Instant)>>,
@@ -63,7 +60,7 @@ pub struct Executor {
 }
 
 impl Executor {
-    /// Starts the time limit, and takes over SIGINT and SIGTERM. `options` are separated by spaces.
+    /// Starts the time limit, and installs handlers for SIGINT and SIGTERM. `options` are separated by spaces.
     pub fn new(
         jobs: Option<usize>,
         time_limit: Option<Duration>,
@@ -172,7 +169,7 @@ impl Executor {
         errors.into_iter().min_by_key(anyhow::Error::is::<Cancelled>).map_or(Ok(()), Err)
     }
 
-    /// Records a stop as the first of `errors`.
+    /// If the executor was stopped and `errors` is empty, adds the cause to `errors`.
     fn poll_stop(&self, errors: &mut Vec<anyhow::Error>) {
         let Some((cause, _)) = self.stopped().filter(|_| errors.is_empty()) else { return };
         errors.push(cause.into());
@@ -205,8 +202,7 @@ impl Executor {
         self.run(&Job::of_plan(&plan, directory, "")?)?.outcome()
     }
 
-    /// Runs `plan` so many `times` at once below `scratch`, and returns how many runs show the failure with
-    /// this `signature`.
+    /// Runs `plan` `times` times concurrently below `scratch`, and counts the runs with the anomaly `signature`.
     pub fn count_anomaly(
         &self,
         plan: &Plan,

@@ -1,4 +1,4 @@
-//! Lets an executor stop a search of crash states, and show its progress.
+//! Implements `crash::Monitor`, so that a search of crash states obeys the executor's time limit and status line.
 
 use crash::Monitor;
 use results::printable;

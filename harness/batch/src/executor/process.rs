@@ -1,7 +1,6 @@
-//! The process of one run, and what its exit means.
+//! Spawns the child process of one run, `schism ARGUMENTS --runs DIR`, and derives the run's status when it exits.
 //!
-//! The process is `schism ARGUMENTS --runs DIR`. All that it prints goes to a file in that directory, and its verdict
-//! is read from its exit code and its reports.
+//! The process's output goes to a file in `DIR`. Its verdict is read from both its exit code and its report files.
 
 use std::ffi::OsString;
 use std::fs::{self, File, TryLockError};
@@ -30,7 +29,7 @@ const CHILD_VARIABLE: &str = "SCHISM_CHILD";
 /// How long to wait for the descendants of a killed run, which the kernel kills in turn.
 const DESCENDANTS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Whether another `schism` has started this process, and so reports its result and ends it if it takes too long.
+/// Whether this process is the child of another `schism`, which reports its result and enforces its time limit.
 pub fn is_child() -> bool {
     std::env::var_os(CHILD_VARIABLE).is_some()
 }
@@ -52,9 +51,9 @@ pub struct ProcessOutput {
     pub(crate) results: Option<(Summary, Vec<Finding>)>,
     /// The last error that it printed, or else its exit status.
     pub(crate) error: String,
-    /// Whether its exit code is that of a verdict.
+    /// Whether the exit code was 0, 1 or 2, which mean valid, invalid and unknown.
     pub(crate) has_exited_with_verdict: bool,
-    /// Whether its servers were measured, and used too little of the machine to slow it down.
+    /// Whether the run's servers were measured, and used too little CPU and disk to have overloaded the machine.
     pub(crate) had_light_load: bool,
     /// Whether a run or benchmark has written its verdict.
     has_report: bool,
@@ -63,17 +62,18 @@ pub struct ProcessOutput {
 }
 
 impl Job {
-    /// Writes `plan` into the new run directory `directory`. Reports show the command `repeat`, or if that is empty
-    /// the one that replays the plan.
-    pub(crate) fn of_plan(plan: &Plan, directory: &Path, repeat: &str) -> Result<Job> {
+    /// Writes `plan` into the new run directory `directory`, and returns the job that runs it. Its reports show
+    /// `repro_command` as the way to reproduce it, or `schism replay` if that is empty.
+    pub(crate) fn of_plan(plan: &Plan, directory: &Path, repro_command: &str) -> Result<Job> {
         // The prefix keeps a relative path from being taken for an option.
         let file = Path::new(".").join(directory).join("plan.yaml");
         write_yaml(plan, &file)?;
-        let arguments = vec!["replay".into(), file.into(), format!("--repeat={repeat}").into()];
+        let arguments =
+            vec!["replay".into(), file.into(), format!("--repeat={repro_command}").into()];
         Ok(Job { program: None, arguments, directory: directory.to_owned() })
     }
 
-    /// Runs the process to its end. `poll_stop` returns why it must stop, if so, and whether to kill it.
+    /// Runs the process until it exits. `poll_stop` returns the cause of a requested stop, and whether to use SIGKILL.
     pub(super) fn run(
         &self,
         options: &[String],
@@ -81,7 +81,7 @@ impl Job {
         poll_stop: impl Fn() -> Option<(Cancelled, bool)>,
     ) -> Result<ProcessOutput> {
         let (started, mut child, mut stop) = (Instant::now(), self.spawn(options)?, None);
-        let mut load = measures_load.then(|| ServerLoad::below(child.id()));
+        let mut load = measures_load.then(|| ServerLoad::new(child.id()));
         let exit = loop {
             if let Some(load) = &mut load {
                 load.sample();
@@ -112,7 +112,7 @@ impl Job {
             fs::create_dir_all(&self.directory).and_then(|()| File::create(self.output_path()));
         let output =
             output.with_context(|| format!("failed to create {}", self.output_path().display()))?;
-        // The lock lasts as long as any process has this file as its output.
+        // Descendants inherit this lock with the file, so `wait_for_descendants` can tell when all have exited.
         let _ = output.try_lock();
         let mut command = Command::new(&program);
         command.args(&self.arguments).args(options);
@@ -120,7 +120,7 @@ impl Job {
         command.env(CHILD_VARIABLE, "1").envs(secrets::for_child());
         command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
         if self.program.is_some() {
-            // It would print `cargo run` as its own command.
+            // With `CARGO` set, the other build would print `cargo run` in the commands that reproduce its runs.
             command.env_remove("CARGO");
         }
         fork_setup::prepare(&mut command, None);
@@ -176,8 +176,7 @@ impl Job {
 }
 
 impl ProcessOutput {
-    /// Returns an error unless there is a verdict: the [`Cancelled`] if there was one. A stopped run shows nothing, so
-    /// its directory is removed.
+    /// Fails if the run has no verdict. For a stopped run, the error is [`Cancelled`], and its directory is removed.
     pub fn require_verdict(&self) -> Result<()> {
         match (self.status, self.stop) {
             (Status::Valid | Status::Invalid | Status::Unknown, _) if self.has_report => Ok(()),
@@ -209,8 +208,8 @@ impl ProcessOutput {
 }
 
 fn last_error(output: &str, exit: ExitStatus) -> String {
-    if let Some(at) = output.find("panicked at ").filter(|_| !output.contains("\nerror: ")) {
-        return output[at..].lines().take(2).collect::<Vec<_>>().join(" ");
+    if let Some(start) = output.find("panicked at ").filter(|_| !output.contains("\nerror: ")) {
+        return output[start..].lines().take(2).collect::<Vec<_>>().join(" ");
     }
     match output.rsplit_once("\nerror: ").or_else(|| output.split_once("error: ")) {
         Some((_, error)) => error.trim().to_owned(),
@@ -224,9 +223,8 @@ pub fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
     Some((read(&run.summary()).ok()?, read(&run.findings()).ok()?))
 }
 
-/// Decides the status of a run. `reported` is the verdict in its files, and whether it was interrupted.
-///
-/// Either the exit code or the files are enough to show a violation. Any other verdict needs both.
+/// Derives a run's status from its exit `code` and from `reported`: the verdict in its files, and whether it was
+/// interrupted. Either source is enough to show a violation. Any other verdict needs both to agree.
 fn status(code: Option<i32>, reported: Option<(Verdict, bool)>, is_stopped: bool) -> Status {
     match (code, reported) {
         (Some(1), _) | (_, Some((Verdict::Invalid, _))) => Status::Invalid,

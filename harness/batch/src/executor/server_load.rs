@@ -1,6 +1,7 @@
-//! Measures whether the servers and clients of a run can have made the machine busy themselves.
+//! Measures the CPU and disk use of a run's servers and clients, to tell whether they may have overloaded the machine.
 //!
-//! Those are all processes below that of the run, apart from the harness's copies of itself. Source: proc(5).
+//! If they did not, a run that was starved of CPU is the machine's fault, and may be retried. All descendants of the
+//! run's process are counted, except forks of the harness itself. Source: proc(5).
 
 use std::collections::BTreeMap;
 
@@ -12,13 +13,12 @@ use sandbox::process::descendants::{cpu_time, descendants};
 use super::capacity::cpus;
 
 const WINDOW: Duration = Duration::from_secs(1);
-/// A light load takes at most so many CPUs in each window, and at most this share of all.
+/// A load is light if in each window it uses at most this many CPUs, and at most this fraction of all CPUs.
 const CPUS_MAX: f64 = 0.5;
 const SHARE_MAX: f64 = 0.25;
-/// It also writes at most so many bytes a second, because more can delay an fsync.
+/// A light load also writes at most this many bytes per second, because more can delay an fsync.
 const WRITES_MAX: f64 = 20e6;
 
-/// The load of one run.
 pub(super) struct ServerLoad {
     run_pid: u32,
     sampled_at: Instant,
@@ -35,11 +35,11 @@ struct Usage {
 }
 
 impl ServerLoad {
-    pub(super) fn below(run_pid: u32) -> ServerLoad {
+    pub(super) fn new(run_pid: u32) -> ServerLoad {
         ServerLoad { run_pid, sampled_at: Instant::now(), usage: BTreeMap::new(), is_light: None }
     }
 
-    /// Ends the current window, if it is due.
+    /// Measures the use since the last sample, if a whole `WINDOW` has passed.
     pub(super) fn sample(&mut self) {
         if self.sampled_at.elapsed() < WINDOW {
             return;

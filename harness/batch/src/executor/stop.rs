@@ -1,6 +1,6 @@
-//! Why an executor stops early, and the signals that make it stop.
+//! The reasons for which an executor cancels its runs, and the handler for SIGINT and SIGTERM.
 //!
-//! The first SIGINT or SIGTERM stops all runs, the second kills them, and the third ends this process.
+//! The first signal stops all runs gracefully, the second kills them, and the third exits this process.
 
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
@@ -11,14 +11,13 @@ use cluster::tasks::block_on;
 use futures_util::FutureExt as _;
 use run::progress::signals::interrupted;
 
-/// The exit code after the third signal.
-const NO_VERDICT: i32 = 255;
+const FORCED_EXIT_CODE: i32 = 255;
 /// Signals within this time count as one, because some programs signal a process and then its group.
-const SAME_SIGNAL: Duration = Duration::from_secs(1);
+const DEBOUNCE: Duration = Duration::from_secs(1);
 
 static SIGNALS: AtomicU8 = AtomicU8::new(0);
 
-/// The error of work that was left undone, with the cause.
+/// The error of work that was cancelled before it finished, with the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Cancelled {
     /// The command's time limit has passed.
@@ -45,12 +44,12 @@ pub(crate) fn watch_signals() -> Result<()> {
         interrupted().await;
         for count in 1..=2 {
             SIGNALS.store(count, Relaxed);
-            let counted = Instant::now();
-            while counted.elapsed() < SAME_SIGNAL {
+            let counted_at = Instant::now();
+            while counted_at.elapsed() < DEBOUNCE {
                 interrupted().await;
             }
         }
-        std::process::exit(NO_VERDICT);
+        std::process::exit(FORCED_EXIT_CODE);
     });
     // The first poll installs the handlers.
     block_on(&runtime, async { (&mut watch).now_or_never() });

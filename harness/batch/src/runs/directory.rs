@@ -1,13 +1,13 @@
-//! The directory of a result.
+//! Lays out, locks and finds results directories (`--results`). Each has a *record*, `batch.json`, that lists its runs.
 //!
 //! ```text
 //! batch.json  junit.xml  report.md
 //! <suite>/seed-<seed>/                 a run directory of a batch, if it is kept
-//! <suite>/seed-<seed>.attempt-<n>/     an unknown attempt before it
+//! <suite>/seed-<seed>.attempt-<n>/     an earlier attempt with an unknown verdict, which was retried
 //! <command>/                           the files of any other command
 //! ```
 //!
-//! It has no links and no names that depend on the time, so it can be packed, moved, and named in advance.
+//! The layout has no links and no timestamps in names, so it can be archived, moved, and named in advance.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -21,21 +21,17 @@ use walkdir::{DirEntry, WalkDir};
 use super::invocation::InvocationEnd;
 use super::record::BatchRecord;
 
-/// Returns the directory of a run in the directory of its batch.
 pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
     batch.join(suite).join(format!("seed-{seed}"))
 }
 
-/// Returns where the attempt with this `number` is kept, which a retry in `run` has replaced.
+/// Returns where attempt `number` is moved when a retry reuses the directory `run`.
 pub(super) fn attempt_directory(run: &Path, number: usize) -> PathBuf {
     run.with_extension(format!("attempt-{number}"))
 }
 
-/// Creates the directory of a result. Returns a lock that keeps other commands out.
-///
-/// # Errors
-///
-/// If the result would replace another, which may hold a violation that no retry shows again.
+/// Creates a results directory, and returns a lock that keeps other commands out. Fails if the directory already holds
+/// results, because those may show a violation that a new run would miss.
 pub fn claim(directory: &Path) -> Result<File> {
     let shown = directory.display();
     let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
@@ -52,7 +48,7 @@ pub fn claim(directory: &Path) -> Result<File> {
     Ok(lock)
 }
 
-/// Returns an error if the directory of a result has an entry with this `name`.
+/// Fails if the results directory already has an entry with this `name`.
 pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
     ensure!(
         !directory.join(name).exists(),
@@ -63,7 +59,7 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether the record in `directory` is of a command that tested nothing, so that the corrected one may replace it.
+/// Whether `directory` only records a usage error. Nothing was tested then, so the record may be overwritten.
 fn holds_only_wrong_usage(directory: &Path) -> bool {
     let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
@@ -73,8 +69,8 @@ fn holds_only_wrong_usage(directory: &Path) -> bool {
     })
 }
 
-/// Returns the files of all records in and below `root`, in the order of their names, each once even if several
-/// links lead to it. A record that is absent beside its reports is returned too, so that reading it fails.
+/// Returns the path of each `batch.json` in and below `root`, sorted by name, and once even if several links lead to
+/// it. If a directory has reports but no `batch.json`, that path is returned too, so that reading it fails.
 pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
     if root.is_file() {
         return Ok(vec![root.to_owned()]);
@@ -87,7 +83,7 @@ pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
             (has(path, "plan.yaml") || crash::SavedState::is_in(path))
                 && !has(path, BatchRecord::FILE)
         };
-        // The files of nodes may be many, and belong to other users.
+        // The nodes' directories are skipped: they may be large, and belong to other users.
         let is_node_files = path.ends_with("nodes")
             && path.parent().is_some_and(|it| has(it, "plan.yaml") || has(it, Bench::FILE));
         path.is_dir()

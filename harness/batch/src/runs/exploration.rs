@@ -1,4 +1,4 @@
-//! How a record refers to `schism explore`, whose runs may be divided among shards.
+//! What `batch.json` records about `schism explore`, a search for bugs that can be split among CI jobs (shards).
 //!
 //! Each shard saves its findings in its own `explore.json`. `schism merge` combines those files, and the report then
 //! lists the test cases of the merged exploration instead of those of each shard.
@@ -18,25 +18,25 @@ pub struct ExplorationShard {
     pub id: String,
     /// The name of the exploration, which names its suites.
     pub name: String,
-    /// A hash of the suites, seed, run numbers and starting state. Shards that divide the same runs have the same hash.
+    /// Identifies the search being split: a hash of its suites, seed, run numbers and starting state.
     pub round: String,
-    /// The number of the shard, and of all shards.
+    /// Which shard this is, such as 2/4.
     pub shard: Shard,
 }
 
 /// An exploration that `schism merge` has combined from the states of its shards.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct MergedExploration {
-    /// The directory of the merged state.
+    /// The directory with the merged `explore.json`.
     pub home: PathBuf,
-    /// The [`ExplorationShard::id`] of each invocation whose findings it includes.
+    /// The [`ExplorationShard::id`] of each invocation whose findings were merged.
     pub calls: BTreeSet<String>,
     /// A test case for each bug, followed by one that summarizes the search.
     pub cases: Vec<Run>,
 }
 
 impl ExplorationShard {
-    /// Whether both are attempts at the same shard of a divided exploration.
+    /// Whether both invocations ran the same shard of the same split exploration, as a retried CI job does.
     pub(super) fn is_same_shard(&self, other: &ExplorationShard) -> bool {
         self.shard != Shard::WHOLE && self.shard == other.shard && self.round == other.round
     }

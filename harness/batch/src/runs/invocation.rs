@@ -1,4 +1,6 @@
-//! One invocation of a command, as the record holds it.
+//! One execution of a `schism` command, as recorded in `batch.json`: its command line, its runs, and how it ended.
+//!
+//! A *batch* runs suites with seeds; other commands report test cases. A *shard* is one CI job's part of the work.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -19,13 +21,13 @@ pub struct Invocation {
     /// The command line without the program.
     #[serde(default)]
     pub(super) arguments: String,
-    /// Where it ran. On GitHub, this starts at the root of the repository.
+    /// The directory in which it ran. On GitHub Actions, this is relative to the repository's root.
     #[serde(default)]
     pub(super) working_directory: String,
     /// The planned runs, if it is a batch.
     #[serde(flatten)]
     pub(super) selection: Option<Selection>,
-    /// Where the record was written, unless it is a batch. The paths of its runs begin with this.
+    /// Where `batch.json` was written, which is the prefix of its runs' paths. `None` for a batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) directory: Option<PathBuf>,
     /// Which part of an exploration it was.
@@ -36,7 +38,7 @@ pub struct Invocation {
     /// The error that ended the command.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// The runs that were started. An active one is listed as cut short, which stays true if the process is killed.
+    /// The runs that were started. An active run is listed as `CutShort`, which stays true if the process is killed.
     pub runs: Vec<Run>,
 }
 
@@ -44,7 +46,7 @@ pub struct Invocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum InvocationEnd {
-    /// It is under way, or it was killed.
+    /// It is still running, or it was killed.
     Unfinished,
     /// It has started every run, and waited for it.
     Complete,
@@ -84,12 +86,12 @@ impl Invocation {
     }
 
     pub(super) fn shard(&self) -> Shard {
-        let of_exploration = self.exploration.as_ref().map(|it| it.shard);
-        self.selection.as_ref().map(|it| it.shard).or(of_exploration).unwrap_or(Shard::WHOLE)
+        let exploration_shard = self.exploration.as_ref().map(|it| it.shard);
+        self.selection.as_ref().map(|it| it.shard).or(exploration_shard).unwrap_or(Shard::WHOLE)
     }
 
-    /// Returns its test cases, except those that the `merged` explorations replace. An unknown case of a complete
-    /// invocation stays, so that the runs of other shards cannot hide it.
+    /// Returns its test cases, unless one of the `merged` explorations replaces them. If it ran to completion, its
+    /// unknown cases are returned even then, so that the results of other shards cannot hide them.
     pub(super) fn own_cases(&self, merged: &[MergedExploration]) -> impl Iterator<Item = &Run> {
         let is_merged = self.is_merged_into(merged);
         let is_undecided =
@@ -98,18 +100,18 @@ impl Invocation {
     }
 
     /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
-    pub(super) fn is_repeated_by(&self, all: &[Invocation]) -> bool {
-        let words = |it: &Invocation| shlex::split(&it.arguments).map(without_results);
-        let is_repetition = |it: &Invocation| {
+    pub(super) fn was_rerun_in(&self, all: &[Invocation]) -> bool {
+        let arguments_of = |it: &Invocation| shlex::split(&it.arguments).map(without_results);
+        let is_rerun = |it: &Invocation| {
             it.ending == InvocationEnd::Complete
                 && it.started > self.started
                 && it.working_directory == self.working_directory
-                && words(it).is_some_and(|it| Some(it) == words(self))
+                && arguments_of(it).is_some_and(|it| Some(it) == arguments_of(self))
         };
-        self.ending == InvocationEnd::Interrupted && all.iter().any(is_repetition)
+        self.ending == InvocationEnd::Interrupted && all.iter().any(is_rerun)
     }
 
-    /// Returns a problem if this is a shard that has ended, and its state is in none of the `merged` explorations.
+    /// Returns an error message if this is a complete shard of an exploration whose `explore.json` was not `merged`.
     pub(super) fn missing_state(&self, merged: &[MergedExploration]) -> Option<String> {
         let is_shard = self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE);
         let has_state = is_shard && self.ending == InvocationEnd::Complete;
@@ -117,7 +119,7 @@ impl Invocation {
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
-    /// Checks an invocation that was read. Serde reads a corrupted selection as none, which would hide missing shards.
+    /// Validates a parsed invocation. Serde reads a corrupted `selection` as `None`, which would hide missing shards.
     pub(super) fn validate(&self) -> Result<()> {
         ensure!(
             self.is_batch() || self.directory.is_some(),
@@ -126,7 +128,7 @@ impl Invocation {
         self.selection.as_ref().map_or(Ok(()), Selection::validate)
     }
 
-    /// Looks for the files of the runs in the `directory` in which their record is now.
+    /// Updates the runs' paths for a `batch.json` that is now in `directory`. Paths that do not exist become `None`.
     pub(super) fn locate_runs(&mut self, directory: Option<&Path>) {
         for run in &mut self.runs {
             let moved = directory.and_then(|current| match &self.directory {
@@ -149,7 +151,7 @@ impl Invocation {
         shard.is_some_and(|own| merged.iter().any(|it| it.calls.contains(&own.id)))
     }
 
-    /// Returns why results of this invocation are lacking, unless its runs show that, or a retry among `all` supplies them.
+    /// Returns why its results are incomplete. `None` if its runs already show that, or a retry in `all` replaces it.
     pub(super) fn problem(
         &self,
         all: &[Invocation],
@@ -177,7 +179,7 @@ impl Invocation {
             }
             // It may have found a violation that it could not record, and a retry must not clear that.
             Unfinished => "has no result: it is still running, or it was killed.".to_owned(),
-            _ if all.iter().any(is_retry) || self.is_repeated_by(all) => return None,
+            _ if all.iter().any(is_retry) || self.was_rerun_in(all) => return None,
             Interrupted => "was interrupted.".to_owned(),
             Failed | WrongUsage => format!("failed: {}", self.error.as_deref().unwrap_or_default()),
         };
@@ -190,18 +192,17 @@ impl Invocation {
             && self.runs.iter().map(|it| it.status).eq(other.runs.iter().map(|it| it.status))
     }
 
-    /// Returns the number of runs whose directories exist.
     pub(super) fn kept_runs(&self) -> usize {
         self.runs.iter().filter(|run| run.directory.is_some()).count()
     }
 }
 
 /// Removes `--results` from the arguments of an invocation.
-pub fn without_results<W: AsRef<OsStr>>(mut words: Vec<W>) -> Vec<W> {
-    let mut options = words.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
-    if let Some(at) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {
-        let length = if words[at].as_ref() == "--results" { 2 } else { 1 };
-        words.drain(at..words.len().min(at + length));
+pub fn without_results<W: AsRef<OsStr>>(mut arguments: Vec<W>) -> Vec<W> {
+    let mut options = arguments.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
+    if let Some(index) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {
+        let length = if arguments[index].as_ref() == "--results" { 2 } else { 1 };
+        arguments.drain(index..arguments.len().min(index + length));
     }
-    words
+    arguments
 }

@@ -1,13 +1,8 @@
-//! Runs a batch: several suites with several seeds, each run in a process of its own. Its record is also
-//! the result of every other command with a verdict.
+//! Runs a batch: several suites with several seeds, each run in a child process.
 //!
-//! ```text
-//! Selection -execute-> ProcessOutput -> Run -save-> BatchRecord -report-> Report
-//!                               records of shards -join-^
-//! ```
-//!
-//! The record is saved before the first run starts and whenever one starts or ends, so it is true however this process
-//! ends.
+//! The results go to the *record*, `batch.json`, from which the JUnit and Markdown reports are built. It is saved
+//! whenever a run starts or ends, so it is accurate even if this process is killed. CI jobs can each run a part (a
+//! *shard*) of a batch, and `schism merge` joins their records. Other commands save their verdicts in this format too.
 
 mod directory;
 mod exploration;
@@ -41,10 +36,10 @@ use crate::executor::{Cancelled, Executor, Job, ProcessOutput};
 
 /// The message of a run that has no verdict because it was stopped.
 const NOT_CHECKED: &str = "The run did not finish, and was not checked.";
-/// So many runs of each status keep their counterexamples in the record, which is rewritten after each run. As many
-/// more do if their failure is new.
+/// For each status, this many runs keep their counterexample in the record, which bounds its size. The limit is doubled
+/// for a run with a failure that is not in the record yet.
 const DETAILED_MAX: usize = 50;
-/// After so many runs in a row that did not complete on other machines, a host is assumed to be gone.
+/// After this many harness errors in a row in runs on remote hosts, a host is assumed to be down.
 const HOST_ERRORS_MAX: usize = 5;
 
 /// The parameters of one invocation.
@@ -53,7 +48,7 @@ pub struct Batch {
     pub suites: BTreeMap<String, BatchSuite>,
     /// The suites, seeds and shard to run.
     pub selection: Selection,
-    /// A directory that was [claimed](claim).
+    /// The results directory, which must have been locked with [`claim`].
     pub directory: PathBuf,
     /// Starts and stops the runs.
     pub executor: Executor,
@@ -89,7 +84,7 @@ pub enum KeepPolicy {
 
 /// What happens in a batch. A run's start or end is in the record by the time it is reported.
 pub enum BatchEvent<'e> {
-    /// The record exists, and so many runs are to come.
+    /// The record was created. Holds the number of planned runs.
     Started(usize),
     /// A run has started; its status is still "cut short".
     RunStarted(&'e Run),
@@ -98,11 +93,8 @@ pub enum BatchEvent<'e> {
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped. `review` may change each run, while its files still exist.
-    ///
-    /// # Errors
-    ///
-    /// If the record cannot be saved, or the hosts are gone. Active runs are stopped then.
+    /// Runs the batch until it is complete or stopped. `review` may change each result while the run's files exist.
+    /// Fails, and stops the active runs, if the record cannot be saved or the remote hosts are down.
     pub fn execute(
         &self,
         recorder: &mut BatchRecorder,
@@ -117,7 +109,7 @@ impl Batch {
         let tasks = planned.into_iter().map(|(suite, seed)| {
             let run = self.unfinished_run(suite, seed);
             recorder.borrow_mut().add(run.clone());
-            // The record then lists the run as not started. A lasting error is reported when the run ends.
+            // If saving fails, the run stays listed as not started. A lasting error is reported when it ends.
             let _ = recorder.borrow().save();
             on_event(BatchEvent::RunStarted(&run));
             run
@@ -155,7 +147,7 @@ impl Batch {
         Ok(())
     }
 
-    /// Returns the entry of a run that starts now, which stays true if this process is killed.
+    /// Returns the record's entry for a run that starts now. It says "cut short", in case this process is killed.
     fn unfinished_run(&self, suite: &str, seed: u64) -> Run {
         let BatchSuite { file, command, .. } = &self.suites[suite];
         Run {
@@ -260,7 +252,7 @@ fn fill_in_result(run: &mut Run, output: Result<ProcessOutput>, keep: KeepPolicy
             if run.status == Status::Known && !has_exited_with_verdict {
                 (run.status, run.message) = (Status::Error, failure);
             }
-            // The command in the summary of a recorded run replays its directory, which is kept.
+            // Prefer the run's own repro command, which for a VM recording replays the kept directory.
             if keep != KeepPolicy::None && status != Status::Valid {
                 run.repeat = summary.run.repeat;
             }

@@ -1,4 +1,4 @@
-//! The record of a result, `batch.json`: the selection of each invocation, and the results of its runs.
+//! The *record*, `batch.json`: each invocation of `schism` (`calls`), what it was asked to run, and its runs' results.
 //!
 //! ```text
 //! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
@@ -7,7 +7,8 @@
 //!              { "started": …, "arguments": "sweep --seeds 1", "ending": "failed", "error": …, "runs": […] } ] }
 //! ```
 //!
-//! A merged record holds the invocations of its parts unchanged, so merging loses nothing and can be repeated in any order.
+//! `schism merge` joins the records of several CI jobs (shards). It keeps their invocations unchanged, so merging loses
+//! nothing and can be repeated in any order.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -19,25 +20,22 @@ use serde::{Deserialize, Serialize};
 use super::exploration::MergedExploration;
 use super::invocation::Invocation;
 
-/// The version of the file format.
-///
-/// Format 2 added invocations without a selection, errors and known failures, format 3 the status `passed`, and format 4
-/// the shards of explorations and the variables of a batch. These fields have defaults. Format 5 renamed faults and
-/// anomalies, which `results` migrates.
+/// The version of the file format. Formats 2 to 4 only added statuses and fields with defaults. Format 5 renamed faults
+/// and anomalies, whose old names `results` still reads.
 const FORMAT: u64 = 5;
 
 /// The content of `batch.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct BatchRecord {
-    /// Whether this is meant to be the whole batch, so that every shard must be among the invocations.
+    /// Whether `schism merge` wrote this record. If so, a missing shard is reported as a problem.
     #[serde(default)]
     pub merged: bool,
-    /// For each part that could not be merged, why.
+    /// An error message for each record that the merge could not read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<String>,
     /// The invocations, in the order in which they started.
     pub calls: Vec<Invocation>,
-    /// The merged explorations. Each merge rebuilds them from the files beside its parts.
+    /// The merged results of `schism explore`. Each merge rebuilds them from the shards' `explore.json` files.
     #[serde(skip_deserializing, skip_serializing_if = "Vec::is_empty")]
     pub explorations: Vec<MergedExploration>,
 }
@@ -48,8 +46,8 @@ impl BatchRecord {
     /// The record and its reports.
     pub(crate) const FILES: [&str; 3] = [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
 
-    /// Parses the record that lies in `directory`. The directories of its runs are looked for beside it, because it may
-    /// come from another machine.
+    /// Parses a record that was read from `directory`. Its run directories are looked up there, and not at their
+    /// recorded paths, because it may come from another machine.
     pub fn parse(text: &str, directory: &Path) -> Result<BatchRecord> {
         #[derive(Deserialize)]
         struct Version {
@@ -69,7 +67,7 @@ impl BatchRecord {
         Ok(record)
     }
 
-    /// Adds the invocations of `part`, by their start. An invocation that is there already counts once.
+    /// Adds the invocations of `part` in order of start time. Of duplicates, the one with more run directories is kept.
     pub fn join(&mut self, part: BatchRecord) {
         for invocation in part.calls {
             let first = self.calls.partition_point(|known| known.started < invocation.started);
@@ -118,7 +116,7 @@ impl BatchRecord {
         serde_json::to_string_pretty(&file).context("failed to encode the record")
     }
 
-    /// Writes those of the [`BatchRecord::FILES`] to `directory` that are `wanted`, each atomically.
+    /// Atomically writes the record and its JUnit and Markdown reports to `directory`, if their file name is `wanted`.
     pub fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;

@@ -1,6 +1,6 @@
-//! Keeps the record of this process's invocation on disk.
+//! Saves this process's command line and results (its *invocation*) to `batch.json` (the *record*) as they change.
 //!
-//! *Invariant*: from the moment that a directory is known, it holds a record, which is unfinished until the invocation ends.
+//! The record is first saved as unfinished as soon as its directory is known, so a killed command leaves a trace.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf, absolute};
@@ -17,13 +17,13 @@ use super::record::BatchRecord;
 pub struct BatchRecorder {
     /// The invocation of this process, with its runs so far.
     pub call: Invocation,
-    /// A directory for this result alone, with its lock.
+    /// The results directory (`--results`), which holds only this record and its reports, and the lock on it.
     claimed: Option<(Location, File)>,
-    /// A directory in which the command writes reports of its own.
+    /// The command's own output directory, where the record lies beside the command's other files.
     shared: Option<Location>,
 }
 
-/// A path that stays valid when the working directory changes.
+/// A path as the user gave it and in absolute form, which is used once the working directory has changed.
 struct Location {
     named: PathBuf,
     absolute: PathBuf,
@@ -47,13 +47,13 @@ impl BatchRecorder {
         BatchRecorder { call, claimed: None, shared: None }
     }
 
-    /// Records the invocation in `directory`, which must not hold another result.
+    /// Locks `directory`, which must not hold other results, and saves the record there from now on.
     pub fn claim(&mut self, directory: &Path) -> Result<()> {
         self.claimed = Some((Location::new(directory)?, claim(directory)?));
         self.save()
     }
 
-    /// Records the invocation beside the command's own files. This replaces the result of an invocation that it resumes.
+    /// Also saves the record in the command's own output `directory`, replacing that of an invocation being resumed.
     pub fn share(&mut self, directory: &Path) -> Result<()> {
         self.shared = Some(Location::new(directory)?);
         self.save()?;
@@ -69,19 +69,19 @@ impl BatchRecorder {
         self.save()
     }
 
-    /// Returns the directory that holds only this result, if there is one.
+    /// Returns the directory that was passed to [`BatchRecorder::claim`], if any.
     pub fn claimed(&self) -> Option<&Path> {
         self.claimed.as_ref().map(|(location, _)| location.path())
     }
 
-    /// Returns the main directory of the result, if it has one.
+    /// Returns the claimed directory, or else the shared one.
     pub fn directory(&self) -> Option<&Path> {
         self.claimed().or(self.shared.as_ref().map(Location::path))
     }
 
     /// Appends a run or test case, with secrets masked. It is not saved yet.
     pub fn add(&mut self, mut run: Run) {
-        // Reports shorten and wrap these, after which a secret may not be recognized.
+        // Mask now, because a secret may not be recognized after reports have shortened or wrapped the text.
         for text in [&mut run.message, &mut run.details].into_iter().chain(&mut run.case) {
             *text = secrets::mask(text);
         }

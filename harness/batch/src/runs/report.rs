@@ -1,8 +1,8 @@
-//! Builds the report of a record: the status that counts for each run, the problems, and the conclusion.
+//! Builds the report for a record (`batch.json`): one status for each run, the missing results, and the verdict.
 //!
-//! Several invocations may have attempted the same suite and seed, for example because a CI job was retried. The worst
-//! verdict counts, so that a retry never clears a violation. Any verdict replaces the lack of one, so that a retry can
-//! complete a shard that was cut short. Commands other than batches report test cases, and all of those count.
+//! A record may merge several invocations of `schism`, each of which ran a part (a *shard*) of a batch. If a CI job was
+//! retried, a suite and seed have several attempts. The worst verdict counts, so a retry never clears a violation, but
+//! any verdict replaces an attempt without one. Other commands report test cases, and all of those count.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,11 +67,11 @@ impl BatchRecord {
         report
     }
 
-    /// Returns the test cases of the commands other than batches, each with its subject.
+    /// Returns the test cases of the commands other than batches, each with the name under which the report lists it.
     fn test_cases(&self) -> impl Iterator<Item = (String, Attempt<'_>)> {
         let of_invocations = self.calls.iter().flat_map(|invocation| {
-            let is_repeated = invocation.is_repeated_by(&self.calls);
-            let counts = move |run: &&Run| !is_repeated || run.status != Status::CutShort;
+            let was_rerun = invocation.was_rerun_in(&self.calls);
+            let counts = move |run: &&Run| !was_rerun || run.status != Status::CutShort;
             let cases = invocation.own_cases(&self.explorations).filter(counts);
             cases.map(move |run| (run, Some(invocation)))
         });
@@ -81,7 +81,7 @@ impl BatchRecord {
         })
     }
 
-    /// Returns a sentence for each reason why results are lacking.
+    /// Returns a sentence for each reason why results are missing.
     fn problems(&self, missing_shards: &[MissingShards<'_, Selection>]) -> Vec<String> {
         let mut problems = Vec::new();
         for missing in missing_shards {
@@ -168,7 +168,7 @@ fn conclude(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
 }
 
 impl Attempt<'_> {
-    /// Whether the run is unknown, and passed only because its snapshot expects that.
+    /// Whether the verdict was unknown, and the run passed only because its snapshot (stored expected result) says so.
     fn is_accepted_unknown(&self) -> bool {
         self.status == Status::Passed && self.run.is_some_and(|it| !it.reasons.is_empty())
     }
@@ -202,15 +202,15 @@ fn find_missing_shards<'r, T, K: Ord>(
 ) -> Vec<MissingShards<'r, T>> {
     let mut groups = BTreeMap::new();
     for sibling in present {
-        let (key, Shard { number, of }) = identify(sibling);
-        let all = || MissingShards { sibling, shard_count: of, numbers: (1..=of).collect() };
-        groups.entry((key, of)).or_insert_with(all).numbers.remove(&number);
+        let (key, Shard { number, count }) = identify(sibling);
+        let all = || MissingShards { sibling, shard_count: count, numbers: (1..=count).collect() };
+        groups.entry((key, count)).or_insert_with(all).numbers.remove(&number);
     }
     groups.into_values().filter(|it| !it.numbers.is_empty()).collect()
 }
 
 impl<T> MissingShards<'_, T> {
-    /// Formats the problem. `work` names what the shards divide.
+    /// Returns the sentence that reports these shards as missing. `work` names the batch or exploration.
     fn describe(&self, work: &str) -> String {
         let shards = self.numbers.iter().map(|it| format!("{it}/{}", self.shard_count)).join(", ");
         match self.numbers.len() {
@@ -245,7 +245,6 @@ fn describe_early_ends(counted: &CountedAttempts<'_>) -> Vec<String> {
     ends.into_iter().filter_map(describe).collect()
 }
 
-/// Returns a sentence that counts the runs that were started more than once, if there are any.
 fn describe_retries(invocations: &[Invocation]) -> Option<String> {
     let batches = invocations.iter().filter_map(|it| Some((it.selection.as_ref()?, &it.runs)));
     let runs = batches.flat_map(|(selection, runs)| {

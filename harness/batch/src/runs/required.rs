@@ -1,4 +1,4 @@
-//! Checks that each required known failure occurred in some run of its suite, so that a fix is noticed.
+//! Checks that every known failure that a suite marks as `required` occurred in some run, so that a fix is noticed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,13 +9,13 @@ use super::invocation::{Invocation, InvocationEnd};
 use super::record::BatchRecord;
 use super::selection::Shard;
 
-/// Fails `report` for each required failure that no run of `record` shows. If a run that is lacking or has failed
-/// could have shown it, there is only a note.
+/// Makes `report` invalid if a required failure occurred in no run of `record`. If the report covers only one shard, or
+/// has not passed anyway, only a note is added, because a missing run might have shown the failure.
 pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report) {
     let explored = record.explorations.iter().flat_map(|it| &it.cases);
     let mut failures =
         missing_failures(record.calls.iter().flat_map(|it| &it.runs).chain(explored));
-    // Such an invocation has failed by itself, which a merge must not clear.
+    // A complete, unsharded invocation must show the failures itself. Merging it with others must not excuse it.
     for invocation in record.calls.iter().filter(|it| is_whole_job(it)) {
         failures.extend(missing_failures(invocation.runs.iter()));
     }
@@ -35,14 +35,14 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
     }
 }
 
-/// Whether `invocation` leaves no run to another shard or to a retry.
+/// Whether `invocation` is not a shard, ran to completion, and had only successful runs.
 fn is_whole_job(invocation: &Invocation) -> bool {
     invocation.shard() == Shard::WHOLE
         && invocation.ending == InvocationEnd::Complete
         && invocation.runs.iter().all(|it| it.status.is_success())
 }
 
-/// Returns the subject and the description of each required failure that none of `runs` shows.
+/// Returns the suite's name and a description for each required failure that occurred in none of `runs`.
 fn missing_failures<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)> {
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
     for run in runs {

@@ -1,7 +1,7 @@
-//! Decides which unknown runs a retry may replace.
+//! Decides whether a run with an unknown verdict may be retried.
 //!
-//! A server that fails only sometimes would pass in the end, so a run is retried only if nothing in it points at the
-//! server. In doubt, it is not.
+//! Retries would let a server that fails intermittently pass in the end. So a run is retried only if the test or the
+//! machine clearly caused the unknown verdict, and nothing points to the server.
 
 use checker::{FaultWindow, Finding, Reason, Verdict};
 
@@ -13,7 +13,7 @@ pub(super) fn is_transient(
     had_light_load: bool,
 ) -> bool {
     let is_environmental = |reason| match reason {
-        // A fault that was cancelled or failed may have waited for the server in vain, such as for a leader.
+        // Every fault must have run fully. One that did not may have waited in vain for the server to elect a leader.
         Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|it| {
             it.begin.is_some()
                 && it.incomplete().is_none()
@@ -26,14 +26,14 @@ pub(super) fn is_transient(
         && findings.iter().flat_map(Finding::reasons).all(is_environmental)
 }
 
-/// Whether a `fault` without effect is no sign that the server had stopped sending or writing. A later one in the same
-/// place shows that it had not, and a command brings its own evidence.
+/// Whether `fault` had no effect by chance, and not because the server had hung. That is so if the same fault took
+/// effect later on the same nodes, or if it is a user's command, which reports its effect itself.
 fn missed_by_chance(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
-    let place = |it: &FaultWindow| (it.kind.clone(), it.nodes.clone(), it.description.clone());
+    let identity = |it: &FaultWindow| (it.kind.clone(), it.nodes.clone(), it.description.clone());
     fault.kind == "command"
         || all
             .iter()
-            .any(|it| it.took_effect && it.begin > fault.begin && place(it) == place(fault))
+            .any(|it| it.took_effect && it.begin > fault.begin && identity(it) == identity(fault))
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
-//! The runs that a batch is asked for: suites, seeds, and the shard of them.
+//! The runs of a batch (suites × seeds), and how `--shard 2/4` divides them among CI jobs.
 //!
-//! The runs are numbered suite by suite in the order of the names, seed by seed, and dealt to the shards in turn. So
-//! shards are disjoint and complete, each has its share of every suite, and the order of the arguments does not matter.
-//! `schism merge` computes from this rule what a missing shard held, so the rule belongs to the format of the record.
+//! The runs are ordered by suite name and then by seed, and assigned to shards round-robin. So shards are disjoint and
+//! complete, each gets a share of every suite, and the order of the arguments does not matter. `schism merge` uses this
+//! rule to list the runs of a missing shard, so changing it changes the format of `batch.json`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -23,7 +23,7 @@ const RUNS_MAX: u64 = 100_000;
 #[serde(try_from = "String", into = "String")]
 pub struct Shard {
     pub(super) number: u16,
-    pub(super) of: u16,
+    pub(super) count: u16,
 }
 
 /// The runs of one invocation.
@@ -35,24 +35,24 @@ pub struct Selection {
     pub seeds: Seeds,
     /// The part of these runs that this invocation makes.
     pub shard: Shard,
-    /// What `--set` has given. With other values, a suite and seed are another run.
+    /// The suite variables from `--set`. The same suite and seed with other values count as a different run.
     #[serde(default, skip_serializing_if = "VariableValues::is_empty")]
     pub variables: VariableValues,
 }
 
 impl Shard {
     /// The only shard of a batch that is not divided.
-    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
+    pub const WHOLE: Shard = Shard { number: 1, count: 1 };
 
-    /// Whether the run with this `index`, counted from 0, is dealt to this shard.
+    /// Whether the run with this `index`, counted from 0, is assigned to this shard.
     pub fn has_run(self, index: u64) -> bool {
-        index % u64::from(self.of) + 1 == u64::from(self.number)
+        index % u64::from(self.count) + 1 == u64::from(self.number)
     }
 
-    /// Returns how many of the runs with these `numbers`, counted from 1, are dealt to this shard.
+    /// Returns how many runs in the range `numbers` (run numbers counted from 1, not seeds) belong to this shard.
     pub fn share_of(self, numbers: Seeds) -> u64 {
-        let others = numbers.iter().take_while(|it| !self.has_run(it.wrapping_sub(1))).count();
-        (numbers.count() - others as u64).div_ceil(self.of.into())
+        let skipped = numbers.iter().take_while(|it| !self.has_run(it.wrapping_sub(1))).count();
+        (numbers.count() - skipped as u64).div_ceil(self.count.into())
     }
 }
 
@@ -60,10 +60,10 @@ impl FromStr for Shard {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Shard, String> {
-        let (number, of) = text.split_once('/').unwrap_or_default();
-        match (number.trim().parse(), of.trim().parse()) {
-            (Ok(number), Ok(of)) if (1..=of).contains(&number) => Ok(Shard { number, of }),
-            (Ok(_), Ok(of @ 1..)) => Err(format!("shards are counted from 1/{of} to {of}/{of}")),
+        let (number, count) = text.split_once('/').unwrap_or_default();
+        match (number.trim().parse(), count.trim().parse()) {
+            (Ok(number), Ok(count)) if (1..=count).contains(&number) => Ok(Shard { number, count }),
+            (Ok(_), Ok(n @ 1..)) => Err(format!("shards are counted from 1/{n} to {n}/{n}")),
             _ => Err("a shard is its number and the number of all shards, such as 2/4".to_owned()),
         }
     }
@@ -71,12 +71,12 @@ impl FromStr for Shard {
 
 impl fmt::Display for Shard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.number, self.of)
+        write!(f, "{}/{}", self.number, self.count)
     }
 }
 
-/// Lets a record hold a value as the command line writes it.
-macro_rules! as_text {
+/// Implements the conversions with which serde stores these types in their command-line syntax.
+macro_rules! serde_as_string {
     ($($name:ty),*) => {$(
         impl TryFrom<String> for $name {
             type Error = String;
@@ -93,7 +93,7 @@ macro_rules! as_text {
         }
     )*};
 }
-as_text!(Seeds, Shard);
+serde_as_string!(Seeds, Shard);
 
 impl Selection {
     /// Returns an error if there are too many runs.
@@ -106,8 +106,8 @@ impl Selection {
         Ok(())
     }
 
-    /// Returns suite and seed of the runs of this shard, in the order in which they start. That is seed by seed, so that
-    /// a time limit takes alike from every suite.
+    /// Returns the suite and seed of each run of this shard, in starting order. All suites run with one seed before the
+    /// next seed, so that a time limit affects all suites equally.
     pub fn runs(&self) -> impl Iterator<Item = (&str, u64)> {
         self.runs_of(|number| number == self.shard.number)
     }
@@ -119,8 +119,8 @@ impl Selection {
     ) -> impl Iterator<Item = (&str, u64)> {
         let count = self.seeds.count();
         let all = itertools::iproduct!(0..count, (0..).zip(&self.suites));
-        all.filter_map(move |(offset, (place, suite)): (u64, (u64, _))| {
-            let shard = (place * count + offset) % u64::from(self.shard.of) + 1;
+        all.filter_map(move |(offset, (suite_index, suite)): (u64, (u64, _))| {
+            let shard = (suite_index * count + offset) % u64::from(self.shard.count) + 1;
             is_wanted(shard as u16).then_some((suite.as_str(), self.seeds.first + offset))
         })
     }
@@ -165,14 +165,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn shards_are_disjoint_complete_and_even(suites in 1..5_usize, seeds in 1..30_usize, of in 1..12_usize) {
+        fn shards_are_disjoint_complete_and_even(suites in 1..5_usize, seeds in 1..30_usize, count in 1..12_usize) {
             let seeds = seeds.to_string();
-            let shards: Vec<_> = (1..=of).map(|number| selection(suites, &seeds, &format!("{number}/{of}"))).collect();
+            let shards: Vec<_> = (1..=count).map(|number| selection(suites, &seeds, &format!("{number}/{count}"))).collect();
             let whole = selection(suites, &seeds, "1/1");
             let all = whole.runs().count();
             prop_assert_eq!(all, suites * seeds.parse::<usize>().unwrap());
             prop_assert!(itertools::sorted(shards.iter().flat_map(Selection::runs)).eq(itertools::sorted(whole.runs())));
-            prop_assert!(shards.iter().all(|shard| shard.runs().count() <= all.div_ceil(of)));
+            prop_assert!(shards.iter().all(|shard| shard.runs().count() <= all.div_ceil(count)));
         }
     }
 }

@@ -1,8 +1,6 @@
-//! Runs two suites alternately, so that both see the machine in the same state.
+//! Runs a baseline and a candidate (the two *sides*) alternately, so that both see the machine in the same state.
 //!
-//! ```text
-//! TIME/before/0001/SUITE/RUN    TIME/after/0001/SUITE/RUN    the first round
-//! ```
+//! A *round* is one run of each side. The runs of round 1 are in `before/0001/SUITE/RUN` and `after/0001/SUITE/RUN`.
 
 use std::path::{Path, PathBuf};
 
@@ -13,12 +11,11 @@ use batch::subject::RunSubject;
 
 use super::ComparedRun;
 
-/// Names of the directories of both sides.
 const SIDES: [&str; 2] = ["before", "after"];
 
-/// Two suites to run alternately, or only the second.
+/// The rounds of a baseline and a candidate, or of the candidate alone.
 pub struct AlternatingRuns {
-    /// The baseline, unless only the second side is run.
+    /// The baseline. `None` if only the candidate is run.
     pub before: Option<RunSubject>,
     /// The candidate.
     pub after: RunSubject,
@@ -36,23 +33,23 @@ impl AlternatingRuns {
         SIDES.map(|side| self.runs.join(side))
     }
 
-    /// Returns the directory above both sides and the number of the round if `run` was made by such a comparison.
+    /// If `run` was made by alternating runs, returns the directory that holds both sides, and the round's number.
     pub(super) fn round(run: &ComparedRun) -> Option<(&Path, u64)> {
-        let mut above = run.directory.ancestors().skip(2);
-        let round = above.next()?.file_name()?.to_str()?.parse().ok()?;
-        let side = above.next()?;
+        let mut parents = run.directory.ancestors().skip(2);
+        let round = parents.next()?.file_name()?.to_str()?.parse().ok()?;
+        let side = parents.next()?;
         let is_side = SIDES.iter().any(|name| side.ends_with(name));
         is_side.then_some((side.parent()?, round))
     }
 
-    /// Whether the run in `directory` is of the first side of a comparison at or below `top`.
-    pub(super) fn is_baseline_below(directory: &Path, top: &Path) -> bool {
+    /// Whether the run in `directory` belongs to the baseline of a comparison stored at or below `root`.
+    pub(super) fn is_baseline_below(directory: &Path, root: &Path) -> bool {
         let side = directory.ancestors().nth(3);
-        side.is_some_and(|side| side.ends_with(SIDES[0]) && side != top && side.starts_with(top))
+        side.is_some_and(|side| side.ends_with(SIDES[0]) && side != root && side.starts_with(root))
     }
 
-    /// Returns the directory above both sides, if the run in `directory` is of the second.
-    pub(super) fn home_of_new(directory: &Path) -> Option<&Path> {
+    /// If the run in `directory` belongs to a candidate, returns the directory that holds both sides.
+    pub(super) fn comparison_directory(directory: &Path) -> Option<&Path> {
         directory.ancestors().nth(3).filter(|side| side.ends_with(SIDES[1]))?.parent()
     }
 
@@ -64,7 +61,7 @@ impl AlternatingRuns {
                 let Some(subject) = [self.before.as_ref(), Some(&self.after)][side] else {
                     return Ok(());
                 };
-                // Numbers of equal length, so that the runs are read in this order.
+                // Zero-padded, so that sorting the directories by name gives the order of the rounds.
                 let directory = self.sides()[side].join(format!("{:04}", round + 1));
                 self.executor.run(&subject.job(seed, directory))?.require_verdict()
             })

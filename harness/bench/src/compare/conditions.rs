@@ -1,5 +1,6 @@
-//! Decides whether two sides can be compared, for gates and for `compare`: they need the same load and kind of
-//! machine, no gaps in any run, and a baseline that passed.
+//! Checks that the runs of a baseline and a candidate (the two *sides*) are comparable: they have the same load and
+//! kind of machine, every run is conclusive, and the baseline passed. Each unmet condition is a *gap* ([`Undecided`]),
+//! which makes the comparison's verdict unknown unless the user accepts it with a *waiver*.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,27 +14,26 @@ use serde_json::Value;
 
 use crate::definition::Benchmark;
 
-/// Failed operations are in no percentile. If their share rises by so much, a comparison is unknown, and by the second a gate fails.
-const FAILURES_UNKNOWN: f64 = 0.001;
-const FAILURES_INVALID: f64 = 0.01;
+/// The rise in the error rate that makes a comparison unknown, and the rise that fails a regression gate.
+const ERROR_RISE_UNKNOWN: f64 = 0.001;
+const ERROR_RISE_INVALID: f64 = 0.01;
 
-/// The settings of a load, by their names.
 pub(crate) type LoadSettings = BTreeMap<String, String>;
 
 /// The circumstances and the result of one run or round.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions {
     pub(crate) load: LoadSettings,
-    /// `None` for a run of a suite, which does not record it.
+    /// A description of the machine. `None` for a run of a suite, which does not record it.
     pub(crate) machine: Option<String>,
-    /// `None` before it has run.
+    /// How the nodes were isolated. `None` for a run that is only planned.
     network_mode: Option<String>,
-    /// Why it did not pass, as a clause.
+    /// Why the run failed, as a clause for a message. `None` if it did not fail.
     pub(crate) failure: Option<String>,
     /// Whether the load generator had no CPU time to spare in some step.
     is_generator_busy: bool,
-    /// The name of each step of a benchmark, and the share of its operations that failed or were shed.
-    failures: Vec<(String, f64)>,
+    /// For each step (request rate) of a benchmark, its name and the fraction of failed or dropped operations.
+    error_rates: Vec<(String, f64)>,
     undecided: Vec<Undecided>,
     waived: Vec<Waived>,
 }
@@ -49,7 +49,7 @@ impl Conditions {
         Conditions { load, machine, ..Conditions::default() }
     }
 
-    /// Describes a suite, before it runs. Its cluster is what a comparison varies.
+    /// Describes a suite before it runs. The cluster is left out, because that is what a comparison varies.
     pub fn of_suite(suite: &Suite) -> Conditions {
         let mut load = LoadSettings::new();
         let phases = (suite.phases.warm_up, suite.phases.faults, suite.phases.recovery);
@@ -63,21 +63,21 @@ impl Conditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
         let failed = bench.checks.iter().find(|it| !it.is_met);
         let failed = failed.map_or("", |it| it.summary.trim_end_matches('.'));
-        let failures = |it: &Step| {
+        let error_rates = |it: &Step| {
             (it.name(), (it.troubles.failed + it.troubles.shed) as f64 / it.due.max(1) as f64)
         };
         Conditions {
             network_mode: Some(network_mode(&bench.run)),
             failure: bench.ruling.is_violated.then(|| format!("a benchmark failed ({failed})")),
             is_generator_busy: bench.steps.iter().any(Step::is_generator_busy),
-            failures: bench.steps.iter().map(failures).collect(),
+            error_rates: bench.steps.iter().map(error_rates).collect(),
             undecided: bench.ruling.undecided.clone(),
             waived: bench.ruling.waived.clone(),
             ..Conditions::planned(&bench.run.configuration, Some(machine.to_owned()))
         }
     }
 
-    /// Describes a run of `suite`, or of a plan that cannot be read. Known failures are no failure.
+    /// Describes a finished run. `suite` is `None` if its plan cannot be read. The suite's known failures are ignored.
     pub(super) fn of_run(
         suite: Option<&Suite>,
         summary: &Summary,
@@ -86,7 +86,7 @@ impl Conditions {
         let unlisted = summary.unlisted(findings);
         let violated = unlisted.iter().find(|it| it.verdict() == Verdict::Invalid);
         let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unlisted);
-        // A violation leaves other checks undecided, and is compared by itself.
+        // Keep the gaps only of an unknown run. An invalid run has gaps too, but its violation is compared instead.
         undecided.retain(|_| summary.conclusion() == Verdict::Unknown);
         undecided.extend(late_workload(summary));
         undecided.extend(suite.is_none().then(|| {
@@ -101,7 +101,7 @@ impl Conditions {
         }
     }
 
-    /// Adds the names of the steps, for a gate, which compares all of them.
+    /// Adds the `names` of a benchmark's steps to the load, because a regression gate needs equal steps on both sides.
     #[must_use]
     pub fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> Conditions {
         self.load.insert("rates".to_owned(), names.join(", "));
@@ -109,26 +109,26 @@ impl Conditions {
     }
 }
 
-/// Returns what keeps a comparison of these runs from passing. `are_pairs`: the sides alternated.
+/// Returns the gaps of a comparison. If the sides ran alternately (`are_pairs`), their machines are not compared.
 pub fn gaps(before: &[Conditions], after: &[Conditions], are_pairs: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|it| it.failure.as_ref());
-    let between = [
-        other_load(before, after),
-        other_machine(before, after).filter(|_| !are_pairs),
+    let between_sides = [
+        load_mismatch(before, after),
+        machine_mismatch(before, after).filter(|_| !are_pairs),
         failure.map(|it| Reason::FailedBaseline.because(format!("in the baseline, {it}"))),
     ];
-    let own = [own_gaps(before, "baseline"), own_gaps(after, "new")];
-    between.into_iter().flatten().chain(own.into_iter().flatten()).collect()
+    let within_sides = [gaps_of_side(before, "baseline"), gaps_of_side(after, "new")];
+    between_sides.into_iter().flatten().chain(within_sides.into_iter().flatten()).collect()
 }
 
-/// Keeps a server from passing by refusing the requests that would be slow.
-pub(super) fn more_failures(
+/// Compares each step's error rate. Percentiles omit failures, so a server could otherwise pass by refusing requests.
+pub(super) fn check_error_rates(
     before: &[Conditions],
     after: &[Conditions],
 ) -> Vec<Result<Check, Undecided>> {
     let compare = |name: &String| {
         let [old, new] = [before, after].map(|side| {
-            let steps = side.iter().flat_map(|it| &it.failures);
+            let steps = side.iter().flat_map(|it| &it.error_rates);
             steps.filter(|it| it.0 == *name).map(|it| it.1).collect_vec()
         });
         let highest_old = old.iter().copied().reduce(f64::max)?;
@@ -137,13 +137,19 @@ pub(super) fn more_failures(
         let detail = format!(
             "{name}: {new_percent:.2}% of the operations failed or were shed, and {old_percent:.2}% in the baseline"
         );
-        if new.iter().all(|it| *it > highest_old + FAILURES_INVALID) {
+        if new.iter().all(|it| *it > highest_old + ERROR_RISE_INVALID) {
             return Some(Ok(Check::failed(format!("At {detail}."))));
         }
-        (mean_new > highest_old + FAILURES_UNKNOWN)
+        (mean_new > highest_old + ERROR_RISE_UNKNOWN)
             .then(|| Reason::FailedOperations.unknown(format!("at {detail}")))
     };
-    after.iter().flat_map(|it| &it.failures).map(|it| &it.0).unique().filter_map(compare).collect()
+    after
+        .iter()
+        .flat_map(|it| &it.error_rates)
+        .map(|it| &it.0)
+        .unique()
+        .filter_map(compare)
+        .collect()
 }
 
 /// Returns the gaps that the waivers of these runs have accepted.
@@ -160,8 +166,8 @@ pub(super) fn are_incomparable(undecided: &[Undecided]) -> bool {
         .any(|it| matches!(it.reason, FailedBaseline | LateGenerator | OtherLoad | OtherMachine))
 }
 
-/// Names the first setting that differs between the sides. Each side may have several loads, if the other has the same.
-pub(super) fn other_load(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
+/// Returns a gap that names the first load setting that differs. The sides must have the same set of loads.
+pub(super) fn load_mismatch(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
     let [old, new] =
         [before, after].map(|side| side.iter().map(|it| &it.load).collect::<BTreeSet<_>>());
     let only_old = old.difference(&new).next().zip(new.first());
@@ -172,7 +178,7 @@ pub(super) fn other_load(before: &[Conditions], after: &[Conditions]) -> Option<
     Some(Reason::OtherLoad.because(detail))
 }
 
-fn other_machine(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
+fn machine_mismatch(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
     let (old, new) = before.iter().cartesian_product(after).find_map(|(old, new)| {
         let pairs = [(&old.machine, &new.machine), (&old.network_mode, &new.network_mode)];
         let mut known = pairs.into_iter().filter_map(|(old, new)| old.as_ref().zip(new.as_ref()));
@@ -182,16 +188,15 @@ fn other_machine(before: &[Conditions], after: &[Conditions]) -> Option<Undecide
     Some(Reason::OtherMachine.because(detail))
 }
 
-/// Returns the first gap of each reason and node, with the number of runs that have it, and a generator that was the
-/// limit in most runs.
-fn own_gaps(side: &[Conditions], name: &str) -> Vec<Undecided> {
-    let firsts = side.iter().flat_map(|it| &it.undecided).unique_by(|it| (it.reason, &it.node));
-    let counted = firsts.map(|gap| {
+/// Returns a gap for each reason and node, and one if the load generator was short of CPU time in most runs.
+fn gaps_of_side(side: &[Conditions], name: &str) -> Vec<Undecided> {
+    let distinct = side.iter().flat_map(|it| &it.undecided).unique_by(|it| (it.reason, &it.node));
+    let counted = distinct.map(|gap| {
         let has_gap = |run: &&Conditions| {
             run.undecided.iter().any(|it| (it.reason, &it.node) == (gap.reason, &gap.node))
         };
-        let (some, all) = (side.iter().filter(has_gap).count(), side.len());
-        gap.clone().preceded_by(&format!("in {some} of {all} {name} runs, "))
+        let (affected, all) = (side.iter().filter(has_gap).count(), side.len());
+        gap.clone().preceded_by(&format!("in {affected} of {all} {name} runs, "))
     });
     let is_limited = side.iter().filter(|it| it.is_generator_busy).count() * 2 > side.len();
     let detail = format!(
@@ -200,7 +205,7 @@ fn own_gaps(side: &[Conditions], name: &str) -> Vec<Undecided> {
     counted.chain(is_limited.then(|| Reason::LateGenerator.because(detail))).collect()
 }
 
-/// Reports an open loop that sent over a third of its operations late.
+/// Returns a gap if a workload with a fixed rate sent over a third of its operations behind schedule.
 fn late_workload(summary: &Summary) -> Option<Undecided> {
     summary.workloads.iter().find_map(|(name, workload)| {
         let load = workload.load.filter(|it| it.late * 3 > it.due)?;

@@ -1,4 +1,4 @@
-//! The figures of a run that can be compared with those of others: throughput, answers and latencies.
+//! Extracts the metrics that `schism compare` compares from a run or a benchmark: throughput, success rate and latency.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,27 +7,27 @@ use checker::notes::Phase;
 use results::bench::Step;
 use results::{Counts, Percentile, Quantiles, Summary, WorkloadSummary};
 
-/// Reads of replicas after the clients have stopped, which are no load.
+/// The operation that reads each replica after the workload has stopped. It is not part of the load.
 const FINAL_READ: &str = "read-replica";
-/// Replaces a count of zero, because figures are compared by their logarithms.
+/// Replaces a count of zero, because metrics are compared by their logarithms.
 const COUNT_FLOOR: f64 = 0.5;
 
-/// The name of a figure. Names of workloads and functions come first, so that figures are sorted by them.
+/// The name of a metric, such as the p99 of `register.read`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ComparedMetric {
-    /// Workload, or workload and function: `register`, `register.read`.
+    /// What was measured: a workload (`register`), one of its operations (`register.read`), or a benchmark's step.
     pub of: String,
-    /// Which of its figures this is.
+    /// Which statistic this is.
     pub quantity: Quantity,
 }
 
-/// The kinds of figures that are compared.
+/// The statistics that are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Quantity {
     /// Operations a second that ended `ok` while clients worked.
     Throughput,
-    /// The part of all operations that ended `ok`, in percent. Those that were never sent count, too.
-    Answered,
+    /// The percentage of operations that ended `ok`. Scheduled operations that were never sent count as failed.
+    SuccessRate,
     /// Median latency in microseconds.
     Median,
     /// 99th percentile of the latency in microseconds.
@@ -44,23 +44,26 @@ impl fmt::Display for Quantity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Quantity::Throughput => "ok/s",
-            Quantity::Answered => "ok",
+            Quantity::SuccessRate => "ok",
             Quantity::Median => "p50",
             Quantity::P99 => "p99",
         })
     }
 }
 
-/// Whether figures include the times in which the load generator was behind its schedule.
+/// Whether metrics include the time for which the load generator itself was behind its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum DelayAccounting {
     Included,
     Removed,
 }
 
-/// Returns the figures of a run. Percentiles for which it has too few operations are left out.
-pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<ComparedMetric, f64> {
-    let mut figures = BTreeMap::new();
+/// Returns the metrics of a test run. Percentiles for which it has too few operations are left out.
+pub(super) fn run_metrics(
+    summary: &Summary,
+    delays: DelayAccounting,
+) -> BTreeMap<ComparedMetric, f64> {
+    let mut metrics = BTreeMap::new();
     let seconds = working_seconds(summary);
     for (workload, it) in &summary.workloads {
         let functions = || it.functions.iter().filter(|(name, _)| *name != FINAL_READ);
@@ -69,10 +72,10 @@ pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<Co
         let all = (counts.total() + it.load.map_or(0, |load| load.due - load.sent)).max(1);
         let ok = (counts.ok as f64).max(COUNT_FLOOR);
         let mut add = |of: &str, quantity, value: f64| {
-            figures.insert(ComparedMetric { of: of.to_owned(), quantity }, value);
+            metrics.insert(ComparedMetric { of: of.to_owned(), quantity }, value);
         };
         add(workload, Quantity::Throughput, ok / seconds);
-        add(workload, Quantity::Answered, ok * 100.0 / all as f64);
+        add(workload, Quantity::SuccessRate, ok * 100.0 / all as f64);
         let is_late =
             delays == DelayAccounting::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
         for (name, function) in functions() {
@@ -82,17 +85,20 @@ pub(super) fn figures(summary: &Summary, delays: DelayAccounting) -> BTreeMap<Co
             }
         }
     }
-    figures
+    metrics
 }
 
-/// Returns the figures of a benchmark: its highest sustained rate, and throughput, answers and latencies at each rate.
-pub(super) fn of_steps(steps: &[Step], delays: DelayAccounting) -> BTreeMap<ComparedMetric, f64> {
+/// Returns a benchmark's highest sustained rate, and the metrics of each step (a period at one request rate).
+pub(super) fn bench_metrics(
+    steps: &[Step],
+    delays: DelayAccounting,
+) -> BTreeMap<ComparedMetric, f64> {
     let throughput = |step: &Step| match delays {
         DelayAccounting::Included => step.throughput().max(COUNT_FLOOR),
         DelayAccounting::Removed => step.undelayed_throughput(step.throughput()).max(COUNT_FLOOR),
     };
-    let mut figures = BTreeMap::new();
-    let mut add = |of, quantity, value| figures.insert(ComparedMetric { of, quantity }, value);
+    let mut metrics = BTreeMap::new();
+    let mut add = |of, quantity, value| metrics.insert(ComparedMetric { of, quantity }, value);
     // Unless some step saturated the server, the highest rate is only the requested one.
     if !steps.iter().all(Step::is_sustained) {
         let highest = Step::sustained(steps).map(throughput).fold(COUNT_FLOOR, f64::max);
@@ -101,9 +107,9 @@ pub(super) fn of_steps(steps: &[Step], delays: DelayAccounting) -> BTreeMap<Comp
     let latencies = [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)];
     for step in steps {
         add(step.name(), Quantity::Throughput, throughput(step));
-        let answered =
+        let success_rate =
             (step.latency_us.count as f64).max(COUNT_FLOOR) * 100.0 / step.due.max(1) as f64;
-        add(step.name(), Quantity::Answered, answered);
+        add(step.name(), Quantity::SuccessRate, success_rate);
         for (kind, latency) in &step.operations {
             for (quantity, percentile) in latencies {
                 let Some(us) = latency.at(percentile) else { continue };
@@ -115,10 +121,10 @@ pub(super) fn of_steps(steps: &[Step], delays: DelayAccounting) -> BTreeMap<Comp
             }
         }
     }
-    figures
+    metrics
 }
 
-/// Whether latencies of a workload count from when operations were due.
+/// Whether the workload sent operations on a schedule, so that latencies count from the scheduled time.
 pub(crate) fn is_open_loop(workload: &WorkloadSummary) -> bool {
     workload.functions.values().any(|function| function.service_us.is_some())
 }
@@ -133,7 +139,7 @@ fn percentiles(latency: Option<Quantiles>) -> Vec<(Quantity, u64)> {
     known.map(|(quantity, value, _)| (quantity, value.max(1))).collect()
 }
 
-/// Returns how long clients worked: from the first phase until the replicas were left to agree.
+/// Returns how long the workload ran: from the first phase until the phase `quiesce`.
 fn working_seconds(summary: &Summary) -> f64 {
     let begin = summary.phases.first().map_or(0, |phase| phase.begin_ms);
     let quiesce = summary.phases.iter().find(|phase| phase.name == Phase::QUIESCE);

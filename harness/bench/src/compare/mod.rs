@@ -1,12 +1,8 @@
-//! Compares two sides, each with some runs: how often each violates its properties, and which is faster.
+//! `schism compare`: compares two sets of runs (*sides*, before and after) by violated properties and by performance.
 //!
-//! ```text
-//! run directories -> ComparisonSide -> Comparison -> Ruling -> text, exit code
-//! ```
-//!
-//! A difference is reported only if chance alone would hardly produce it. All intervals of a comparison together hold
-//! with 95 % confidence, so each of ten figures is asked for 99.5 % (Bonferroni). How often a property is violated is
-//! compared with Fisher's exact test, with the same correction.
+//! Only statistically significant differences are reported. The confidence intervals of all metrics together hold with
+//! 95 % confidence, so each of ten metrics gets 99.5 % (Bonferroni). Violation counts are compared with Fisher's exact
+//! test, with the same correction. In field names, `promise` means a checked property, and `figure` a metric.
 
 mod alternating;
 pub mod conditions;
@@ -32,9 +28,9 @@ pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
 
-/// The probability that a comparison of equal sides reports a difference in speed, and that it reports one in properties.
+/// The false positive rate of a comparison, once for performance and once for violations.
 const ALPHA: f64 = 0.05;
-/// A property that looks violated more often is worth more runs if its p-value is at most this.
+/// More violations with at most this p-value are not significant, but make the result `Unclear`.
 const SUSPICIOUS_P_VALUE: f64 = 0.2;
 
 /// How two sides differ in one respect.
@@ -42,7 +38,7 @@ const SUSPICIOUS_P_VALUE: f64 = 0.2;
 pub(crate) enum Difference {
     None,
     Better,
-    /// It looks worse, but so few runs can show that by chance.
+    /// It looks worse, but there are too few runs for that to be significant.
     Unclear,
     Worse,
 }
@@ -50,25 +46,25 @@ pub(crate) enum Difference {
 /// A property that some run violated.
 #[derive(Clone, Debug)]
 pub struct PropertyChange {
-    /// The checker that reported the violations.
+    /// The property: the name of the checker that reported the violations.
     pub promise: PropertyName,
     /// The number of runs that violated it, before and after.
     pub broken: [usize; 2],
     /// The number of all runs, before and after.
     pub(crate) runs: [usize; 2],
-    /// A run that violated it, of the second side if there is one.
+    /// The directory of a run that violated it, from the "after" side if possible.
     pub(crate) example: PathBuf,
     pub(crate) change: Difference,
 }
 
-/// A figure that all runs have.
+/// How a metric that all runs have differs between the sides.
 #[derive(Clone, Debug)]
 pub struct FigureChange {
     /// What was measured.
     pub figure: ComparedMetric,
     /// The median before and after.
     pub medians: [f64; 2],
-    /// `None` with fewer than three runs on a side.
+    /// After divided by before, with its confidence interval. `None` with fewer than three runs on a side.
     pub ratio: Option<Ratio>,
     pub(crate) change: Difference,
 }
@@ -78,24 +74,24 @@ pub struct FigureChange {
 pub struct Comparison {
     /// The number of runs that were compared on each side.
     pub(crate) runs: [usize; 2],
-    /// What makes the sides incomparable, or their runs unknown.
+    /// The reasons why the verdict is unknown, such as different loads or inconclusive runs.
     pub gaps: Vec<Undecided>,
-    /// The gaps that the runs' own waivers have accepted.
+    /// Further such reasons, which the runs' own waivers accepted.
     waived: Vec<Waived>,
-    /// Whether latencies were left out, because only one side measured them from when operations were due.
+    /// Whether latencies were left out, because only one side measured them from each operation's scheduled time.
     pub(crate) lacks_latencies: bool,
-    /// The number of cells that only one of two sweeps has.
+    /// If the sides are sweeps, the number of cells (a configuration under a fault) that only one of them has.
     pub(crate) unmatched_cells: usize,
     /// The properties that were violated on either side.
     pub promises: Vec<PropertyChange>,
-    /// The figures that both sides have.
+    /// The metrics that both sides have.
     pub figures: Vec<FigureChange>,
-    /// The figures that some run lacks, such as a percentile for which it has too few operations.
-    pub(crate) missing_figures: BTreeSet<ComparedMetric>,
+    /// The metrics that some run lacks, such as a percentile for which it has too few operations.
+    pub(crate) missing_metrics: BTreeSet<ComparedMetric>,
 }
 
 impl Comparison {
-    /// Compares the runs, benchmarks or sweeps in two directories. Those of two suites that were run alternately are compared in pairs.
+    /// Compares the runs, benchmarks or sweeps in two directories. Alternating runs are compared in pairs.
     pub fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
         for latest in [before, after].map(|side| side.join("latest")) {
             ensure!(!sweeps::is_sweep(&latest), "name one sweep, such as {}", latest.display());
@@ -127,7 +123,7 @@ impl Comparison {
         Comparison::with_alpha(before, after, are_paired, ALPHA)
     }
 
-    /// Compares two sides so that equal ones differ with the probability `alpha`.
+    /// Compares two sides at the significance level `alpha`.
     fn with_alpha(
         before: &ComparisonSide,
         after: &ComparisonSide,
@@ -157,24 +153,24 @@ impl Comparison {
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
         let lacks_latencies = all[0] != all[1];
-        let mut missing_figures: BTreeSet<_> = all_runs().flat_map(expected_figures).collect();
-        missing_figures.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
+        let mut missing_metrics: BTreeSet<_> = all_runs().flat_map(expected_metrics).collect();
+        missing_metrics.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
         let mut common = Vec::new();
-        missing_figures.retain(|it| {
+        missing_metrics.retain(|it| {
             let values = before.values(it).zip(after.values(it));
             values.map(|(before, after)| common.push((it.clone(), before, after))).is_none()
         });
         let confidence = 1.0 - alpha / common.len().max(1) as f64;
         let figures = common.iter().map(|(figure, before, after)| {
-            let compare = if are_paired { Ratio::of_pairs } else { Ratio::of_sides };
+            let compare = if are_paired { Ratio::of_pairs } else { Ratio::of_unpaired };
             let ratio = compare(before, after, confidence);
-            let change = ratio.map_or(Difference::None, |ratio| compare_figure(figure, ratio));
+            let change = ratio.map_or(Difference::None, |ratio| compare_metric(figure, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
             FigureChange { figure: figure.clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
         let empty = Comparison::default();
-        Comparison { runs, lacks_latencies, promises, figures, missing_figures, ..empty }
+        Comparison { runs, lacks_latencies, promises, figures, missing_metrics, ..empty }
     }
 
     /// Returns the most severe change.
@@ -185,15 +181,14 @@ impl Comparison {
     }
 }
 
-/// Returns the figures of `run`, and for each median the p99 that belongs to it.
-fn expected_figures(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
-    let medians = run.figures.keys().filter(|it| it.quantity == Quantity::Median);
+/// Returns the metrics of `run`, and for each median the corresponding p99.
+fn expected_metrics(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
+    let medians = run.metrics.keys().filter(|it| it.quantity == Quantity::Median);
     let p99s = medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 });
-    run.figures.keys().cloned().chain(p99s)
+    run.metrics.keys().cloned().chain(p99s)
 }
 
-/// If some rounds have a run on each side, leaves only these and returns true. A round lacks a run if that was
-/// interrupted.
+/// If the sides ran alternately, keeps only the rounds in which both runs finished, and returns true.
 fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -> bool {
     let rounds = |side: &ComparisonSide| -> BTreeSet<(PathBuf, u64)> {
         let rounds = side.runs.iter().filter_map(AlternatingRuns::round);
@@ -211,7 +206,7 @@ fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -
     !both.is_empty()
 }
 
-fn compare_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
+fn compare_metric(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     match (ratio.is_higher(), ratio.is_lower()) {
         (false, false) => Difference::None,
         (is_higher, _) if is_higher != figure.quantity.is_latency() => Difference::Better,
@@ -219,19 +214,19 @@ fn compare_figure(figure: &ComparedMetric, ratio: Ratio) -> Difference {
     }
 }
 
-/// Compares how many runs violated a property, of all `runs` on each side. `level` is the significance level.
-fn compare_violations(broken: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
-    let all = |of: [usize; 2]| (of[0] + of[1]) as u64;
-    // The probability that as many or more of the runs that violated it are on this side.
+/// Runs Fisher's exact test at the significance `level` on the violating runs and all `runs` of each side.
+fn compare_violations(violations: [usize; 2], runs: [usize; 2], level: f64) -> Difference {
+    let all = |counts: [usize; 2]| (counts[0] + counts[1]) as u64;
+    // The probability that this side gets at least this many of the violating runs by chance.
     let p_value = |side: usize| {
-        let Some(fewer) = broken[side].checked_sub(1) else { return 1.0 };
-        let drawn = Hypergeometric::new(all(runs), all(broken), runs[side] as u64);
+        let Some(fewer) = violations[side].checked_sub(1) else { return 1.0 };
+        let drawn = Hypergeometric::new(all(runs), all(violations), runs[side] as u64);
         drawn.map_or(1.0, |drawn| drawn.sf(fewer as u64))
     };
     match [p_value(0), p_value(1)] {
         [_, after] if after <= level => Difference::Worse,
         [before, _] if before <= level => Difference::Better,
-        [_, after] if after <= SUSPICIOUS_P_VALUE || broken[0] == 0 => Difference::Unclear,
+        [_, after] if after <= SUSPICIOUS_P_VALUE || violations[0] == 0 => Difference::Unclear,
         _ => Difference::None,
     }
 }

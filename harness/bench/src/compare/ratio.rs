@@ -1,21 +1,19 @@
-//! The ratio of two series of measurements, with the interval in which the true ratio lies.
+//! Estimates the ratio of two series of measurements, with a confidence interval.
 //!
-//! Measurements are compared by their logarithms, because noise of runs is relative. If the runs of both sides took
-//! turns, each pair saw the machine in about the same state, and only the differences within pairs count. Otherwise
-//! the spread of both sides counts, which needs more runs to show the same difference.
-//!
-//! Source: Student's paired t-test; Welch, "The Generalization of Student's Problem", 1947.
+//! The test uses logarithms, because noise is proportional to the value. If the two sides ran alternately, each pair
+//! saw the machine in about the same state, and a paired t-test is used. Otherwise Welch's t-test is used, which needs
+//! more runs to show the same difference. Source: Welch, "The Generalization of Student's Problem", 1947.
 
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
-/// A smaller difference is none that a user would notice, and rounding alone can cause it.
+/// A relative difference below this is ignored: no user would notice it, and rounding alone can cause it.
 const NEGLIGIBLE: f64 = 0.01;
-/// The least relative error of a mean. Rounded values can be equal by chance, and would seem to have none.
+/// A floor for the relative standard error, which would be zero if rounded values happened to be equal.
 const STANDARD_ERROR_MIN: f64 = 0.002;
 /// With fewer runs on a side, the interval is too wide to say anything.
 pub const FEWEST_RUNS: usize = 3;
 
-/// After : before, and its confidence interval.
+/// The value after divided by the value before, and the confidence interval of that ratio.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Ratio {
     /// The best estimate.
@@ -47,7 +45,7 @@ impl Ratio {
     /// Returns the ratio of two sides that were measured independently. `None` with fewer than three runs on a side.
     ///
     /// *Requires* positive values.
-    pub(crate) fn of_sides(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
+    pub(crate) fn of_unpaired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         let logarithms = |side: &[f64]| side.iter().map(|value| value.ln()).collect::<Vec<f64>>();
         let (before, after) = (Moments::of(&logarithms(before))?, Moments::of(&logarithms(after))?);
         let variance = before.variance + after.variance;
@@ -106,14 +104,14 @@ mod tests {
         assert!((ratio.high.ln() - 0.2 - half_width).abs() < 1e-4, "{ratio:?}");
         assert!((ratio.low.ln() - 0.2 + half_width).abs() < 1e-4, "{ratio:?}");
         assert_eq!(Ratio::of_pairs(&[1.0; 2], &[2.0; 2], 0.95), None);
-        assert_eq!(Ratio::of_sides(&[1.0; 3], &[2.0; 2], 0.95), None);
+        assert_eq!(Ratio::of_unpaired(&[1.0; 3], &[2.0; 2], 0.95), None);
     }
 
     #[test]
     fn equal_values_differ_only_by_more_than_a_rounding() {
-        let same = Ratio::of_sides(&[100.0; 3], &[100.1; 3], 0.95).unwrap();
+        let same = Ratio::of_unpaired(&[100.0; 3], &[100.1; 3], 0.95).unwrap();
         assert!(!same.is_higher() && !same.is_lower(), "{same:?}");
-        let twice = Ratio::of_sides(&[100.0; 3], &[200.0; 3], 0.95).unwrap();
+        let twice = Ratio::of_unpaired(&[100.0; 3], &[200.0; 3], 0.95).unwrap();
         assert!(twice.is_higher() && !twice.is_lower(), "{twice:?}");
     }
 }

@@ -1,18 +1,19 @@
-//! Derives the violations and the gaps of a comparison.
+//! Derives the verdict of `schism compare` for two sets of runs (*sides*). It is invalid if the second side is worse. A
+//! *gap* is a reason for an unknown verdict, which a *waiver* can accept. `promises` are properties, `figures` metrics.
 
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
 
 use super::{ComparedMetric, Comparison, ComparisonSide, Difference, FigureChange, conditions};
 
-/// A latency, or a rate, whose ratio is beyond these is worth more runs, even if that may be chance.
+/// A latency or throughput ratio (after / before) beyond these limits is a gap even if it is not significant.
 const LATENCY_RATIO_MAX: f64 = 3.0;
 const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
-/// A list of figures names at most so many.
+/// The most metrics that one message names.
 const NAMES_MAX: usize = 6;
 
 impl FigureChange {
-    /// Whether the estimate is so bad that a wide interval must not pass for no difference.
+    /// Whether the estimated ratio is so bad that it must not be reported as "no difference", however uncertain it is.
     fn may_be_much_worse(&self) -> bool {
         let is_latency = self.figure.quantity.is_latency();
         self.ratio.is_some_and(|it| {
@@ -22,7 +23,7 @@ impl FigureChange {
 }
 
 impl Comparison {
-    /// Compares two sides, and finds what makes their measurements unsound.
+    /// Compares two sides, and collects the gaps that make their measurements unreliable.
     pub(super) fn with_gaps(
         before: &ComparisonSide,
         after: &ComparisonSide,
@@ -31,7 +32,7 @@ impl Comparison {
         let mut comparison = Comparison::of(before, after, are_paired);
         let [old, new] = [before, after].map(ComparisonSide::conditions);
         let mut gaps = conditions::gaps(&old, &new, are_paired);
-        gaps.extend(conditions::more_failures(&old, &new).into_iter().map(|it| match it {
+        gaps.extend(conditions::check_error_rates(&old, &new).into_iter().map(|it| match it {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
             Err(gap) => gap,
         }));
@@ -51,15 +52,15 @@ impl Comparison {
                 "no latency was compared, because a median needs 20 operations in each run",
             ));
         }
-        for figure in &mut comparison.figures {
-            if figure.change == Difference::None && figure.may_be_much_worse() {
-                figure.change = Difference::Unclear;
+        for metric in &mut comparison.figures {
+            if metric.change == Difference::None && metric.may_be_much_worse() {
+                metric.change = Difference::Unclear;
             }
         }
         Comparison { gaps, waived: conditions::waived(&old, &new), ..comparison }
     }
 
-    /// Returns the result. A slower second side is a violation only if the sides are comparable.
+    /// Returns the verdict. A slower second side is a violation only if the sides are comparable.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         let undecided = self.gaps.iter().cloned().chain(self.unclear()).map(Gap::from);
         let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
@@ -84,14 +85,14 @@ impl Comparison {
         self.figures.iter().any(|it| it.ratio.is_none())
     }
 
-    /// Returns a gap for the properties, and one for the figures, that look worse but may be so by chance.
+    /// Returns one gap for the properties and one for the metrics that look worse, but not significantly so.
     fn unclear(&self) -> impl Iterator<Item = Undecided> {
         let properties = self.promises.iter().filter(|it| it.change == Difference::Unclear);
         let properties = properties.map(|it| &it.promise).join(", ");
-        let figures = names(self.with_change(Difference::Unclear));
+        let metrics = names(self.with_change(Difference::Unclear));
         let details = [
             ("violated more often, which may be chance", properties),
-            ("much worse, but the runs vary too much", figures),
+            ("much worse, but the runs vary too much", metrics),
         ];
         let details = details.into_iter().filter(|(_, names)| !names.is_empty());
         details.map(|(how, names)| Reason::Inconclusive.because(format!("{names}: {how}")))
@@ -100,7 +101,7 @@ impl Comparison {
     /// Returns what was left out of the comparison.
     fn omissions(&self) -> impl Iterator<Item = String> {
         let has_gap = self.gaps.iter().any(|it| it.reason == Reason::TooFewRuns);
-        let (cells, missing) = (self.unmatched_cells, names(self.missing_figures.iter()));
+        let (cells, missing) = (self.unmatched_cells, names(self.missing_metrics.iter()));
         let omissions = [
             (self.lacks_runs() && !has_gap).then(|| "speed, which needs at least three runs on each side".to_owned()),
             (!missing.is_empty()).then(|| format!("figures that some run lacks: {missing}. A p99 needs 1,000 operations in each run")),
@@ -111,8 +112,8 @@ impl Comparison {
     }
 }
 
-fn names<'f>(figures: impl Iterator<Item = &'f ComparedMetric>) -> String {
-    let mut names = figures.map(|it| format!("{} {}", it.of, it.quantity));
+fn names<'f>(metrics: impl Iterator<Item = &'f ComparedMetric>) -> String {
+    let mut names = metrics.map(|it| format!("{} {}", it.of, it.quantity));
     let shown = names.by_ref().take(NAMES_MAX).join(", ");
     match names.count() {
         0 => shown,

@@ -1,4 +1,4 @@
-//! One side of a comparison: its runs, read from their directories.
+//! Reads one side (before or after) of `schism compare` from run directories: each run's violations and metrics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use walkdir::{DirEntry, WalkDir};
 
 use super::AlternatingRuns;
 use super::conditions::Conditions;
-use super::figure::{ComparedMetric, DelayAccounting, figures, is_open_loop, of_steps};
+use super::figure::{ComparedMetric, DelayAccounting, bench_metrics, is_open_loop, run_metrics};
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
 const DEPTH: usize = 6;
@@ -23,18 +23,18 @@ const DEPTH: usize = 6;
 /// A checker, and its keyspace if it has one: `linearizability (register)`.
 pub(crate) type PropertyName = String;
 
-/// One run: the properties that it violated, and its figures.
+/// One run: the properties that it violated, and its metrics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
     pub(crate) violated: BTreeSet<PropertyName>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
-    pub(crate) figures: BTreeMap<ComparedMetric, f64>,
-    /// The figures without the delays of the load generator.
+    pub(crate) metrics: BTreeMap<ComparedMetric, f64>,
+    /// The metrics after subtracting the time for which the load generator itself was behind its schedule.
     pub(crate) undelayed: BTreeMap<ComparedMetric, f64>,
     pub(crate) conditions: Conditions,
-    /// Its workloads, and whether each was an open loop.
+    /// The name of each workload, and whether it sent operations on a schedule (an open loop).
     pub(crate) workloads: BTreeMap<String, bool>,
 }
 
@@ -44,31 +44,31 @@ pub(crate) struct ComparisonSide {
     pub(crate) runs: Vec<ComparedRun>,
 }
 
-/// A finished benchmark.
+/// One finished repetition of a benchmark.
 pub struct BenchRound {
     /// The run directory.
     pub directory: PathBuf,
     /// The results that were read from it.
     pub bench: Bench,
-    /// How the gate in which it was a new round ended, if that did not pass.
+    /// If this round was the candidate in a regression gate that did not pass, a clause that says so.
     pub(crate) failed_gate: Option<String>,
 }
 
 impl BenchRound {
     fn read(directory: PathBuf) -> Result<BenchRound> {
         let bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
-        let file = AlternatingRuns::home_of_new(&directory)
+        let file = AlternatingRuns::comparison_directory(&directory)
             .map(|it| it.join(Gate::FILE))
             .filter(|it| it.is_file());
         let gate: Option<Gate> = file.map(|it| read_versioned(&it, Gate::FORMAT)).transpose()?;
         let failed_gate = gate.and_then(|gate| {
-            let ending = match gate.ruling.verdict() {
+            let outcome = match gate.ruling.verdict() {
                 Verdict::Valid => return None,
                 Verdict::Invalid => "failed",
                 Verdict::Unknown if gate.run.interrupted => "did not finish",
                 Verdict::Unknown => "was unknown",
             };
-            Some(format!("the gate against {} {ending}", gate.baseline?))
+            Some(format!("the gate against {} {outcome}", gate.baseline?))
         });
         Ok(BenchRound { directory, bench, failed_gate })
     }
@@ -79,7 +79,7 @@ impl BenchRound {
         conditions
     }
 
-    /// Returns the conditions of the `rounds` of a gate.
+    /// Returns the load, machine and result of each of `rounds`, from which a gate decides whether they are comparable.
     pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<Conditions> {
         let conditions =
             |it: &BenchRound| it.conditions().with_rates(it.bench.steps.iter().map(Step::name));
@@ -113,26 +113,24 @@ impl ComparisonSide {
         self.runs.iter().map(|run| run.conditions.clone()).collect()
     }
 
-    /// Returns this side without the delays of the load generator.
+    /// Returns a copy of this side that uses the `undelayed` metrics.
     pub(super) fn undelayed(&self) -> ComparisonSide {
         let undelayed =
-            |run: &ComparedRun| ComparedRun { figures: run.undelayed.clone(), ..run.clone() };
+            |run: &ComparedRun| ComparedRun { metrics: run.undelayed.clone(), ..run.clone() };
         ComparisonSide { runs: self.runs.iter().map(undelayed).collect() }
     }
 
-    /// Returns the names of all workloads.
     pub(super) fn workloads(&self) -> BTreeSet<&str> {
         self.runs.iter().flat_map(|run| run.workloads.keys().map(String::as_str)).collect()
     }
 
-    /// Returns the number of runs that violated `property`.
     pub(super) fn violation_count(&self, property: &PropertyName) -> usize {
         self.runs.iter().filter(|run| run.violated.contains(property)).count()
     }
 
-    /// Returns the values of `figure`, or `None` if a run lacks it.
-    pub(super) fn values(&self, figure: &ComparedMetric) -> Option<Vec<f64>> {
-        self.runs.iter().map(|run| run.figures.get(figure).copied()).collect()
+    /// Returns each run's value of `metric`, or `None` if a run lacks it.
+    pub(super) fn values(&self, metric: &ComparedMetric) -> Option<Vec<f64>> {
+        self.runs.iter().map(|run| run.metrics.get(metric).copied()).collect()
     }
 }
 
@@ -145,11 +143,11 @@ pub fn read_rounds(path: &Path) -> Result<Vec<BenchRound>> {
     Ok(rounds)
 }
 
-/// Returns the runs at `path` and below it. Of a comparison there, only the second side counts.
+/// Returns the run directories at and below `path`, except the baseline runs of earlier comparisons stored there.
 fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
-    let top = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
+    let root = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
     // Links such as `latest` are not followed.
-    let walk = WalkDir::new(&top).max_depth(DEPTH).sort_by_file_name();
+    let walk = WalkDir::new(&root).max_depth(DEPTH).sort_by_file_name();
     let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
     let mut directories = Vec::new();
     while let Some(entry) = walk.next() {
@@ -160,7 +158,7 @@ fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
             walk.skip_current_dir();
         }
     }
-    directories.retain(|it| !AlternatingRuns::is_baseline_below(it, &top));
+    directories.retain(|it| !AlternatingRuns::is_baseline_below(it, &root));
     Ok(directories)
 }
 
@@ -176,8 +174,8 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         directory,
         is_unknown: summary.verdict == Verdict::Unknown,
         violated: violated_properties(&findings),
-        figures: figures(&summary, DelayAccounting::Included),
-        undelayed: figures(&summary, DelayAccounting::Removed),
+        metrics: run_metrics(&summary, DelayAccounting::Included),
+        undelayed: run_metrics(&summary, DelayAccounting::Removed),
         conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
         workloads,
     };
@@ -192,19 +190,19 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         directory,
         violated: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
         is_unknown: bench.ruling.verdict() == Verdict::Unknown,
-        figures: of_steps(&bench.steps, DelayAccounting::Included),
-        undelayed: of_steps(&bench.steps, DelayAccounting::Removed),
+        metrics: bench_metrics(&bench.steps, DelayAccounting::Included),
+        undelayed: bench_metrics(&bench.steps, DelayAccounting::Removed),
         conditions,
         workloads: [("a benchmark".to_owned(), true)].into(),
     };
     Ok((bench.run, run))
 }
 
-/// Reads a JSON file whose field `format` is at most `newest`.
-pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, newest: u32) -> Result<T> {
+/// Reads a JSON file whose field `format` is at most `format_max`.
+pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, format_max: u32) -> Result<T> {
     let format = read::<serde_json::Value>(path)?["format"].as_u64();
     ensure!(
-        format <= Some(newest.into()),
+        format <= Some(format_max.into()),
         "{} was written by a later release of schism",
         path.display()
     );

@@ -1,7 +1,7 @@
-//! Compares two sweeps: the cells that both have, by the names of their rows and columns.
+//! Compares two sweeps. A sweep is a grid of *cells*, each with the runs of one configuration under one fault.
 //!
-//! A sweep has hundreds of figures and few runs for each, so only large differences of single cells are beyond chance.
-//! Smaller ones show in the geometric mean over all cells, of which each seed gives one sample.
+//! Cells are matched by name. A sweep has hundreds of metrics (`figures`) with few runs each, so only large differences
+//! in a cell are significant. Smaller ones show in the geometric mean over all cells, with one sample per seed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -21,21 +21,21 @@ pub(super) fn is_sweep(directory: &Path) -> bool {
     directory.join(Sweep::FILE).is_file()
 }
 
-/// Compares the sweeps in two directories. Of single cells only what differs is listed.
+/// Compares the sweeps in two directories. A single cell's metrics and properties are listed only if they differ.
 pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     let [before, after] =
         roots.map(|it| read_versioned::<Sweep>(&it.join(Sweep::FILE), Sweep::FORMAT));
     let (before, after) = (before?, after?);
-    let place = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
+    let key = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
     let pairs = after.cells.iter().filter_map(|new| {
-        let old = before.cells.iter().find(|old| place(old) == place(new))?;
+        let old = before.cells.iter().find(|old| key(old) == key(new))?;
         Some((format!("{}, {}", after.row_name(new), new.fault), [old, new]))
     });
     let pairs: Vec<(String, [&Cell; 2])> = pairs.collect();
     ensure!(!pairs.is_empty(), "the sweeps have no configuration and fault in common");
     let mut sides = Vec::new();
     for (_, [old, new]) in &pairs {
-        sides.push([side(roots[0], old)?, side(roots[1], new)?]);
+        sides.push([read_cell(roots[0], old)?, read_cell(roots[1], new)?]);
     }
     let [old, new] = [0, 1].map(|sweep| geometric_means(&sides, sweep));
     let mut all = Comparison::with_alpha(&old, &new, false, ALPHA / 2.0);
@@ -56,14 +56,14 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     Ok(all)
 }
 
-/// Returns the first case of each thing that keeps the sweeps from being compared. Their violations are what is compared.
+/// Returns the first gap of each kind: different loads, missing runs, or a property that is unknown in only one sweep.
 fn gaps(
     sweeps: [&Sweep; 2],
     pairs: &[(String, [&Cell; 2])],
     sides: &[[ComparisonSide; 2]],
 ) -> Vec<Undecided> {
-    let other_load = pairs.iter().zip(sides).find_map(|((name, _), [old, new])| {
-        let gap = conditions::other_load(&old.conditions(), &new.conditions())?;
+    let load_mismatch = pairs.iter().zip(sides).find_map(|((name, _), [old, new])| {
+        let gap = conditions::load_mismatch(&old.conditions(), &new.conditions())?;
         Some(gap.preceded_by(&format!("{name}: ")))
     });
     let unfinished = sweeps.into_iter().find(|it| it.missing_runs > 0);
@@ -80,31 +80,31 @@ fn gaps(
         let detail = format!("{name}: {property} is unknown in only one sweep");
         Some(Reason::Inconclusive.because(detail))
     });
-    [other_load, unfinished, one_sided].into_iter().flatten().collect()
+    [load_mismatch, unfinished, one_sided].into_iter().flatten().collect()
 }
 
-/// Reads the runs of a cell, with the figures of its keyspace.
-fn side(home: &Path, cell: &Cell) -> Result<ComparisonSide> {
+/// Reads the runs of `cell` below the sweep's directory `root`, and keeps only the metrics of the cell's keyspace.
+fn read_cell(root: &Path, cell: &Cell) -> Result<ComparisonSide> {
     let mut runs = Vec::new();
     for run in &cell.runs {
-        runs.extend(ComparisonSide::read(&home.join(run))?.runs);
+        runs.extend(ComparisonSide::read(&root.join(run))?.runs);
     }
-    let of_function = format!("{}.", cell.keyspace);
+    let prefix = format!("{}.", cell.keyspace);
     for run in &mut runs {
-        run.figures.retain(|it, _| it.of == cell.keyspace || it.of.starts_with(&of_function));
+        run.metrics.retain(|it, _| it.of == cell.keyspace || it.of.starts_with(&prefix));
     }
     Ok(ComparisonSide { runs })
 }
 
-/// Returns a run for each seed of one sweep, with the geometric mean of each figure over the cells that always have it.
+/// For sweep 0 or 1, returns a synthetic run per seed, with each metric's geometric mean over the cells that have it.
 fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSide {
     let seeds = cells.iter().map(|sides| sides[sweep].runs.len()).min().unwrap_or(0);
     let runs = (0..seeds).map(|seed| {
         let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
         for sides in cells {
-            let figures = sides[sweep].runs[seed].figures.iter();
+            let metrics = sides[sweep].runs[seed].metrics.iter();
             let is_common = |figure| sides.iter().all(|side| side.values(figure).is_some());
-            for (figure, value) in figures.filter(|it| is_common(it.0)) {
+            for (figure, value) in metrics.filter(|it| is_common(it.0)) {
                 logarithms.entry(figure).or_default().push(value.ln());
             }
         }
@@ -112,12 +112,12 @@ fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSid
             let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
             (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
         });
-        ComparedRun { figures: means.collect(), ..ComparedRun::default() }
+        ComparedRun { metrics: means.collect(), ..ComparedRun::default() }
     });
     ComparisonSide { runs: runs.collect() }
 }
 
-/// Returns the properties of a cell whose verdict was gained or lost, or that are violated clearly more or less often.
+/// Returns the properties of a cell that only one sweep violated, or that one violated significantly more often.
 fn property_changes(
     name: &str,
     cells: [&Cell; 2],
@@ -144,16 +144,16 @@ fn property_changes(
     changes.collect()
 }
 
-/// Decides how a property has changed; `None` if that is not worth a line. One violation is significant where either
-/// side guarantees the property. Elsewhere some of many cells always differ by luck.
+/// Classifies a property's violation counts, before and after. `None` means that it is not reported. If theory
+/// guarantees the property, one violation is significant. Otherwise it is not, as some cells always differ by chance.
 fn change(
-    broken: [usize; 2],
+    violations: [usize; 2],
     runs: [usize; 2],
     is_guaranteed: bool,
     alpha: f64,
 ) -> Option<Difference> {
-    match (compare_violations(broken, runs, alpha), broken.into()) {
-        (clear @ (Difference::Worse | Difference::Better), _) => Some(clear),
+    match (compare_violations(violations, runs, alpha), violations.into()) {
+        (significant @ (Difference::Worse | Difference::Better), _) => Some(significant),
         (_, (0, 1..)) if is_guaranteed => Some(Difference::Worse),
         (_, (1.., 0)) if is_guaranteed => Some(Difference::Better),
         (_, (0, after)) if after == runs[1] => Some(Difference::Unclear),

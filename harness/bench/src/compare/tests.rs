@@ -23,14 +23,14 @@ fn turns(random: &mut ChaCha8Rng, slower: f64) -> [ComparisonSide; 2] {
         for (side, factor) in sides.iter_mut().zip([1.0, slower]) {
             let mut value = |factor: f64| 100.0 * factor * (0.03 * normal(random)).exp();
             let of = |name: &str, quantity| ComparedMetric { of: name.to_owned(), quantity };
-            let figures = [
+            let metrics = [
                 (of("r", Quantity::Throughput), value(1.0 / (machine * factor))),
                 (of("r.read", Quantity::Median), value(machine * factor)),
                 (of("r.read", Quantity::P99), value(machine * factor)),
                 (of("r.write", Quantity::Median), value(machine * factor)),
                 (of("r.write", Quantity::P99), value(machine * factor)),
             ];
-            side.runs.push(ComparedRun { figures: figures.into(), ..ComparedRun::default() });
+            side.runs.push(ComparedRun { metrics: metrics.into(), ..ComparedRun::default() });
         }
     }
     sides
@@ -89,7 +89,7 @@ fn side([measured, undelayed]: [f64; 2]) -> ComparisonSide {
     let median =
         |us: f64| [(ComparedMetric { of: "r".to_owned(), quantity: Quantity::Median }, us)].into();
     let run = |factor| ComparedRun {
-        figures: median(measured * factor),
+        metrics: median(measured * factor),
         undelayed: median(undelayed * factor),
         ..ComparedRun::default()
     };

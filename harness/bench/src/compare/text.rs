@@ -1,4 +1,7 @@
-//! Formats the comparison of two sides, for `schism compare` and `schism serve`.
+//! Formats a comparison of two sets of runs, before and after, for `schism compare` and `schism serve`.
+//!
+//! The text has a table of violated properties (`Comparison::promises`), a table of metrics (`Comparison::figures`),
+//! and the *gaps*: the reasons why the verdict (`Ruling`) is unknown.
 
 use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
@@ -6,7 +9,7 @@ use results::{Style, align_columns, gaps};
 
 use super::{Comparison, Difference, FigureChange, PropertyChange, Quantity};
 
-/// Formats a comparison: its result in a sentence, then each violated property, each figure, and the gaps.
+/// Formats the whole report: the headline, both tables, and the gaps.
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
     let mut text = format!("{}\n", headline(comparison, ruling));
     if !comparison.promises.is_empty() {
@@ -25,13 +28,13 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
         let header =
             ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [header].into_iter().chain(comparison.figures.iter().map(figure_row)).collect();
+            [header].into_iter().chain(comparison.figures.iter().map(metric_row)).collect();
         text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)
 }
 
-/// Formats the result in a sentence.
+/// Formats the verdict and the number of runs as one sentence.
 pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
     let result = match ruling.verdict() {
         Verdict::Invalid => "Worse".to_owned(),
@@ -46,7 +49,7 @@ pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
     format!("{result} (runs: {before} before, {after} after).")
 }
 
-/// Formats the result in a sentence, followed by a line for each gap.
+/// Formats the headline, followed by a line for each gap and for each thing that was not checked.
 pub fn summary(comparison: &Comparison) -> String {
     let ruling = comparison.ruling(&[]);
     let gaps = ruling.undecided.iter().map(|it| format!("Unknown: {}.", it.detail));
@@ -54,6 +57,7 @@ pub fn summary(comparison: &Comparison) -> String {
     [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
+/// Formats a property's name (`promise`), the number of runs that violated it on each side (`broken`), and the change.
 fn property_row(property: &PropertyChange) -> [String; 4] {
     let PropertyChange { promise, broken, runs, change, .. } = property;
     let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
@@ -66,23 +70,23 @@ fn property_row(property: &PropertyChange) -> [String; 4] {
     [promise.replace('\n', " "), before, after, change.to_owned()]
 }
 
-/// Formats the name of a figure, and its medians before and after.
-pub fn figure_cells(of: &FigureChange) -> [String; 3] {
-    let name = format!("{} {}", of.figure.of, of.figure.quantity);
-    let [before, after] = of.medians.map(|value| match of.figure.quantity {
+/// Formats a metric's name, such as `register.read p99`, and its medians before and after.
+pub fn figure_cells(metric: &FigureChange) -> [String; 3] {
+    let name = format!("{} {}", metric.figure.of, metric.figure.quantity);
+    let [before, after] = metric.medians.map(|value| match metric.figure.quantity {
         Quantity::Throughput => format!("{value:.0}"),
-        Quantity::Answered => format!("{value:.1} %"),
+        Quantity::SuccessRate => format!("{value:.1} %"),
         Quantity::Median | Quantity::P99 => format!("{:.2} ms", value / 1e3),
     });
     [name, before, after]
 }
 
-fn figure_row(of: &FigureChange) -> [String; 5] {
-    let [name, before, after] = figure_cells(of);
-    let ratio = of.ratio.map_or_else(String::new, |ratio| {
+fn metric_row(metric: &FigureChange) -> [String; 5] {
+    let [name, before, after] = figure_cells(metric);
+    let ratio = metric.ratio.map_or_else(String::new, |ratio| {
         format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
     });
-    let change = match of.change {
+    let change = match metric.change {
         Difference::Worse => "worse",
         Difference::Better => "better",
         Difference::Unclear => "not significant",

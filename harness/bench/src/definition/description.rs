@@ -1,4 +1,4 @@
-//! The load of a benchmark in words. Reports show them, and stored results are comparable only if they are equal.
+//! Describes a benchmark's load as text for reports. Two results are comparable only if their descriptions are equal.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ impl Benchmark {
     pub(crate) const LOAD_KEYS: [&str; 6] =
         ["connections", "load", "steps", "timeout", "faults", "spike"];
 
-    /// Describes the load, by the name of each of its parts.
+    /// Returns a phrase for each aspect of the load, such as `connections` or `timeout`.
     pub fn description(&self) -> BTreeMap<String, String> {
         let Benchmark {
             mix, distribution, records, connections, pipeline, warm_up, duration, ..
@@ -42,7 +42,7 @@ impl Benchmark {
     }
 }
 
-/// Names the faults, with a checksum of their settings, by which a stored baseline is compared.
+/// Names the kinds of faults, with a checksum of their settings, so that a baseline with other faults is detected.
 fn faults(benchmark: &Benchmark) -> Option<String> {
     let suite = &benchmark.suite;
     let kinds = suite.faults.iter().map(FaultSpec::kind).unique().join(", ");

@@ -1,4 +1,4 @@
-//! The file of a benchmark, and how it is combined with the options and the defaults.
+//! The YAML file of a benchmark, and how it is merged with the command-line options and the defaults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,12 +15,11 @@ use workloads::bench::BenchProtocol;
 
 use super::{Benchmark, Intervals, Options, Pace, Spike, Threshold, faults, has_siblings};
 
-/// The keys of a suite that every benchmark uses, and those that it uses with the suite's faults.
+/// When a test suite is run as a benchmark: the keys that are always used, and those used only with `--faults`.
 const USED_KEYS: [&str; 9] =
     ["suite", "about", "variables", "found-by", "bug", "cluster", "timeouts", "faults", "waive"];
 const FAULT_KEYS: [&str; 3] = ["phases", "swarm", "must-elect-within"];
 
-/// The format of the file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub(super) struct Document {
@@ -42,7 +41,7 @@ pub(super) struct Document {
     swarm: bool,
     #[serde(skip)]
     must_elect_within: Option<Duration>,
-    /// Whether the file has faults that were not asked for.
+    /// Whether the file has faults that will not be injected.
     #[serde(skip)]
     omits_faults: bool,
     #[serde(skip)]
@@ -50,7 +49,7 @@ pub(super) struct Document {
 }
 
 impl Document {
-    /// Takes the cluster of a suite for runs, whose file is `text`.
+    /// Converts an ordinary test suite, parsed from `text`. Keeps its cluster, and its faults if `with_faults` is set.
     pub(super) fn of_suite(suite: Suite, text: &str, with_faults: bool) -> Document {
         let is_used =
             |key: &&str| USED_KEYS.contains(key) || with_faults && FAULT_KEYS.contains(key);
@@ -73,13 +72,12 @@ impl Document {
         }
     }
 
-    /// Leaves out its faults.
     pub(super) fn remove_faults(&mut self) {
         self.omits_faults |= !self.faults.is_empty();
         self.faults.clear();
     }
 
-    /// Takes each setting from `options`, else from the file, else its default.
+    /// Builds the validated benchmark. Takes each setting from `options`, else from the file, else from its default.
     pub(super) fn resolve(&self, options: &Options) -> Result<Benchmark, ValidationError> {
         let suite = self.suite();
         validate_cluster(&suite)?;
@@ -98,9 +96,10 @@ impl Document {
         let spike = options.spike.or(file.spike);
         let protocol = BenchProtocol::of(&client_protocol)
             .ok_or_else(|| unsupported("has no keys with values to measure"))?;
-        let allows_many =
+        let allows_many_connections =
             !matches!(protocol, BenchProtocol::Registers(_) | BenchProtocol::Postgres);
-        let connections = if spike.is_some() && allows_many { Spike::CONNECTIONS } else { 32 };
+        let connections =
+            if spike.is_some() && allows_many_connections { Spike::CONNECTIONS } else { 32 };
         let keyspace = options.keyspace.clone().or(file.keyspace);
         let distribution = options.distribution.or(file.distribution);
         let is_overridden =
@@ -143,10 +142,11 @@ impl Document {
     }
 
     fn default_duration(&self, spike: Option<Spike>) -> Duration {
-        let of_faults = self.phases.as_ref().map_or(faults::DURATION, faults::working_time);
-        let of_faults = (!self.faults.is_empty()).then_some(of_faults);
-        let of_spike = spike.map(|it| it.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));
-        of_faults.max(of_spike).unwrap_or(Duration::from_secs(3))
+        let for_faults = self.phases.as_ref().map_or(faults::DURATION, faults::working_time);
+        let for_faults = (!self.faults.is_empty()).then_some(for_faults);
+        let for_spike =
+            spike.map(|it| it.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));
+        for_faults.max(for_spike).unwrap_or(Duration::from_secs(3))
     }
 
     fn add_faults(&self, benchmark: &mut Benchmark) -> Result<(), ValidationError> {
@@ -169,12 +169,12 @@ impl Document {
         benchmark: &Benchmark,
         options: &Options,
     ) -> impl Iterator<Item = &'static str> + use<> {
-        let is_closed = benchmark.rates.iter().all(|it| *it == Pace::ClosedLoop);
+        let is_closed_loop = benchmark.rates.iter().all(|it| *it == Pace::ClosedLoop);
         let settings = [
             (options.is_external, "cluster (except for the kind of server)"),
             (self.cluster.scale.is_some(), "cluster.scale"),
             (self.phases.is_some() && self.faults.is_empty(), "phases"),
-            (is_closed && benchmark.arrivals == Intervals::Poisson, "arrivals"),
+            (is_closed_loop && benchmark.arrivals == Intervals::Poisson, "arrivals"),
         ];
         settings.into_iter().filter_map(|(is_unused, name)| is_unused.then_some(name))
     }

@@ -1,7 +1,7 @@
-//! The faults of a benchmark: which settings they need, and when they happen in its only step.
+//! Fits a benchmark's faults into its single *step*: a warm-up, followed by a measured time at one request rate.
 //!
-//! The phases of a suite lie within the measured time, so that its `warm-up` is the period before the faults. Without
-//! phases, faults may happen at any time of the step.
+//! If the file has `phases`, they lie within the measured time, and the phase `warm-up` is the measured period before
+//! the faults. Without `phases`, faults may happen at any point of the measured time.
 
 use std::time::Duration;
 
@@ -12,10 +12,10 @@ use plan::suite::{Phases, ValidationError, steps};
 
 use super::Benchmark;
 
-/// The length of a step with faults, unless it has phases or a `duration`.
+/// The measured time of a step with faults, unless the file has `phases` or a `duration`.
 pub(super) const DURATION: Duration = Duration::from_secs(20);
 
-/// Returns the time in which the clients of a suite work.
+/// Returns the total length of the phases in which clients send requests.
 pub(super) fn working_time(phases: &Phases) -> Duration {
     [phases.warm_up, phases.faults, phases.recovery]
         .into_iter()
@@ -39,7 +39,7 @@ pub(super) fn phases_of_step(
 }
 
 impl Benchmark {
-    /// Draws the plan of its cluster and its faults. *Errors*: a fault needs the clients of a run.
+    /// Resolves the random choices of the faults with `seed`. Fails if a fault does not fit or needs a test's clients.
     pub fn plan(&self, seed: u64) -> Result<Plan> {
         let plan = Plan::resolve(self.suite.clone(), seed);
         let left_out = plan.left_out().join(", ");

@@ -1,4 +1,4 @@
-//! A benchmark: a cluster as in a suite, and the load under the key `bench`.
+//! The validated definition of a benchmark: a cluster as in a test suite, and the load under the key `bench`.
 //!
 //! ```yaml
 //! suite: accounts
@@ -6,7 +6,8 @@
 //! bench: { mix: b, rates: [1000, 2000], thresholds: { p99: 20ms } }
 //! ```
 //!
-//! An ordinary suite is a benchmark too, with the default load. Its workloads are not used, and its faults only if asked for.
+//! Each rate is measured in one *step*. Faults or a *spike* (a temporary overload) divide a step into the *periods*
+//! before, during and after. A test suite can also be run as a benchmark, with the default load.
 
 mod description;
 mod document;
@@ -40,7 +41,7 @@ pub(crate) use self::spike::Spike;
 pub use self::thresholds::Threshold;
 pub(crate) use self::thresholds::split_period;
 
-/// The generator visits every connection in each of its turns.
+/// Connections are limited, because the load generator polls all of them in each iteration.
 const CONNECTIONS_MAX: u32 = 1000;
 const PIPELINE_MAX: u32 = 1000;
 const DURATION_MIN: Duration = Duration::from_millis(1);
@@ -52,7 +53,7 @@ pub struct Benchmark {
     pub suite: Suite,
     /// The protocol of the target's clients.
     pub client_protocol: Protocol,
-    /// How the load generator speaks that protocol.
+    /// The load generator's implementation of that protocol.
     pub protocol: BenchProtocol,
     /// The prefix of the keys.
     pub keyspace: String,
@@ -71,14 +72,14 @@ pub struct Benchmark {
     /// The limits that decide the verdict.
     pub thresholds: Vec<Threshold>,
     pub(crate) spike: Option<Spike>,
-    /// Whether the file has faults that are left out.
+    /// Whether the file has faults that will not be injected.
     pub omits_faults: bool,
-    /// The other settings that have no effect.
+    /// The names of the given settings that have no effect on this benchmark, for a warning.
     pub unused: Vec<String>,
 }
 
 impl Benchmark {
-    /// Whether `text` describes a benchmark, rather than a suite for runs.
+    /// Whether `text` is a benchmark file, rather than a test suite.
     pub fn is_in(text: &str) -> bool {
         has_key(text, "bench") && !has_key(text, "workloads")
     }
@@ -121,19 +122,20 @@ impl Benchmark {
         Ok(benchmark)
     }
 
-    /// Whether its only step has faults or a spike.
+    /// Whether the benchmark has faults or a spike, and so periods.
     pub fn has_periods(&self) -> bool {
         self.spike.is_some() || !self.suite.faults.is_empty()
     }
 
-    /// Returns a gap if a step at a fixed rate is too short for one of these `percentiles`.
+    /// Returns a reason for an unknown verdict if the lowest fixed rate gives too few samples for a percentile.
     pub fn lack_of_samples(
         &self,
         percentiles: impl Iterator<Item = Percentile>,
     ) -> Option<Undecided> {
         let rate = self.rates.iter().filter_map(|it| it.rate()).min()?;
-        let of_spike = self.spike.map_or(0.0, |it| it.extra_operations(rate));
-        let operations = (f64::from(rate) * self.duration.as_secs_f64() + of_spike).ceil() as u64;
+        let spike_operations = self.spike.map_or(0.0, |it| it.extra_operations(rate));
+        let operations =
+            (f64::from(rate) * self.duration.as_secs_f64() + spike_operations).ceil() as u64;
         let percentile = percentiles.max_by_key(|it| it.samples_needed())?;
         let needed = percentile.samples_needed();
         (operations < needed).then(|| {
@@ -143,7 +145,7 @@ impl Benchmark {
         })
     }
 
-    /// Whether it stores records.
+    /// Whether the mix of operations includes writes.
     pub fn has_writes(&self) -> bool {
         let is_write = |kind| !matches!(kind, Kind::Read | Kind::Scan);
         Kind::SUPPORTED.iter().any(|&kind| is_write(kind) && self.mix.has(kind))
@@ -222,12 +224,12 @@ fn has_siblings(keyspace: &Keyspace) -> bool {
 fn require_within<T: Copy + Ord + std::fmt::Debug>(
     key: &str,
     value: T,
-    least: T,
-    most: T,
+    min: T,
+    max: T,
 ) -> Result<(), ValidationError> {
-    if (least..=most).contains(&value) {
+    if (min..=max).contains(&value) {
         return Ok(());
     }
-    let message = format!("must be {least:?} to {most:?}, not {value:?}");
+    let message = format!("must be {min:?} to {max:?}, not {value:?}");
     Err(ValidationError::at(steps!["bench", key], message))
 }

@@ -1,4 +1,4 @@
-//! The settings of a benchmark's load, which are the same in a file and on the command line.
+//! The settings of a benchmark's load, shared by the file and the command line. A *step* measures one request rate.
 
 use std::fmt;
 use std::time::Duration;
@@ -101,16 +101,16 @@ pub(crate) enum Intervals {
 }
 
 fn thresholds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Threshold>, D::Error> {
-    Limits { prefix: String::new() }.deserialize(deserializer)
+    ThresholdsVisitor { prefix: String::new() }.deserialize(deserializer)
 }
 
-/// Deserializes a map of limits, and of periods with their limits. It parses inside the visitor, so that an error has
-/// the line of the map.
-struct Limits {
+/// Deserializes a map such as `{ p99: 20ms, during: { p99: 1s } }`, where `prefix` is the enclosing period (`during.`).
+/// Values are parsed inside the visitor, so that an error has the map's line number.
+struct ThresholdsVisitor {
     prefix: String,
 }
 
-impl<'de> DeserializeSeed<'de> for Limits {
+impl<'de> DeserializeSeed<'de> for ThresholdsVisitor {
     type Value = Vec<Threshold>;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Self::Value, D::Error> {
@@ -118,7 +118,7 @@ impl<'de> DeserializeSeed<'de> for Limits {
     }
 }
 
-impl<'de> Visitor<'de> for Limits {
+impl<'de> Visitor<'de> for ThresholdsVisitor {
     type Value = Vec<Threshold>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -130,7 +130,7 @@ impl<'de> Visitor<'de> for Limits {
         while let Some(key) = map.next_key::<String>()? {
             let name = format!("{}{key}", self.prefix);
             if Period::ALL.iter().any(|it| it.to_string() == name) {
-                thresholds.extend(map.next_value_seed(Limits { prefix: name + "." })?);
+                thresholds.extend(map.next_value_seed(ThresholdsVisitor { prefix: name + "." })?);
             } else {
                 let limit: String = map.next_value()?;
                 thresholds.push(Threshold::new(&name, &limit).map_err(A::Error::custom)?);

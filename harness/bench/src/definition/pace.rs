@@ -1,4 +1,4 @@
-//! The rates of a benchmark's steps, and the search for the highest one that a server sustains.
+//! The request rate of each step (measurement) of a benchmark, and the search for the highest sustainable rate.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -11,13 +11,13 @@ const RATE_MAX: u32 = OPEN_LOOP_RATE_MAX as u32;
 /// The first rate of a ramp, and the lowest to which it falls if that is too high.
 const FIRST_RATE: u32 = 1000;
 const RAMP_RATE_MIN: u32 = 30;
-/// A ramp ends when it knows the highest rate to one part in so many.
+/// A ramp ends when the rates that passed and failed differ by at most 1/`PRECISION` of the higher one.
 const PRECISION: u32 = 8;
 
 /// An entry of `rates`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pace {
-    /// One step, at so many operations a second.
+    /// One step at this many operations per second.
     Rate(u32),
     /// One step in which each reply is followed by the next request.
     ClosedLoop,
@@ -25,8 +25,8 @@ pub enum Pace {
     Ramp,
 }
 
-/// Doubles the rate until a step fails, and then bisects. The two rates that decide the result are repeated until two
-/// of their steps agree, so that one noisy step does not end the search.
+/// Searches for the highest sustainable rate: doubles the rate until a step fails, and then bisects. The two final
+/// rates are repeated until two steps at each agree, so that one noisy step cannot decide the result.
 #[derive(Debug, Default)]
 pub struct Ramp {
     by_rate: BTreeMap<u32, Votes>,
@@ -55,14 +55,14 @@ impl Ramp {
         untried.or_else(|| [bounds.1, bounds.0].into_iter().flatten().find(is_single))
     }
 
-    /// Takes the result of the step at [`Ramp::rate`].
+    /// Records whether the step at [`Ramp::rate`] passed.
     pub(crate) fn advance(&mut self, has_passed: bool) {
         let Some(rate) = self.rate() else { return };
         let votes = self.by_rate.entry(rate).or_default();
         *if has_passed { &mut votes.passed } else { &mut votes.failed } += 1;
     }
 
-    /// Returns the highest rate below all that have failed.
+    /// Returns the highest rate that passed and is below every rate that failed.
     pub(crate) fn highest_passed(&self) -> Option<u32> {
         let passed = self.by_rate.iter().take_while(|(_, it)| it.passed > it.failed);
         passed.last().map(|(rate, _)| *rate)

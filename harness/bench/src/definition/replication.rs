@@ -1,4 +1,4 @@
-//! The options of a benchmark that override N, R, W and the policy of its keyspace.
+//! The options of `schism bench` that override a keyspace's replica count (N), quorums (R, W) and conflict policy.
 
 use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
@@ -26,7 +26,7 @@ pub(super) struct Replication {
 }
 
 impl Replication {
-    /// Changes the keyspace `name` of `suite`. `is_external`: the servers are already running.
+    /// Applies the options to the keyspace `name` of `suite`. With `is_external`, the servers are already running.
     pub(super) fn apply(&self, suite: &mut Suite, name: &str, is_external: bool) -> Result<()> {
         if *self == Replication::default() {
             return Ok(());

@@ -1,6 +1,5 @@
-//! The test of recovery from overload: a rate, a spike above the server's capacity, and the first rate again.
-//!
-//! Source: Bronson, Aghayev, Charapko and Zhu, "Metastable Failures in Distributed Systems", HotOS 2021.
+//! A load spike, which tests recovery from overload: a benchmark runs at a base rate, then above the server's capacity,
+//! then at the base rate again. Source: Bronson et al., "Metastable Failures in Distributed Systems", HotOS 2021.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -22,9 +21,10 @@ const PART_MIN: Duration = Duration::from_secs(1);
     deny_unknown_fields,
     expecting = "a map such as { rate: 5000, at: 5s, lasting: 10s }"
 )]
+/// An interval in which the request rate is raised to `rate` operations per second.
 pub(crate) struct Spike {
     pub(crate) rate: u32,
-    /// Counts from the end of the warm-up.
+    /// The start of the spike, measured from the end of the warm-up.
     #[serde(with = "duration")]
     at: Duration,
     #[serde(with = "duration")]
@@ -38,30 +38,30 @@ impl Default for Spike {
 }
 
 impl Spike {
-    /// With fewer requests in flight, the queue forms in the generator, and hardly in the server.
+    /// The default number of connections. With fewer, requests would queue in the load generator and not in the server.
     pub(crate) const CONNECTIONS: u32 = 256;
-    /// The time after the spike, unless the step has a `duration`.
+    /// How long the measurement continues after the spike, unless the benchmark sets a `duration`.
     pub(super) const AFTER: Duration = Duration::from_secs(20);
 
     pub(crate) fn span(&self) -> Range<Duration> {
         self.at..self.at.saturating_add(self.lasting)
     }
 
-    /// Returns how many operations it adds to a step at the rate `base`.
+    /// Returns how many operations the spike adds to a benchmark at the rate `base`.
     pub(crate) fn extra_operations(&self, base: u32) -> f64 {
         f64::from(self.rate.saturating_sub(base)) * self.lasting.as_secs_f64()
     }
 
-    /// Returns the rate over a whole step, which has the rate `base` otherwise.
+    /// Returns the request rate as a function of time, starting with the warm-up.
     pub(crate) fn rate_schedule(&self, base: u32, warm_up: Duration) -> Rate {
-        const STEP: Duration = Duration::from_nanos(1);
+        const EDGE: Duration = Duration::from_nanos(1);
         let Range { start, end } = self.span();
         let points =
-            [(start, base), (start + STEP, self.rate), (end, self.rate), (end + STEP, base)];
+            [(start, base), (start + EDGE, self.rate), (end, self.rate), (end + EDGE, base)];
         Rate::Ramp(BTreeMap::from(points.map(|(at, rate)| (Moment(warm_up + at), rate.into()))))
     }
 
-    /// Returns why it does not fit a step with this rate and duration.
+    /// Returns why the spike does not fit a benchmark with the rate `base` and this `duration`.
     pub(super) fn validation_error(&self, base: u32, duration: Duration) -> Option<String> {
         if self.rate <= base || f64::from(self.rate) > OPEN_LOOP_RATE_MAX {
             return Some(format!(
@@ -73,9 +73,9 @@ impl Spike {
                 "`at` and `lasting` must be at least 1s, and together at most 7 days".to_owned(),
             );
         }
-        let least = self.span().end + 2 * PART_MIN;
-        (duration < least)
-            .then(|| format!("leaves no time to recover: `duration` must be at least {least:?}"))
+        let min = self.span().end + 2 * PART_MIN;
+        (duration < min)
+            .then(|| format!("leaves no time to recover: `duration` must be at least {min:?}"))
     }
 }
 

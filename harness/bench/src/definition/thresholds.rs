@@ -1,7 +1,8 @@
-//! Limits for the figures of a benchmark, which decide its exit code.
+//! Thresholds such as `p99=20ms`, which decide whether a benchmark passes.
 //!
-//! An operation without an answer counts as slower than any limit. Otherwise a server could meet `p99: 20ms` by
-//! refusing every request that would take longer.
+//! A threshold applies to a *step* (the measurement at one request rate), or to its *period* before, during or after a
+//! fault or load spike. An operation that failed or was *shed* (dropped unsent, because no connection was free in time)
+//! counts as slower than any limit. Otherwise a server could pass by refusing every slow request.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -11,10 +12,10 @@ use plan::words::duration;
 use results::Percentile;
 use results::bench::{Check, Disturbance, Period, Recording, Sample, Step};
 
-/// By how much throughput may fall short, because the wait of operations varies a little even if a server keeps up.
+/// The fraction by which throughput may miss its limit, because queueing varies a little even if a server keeps up.
 const TOLERANCE: f64 = 0.005;
 
-/// A limit for one figure of a step, or of one of its periods.
+/// A limit for one metric of a step, or of one of its periods.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Threshold {
     period: Option<Period>,
@@ -33,14 +34,14 @@ enum Limit {
     Recovery(Duration),
 }
 
-/// Whether a limit is met, or why that is not known, and what was measured.
+/// Whether a limit is met (or why that is unknown), and a description of the measured value.
 type LimitResult = (Result<bool, Reason>, String);
 
-/// Splits a name such as `during.p99` into its period and its figure.
+/// Splits a name such as `during.p99` into its period and its metric.
 pub(crate) fn split_period(name: &str) -> (Option<Period>, &str) {
     let split =
         Period::ALL.into_iter().find_map(|it| Some((it, name.strip_prefix(&format!("{it}."))?)));
-    split.map_or((None, name), |(period, figure)| (Some(period), figure))
+    split.map_or((None, name), |(period, metric)| (Some(period), metric))
 }
 
 impl Threshold {
@@ -49,11 +50,11 @@ impl Threshold {
         Threshold { period: None, limit: Limit::Errors(1.0) };
 
     pub(super) fn new(name: &str, text: &str) -> Result<Threshold, String> {
-        let (period, figure) = split_period(name);
+        let (period, metric) = split_period(name);
         let time = || duration(text).map_err(|why| format!("{name}: {why}"));
-        let percentile = Percentile::ALL.into_iter().find(|it| it.to_string() == figure);
+        let percentile = Percentile::ALL.into_iter().find(|it| it.to_string() == metric);
         let percent = text.strip_suffix('%').map(|number| number.trim().parse());
-        let limit = match (figure, percent, text.parse()) {
+        let limit = match (metric, percent, text.parse()) {
             _ if let Some(percentile) = percentile => Limit::Latency(percentile, time()?),
             ("recovery", ..) if period.is_none() => Limit::Recovery(time()?),
             ("errors", Some(Ok(percent @ 0.0..=100.0)), _) => Limit::Errors(percent),
@@ -79,7 +80,7 @@ impl Threshold {
         Threshold { period: None, limit: Limit::Recovery(limit) }
     }
 
-    /// Whether both limit the same figure.
+    /// Whether both limit the same metric in the same period.
     pub(super) fn replaces(&self, other: &Threshold) -> bool {
         let is_same = match (self.limit, other.limit) {
             (Limit::Latency(one, _), Limit::Latency(other, _)) => one == other,
@@ -88,17 +89,15 @@ impl Threshold {
         is_same && self.period == other.period
     }
 
-    /// Whether it needs faults or a spike.
     pub(super) fn needs_periods(&self) -> bool {
         self.period.is_some() || matches!(self.limit, Limit::Recovery(_))
     }
 
-    /// Whether it limits the failures in `period`.
     pub(crate) fn limits_errors(&self, period: Period) -> bool {
         matches!(self.limit, Limit::Errors(_)) && self.period.is_none_or(|it| it == period)
     }
 
-    /// Whether it states which rate is needed in the whole step, or before the faults.
+    /// Whether it sets a minimum throughput for the whole step, or for the period before the faults.
     pub(crate) fn limits_throughput(&self) -> bool {
         matches!(self.limit, Limit::Throughput(_))
             && self.period.is_none_or(|it| it == Period::Before)
@@ -113,34 +112,33 @@ impl Threshold {
         if let Limit::Latency(percentile, _) = self.limit { Some(percentile) } else { None }
     }
 
-    /// Whether every step must meet it. Throughput is asked only of the fastest.
+    /// Whether every step must meet it. A throughput limit applies only to the fastest step.
     pub(crate) fn is_for_each_step(self) -> bool {
         !matches!(self.limit, Limit::Throughput(_))
     }
 
-    /// Compares a step with the limit. A miss that the generator may have caused is a gap.
+    /// Checks a step against the limit. The result is unknown if the load generator may have caused a miss.
     pub(crate) fn check(self, recording: &Recording) -> Result<Check, Undecided> {
         let step = Step::of(recording);
         let sample = recording.sample(self.period);
         let (is_met, measured) = match self.limit {
             Limit::Latency(percentile, limit) => latency(&sample, percentile, limit),
             Limit::Errors(limit) => errors(&sample, limit),
-            Limit::Throughput(least) => throughput(self.rate(recording), least),
+            Limit::Throughput(minimum) => throughput(self.rate(recording), minimum),
             Limit::Recovery(limit) => recovery(&step.disturbances, limit),
         };
-        let place = step.name() + &self.period.map_or_default(|it| format!(", {it}"));
+        let label = step.name() + &self.period.map_or_default(|it| format!(", {it}"));
         match is_met {
             Ok(false) if self.may_be_missed_by_generator(recording, &step) => Reason::LateGenerator
                 .unknown(format!(
-                    "at {place}: {measured}, but the generator was short of CPU time"
+                    "at {label}: {measured}, but the generator was short of CPU time"
                 )),
-            Ok(is_met) => Ok(Check { is_met, summary: format!("At {place}: {measured}.") }),
-            Err(reason) => reason.unknown(format!("at {place}: {measured}")),
+            Ok(is_met) => Ok(Check { is_met, summary: format!("At {label}: {measured}.") }),
+            Err(reason) => reason.unknown(format!("at {label}: {measured}")),
         }
     }
 
-    /// Returns the successful operations a second, as if exactly the asked rate had been scheduled. `None` for an
-    /// empty period.
+    /// Returns successful operations per second, scaled to exactly the requested rate. `None` for an empty period.
     fn rate(self, recording: &Recording) -> Option<f64> {
         let sample = recording.sample(self.period);
         let seconds = (sample.duration + sample.queue_growth).as_secs_f64();
@@ -164,14 +162,16 @@ impl Threshold {
                 !is_missed(latency(&sample, percentile, limit))
             }
             Limit::Errors(limit) => {
-                let excused = if is_busy { 1.0 } else { step.generator_delayed } * step.due as f64;
-                let unexcused =
-                    sample.unsuccessful.saturating_sub(step.troubles.shed.min(excused as u64));
-                unexcused as f64 * 100.0 <= limit * sample.due() as f64
+                let generator_shed =
+                    if is_busy { 1.0 } else { step.generator_delayed } * step.due as f64;
+                let server_failures = sample
+                    .unsuccessful
+                    .saturating_sub(step.troubles.shed.min(generator_shed as u64));
+                server_failures as f64 * 100.0 <= limit * sample.due() as f64
             }
-            Limit::Throughput(least) => {
+            Limit::Throughput(minimum) => {
                 let rate = self.rate(recording).map(|it| step.undelayed_throughput(it));
-                is_busy || !is_missed(throughput(rate, least))
+                is_busy || !is_missed(throughput(rate, minimum))
             }
             Limit::Recovery(_) => !recording.has_kept_time(),
         }
@@ -180,9 +180,9 @@ impl Threshold {
 
 fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> LimitResult {
     let (due, needed) = (sample.due(), percentile.samples_needed());
-    // So many slow operations that even the fewest samples needed would miss the limit decide it, too.
-    let enough = due.max(needed);
-    let rank = due.saturating_sub(enough - percentile.rank(enough));
+    // A small sample can still fail: it may have more slow operations than a full-size sample would allow.
+    let sample_size = due.max(needed);
+    let rank = due.saturating_sub(sample_size - percentile.rank(sample_size));
     let value = sample.answered.microseconds_at(rank).map(Duration::from_micros);
     let is_met = rank == 0 || value.is_some_and(|value| value <= limit);
     let value = match value {
@@ -205,16 +205,16 @@ fn errors(sample: &Sample, limit: f64) -> LimitResult {
     (is_met.ok_or(Reason::TooFewOperations), measured)
 }
 
-fn throughput(rate: Option<f64>, least: u32) -> LimitResult {
+fn throughput(rate: Option<f64>, minimum: u32) -> LimitResult {
     let Some(rate) = rate else {
         let detail = "the period is empty, so it has no throughput";
         return (Err(Reason::TooFewOperations), detail.to_owned());
     };
-    let is_met = rate >= f64::from(least) * (1.0 - TOLERANCE);
-    (Ok(is_met), format!("throughput is {rate:.0}/s; the minimum is {least}/s, within 0.5%"))
+    let is_met = rate >= f64::from(minimum) * (1.0 - TOLERANCE);
+    (Ok(is_met), format!("throughput is {rate:.0}/s; the minimum is {minimum}/s, within 0.5%"))
 }
 
-/// Returns the outcome for the disturbance with the worst recovery.
+/// Checks the slowest recovery among the faults and spikes (`disturbances`) against `limit`.
 fn recovery(disturbances: &[Disturbance], limit: Duration) -> LimitResult {
     let is_met = |it: &Disturbance| match it.recovery_ms {
         Some(ms) if Duration::from_millis(ms) > limit => Some(false),

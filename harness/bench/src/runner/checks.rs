@@ -1,9 +1,9 @@
-//! Collects the checks and the gaps from which the verdict of a benchmark follows.
+//! Collects a benchmark's passed and failed checks and its *gaps* (what could not be checked), and derives the verdict.
 
 use checker::{Gap, Ruling, Undecided, Waiver};
 use results::bench::Check;
 
-/// The checks and gaps of a benchmark or a gate, before waivers are applied.
+/// The checks and gaps of a benchmark, or of its comparison with a baseline.
 #[derive(Default)]
 pub struct BenchChecks {
     /// The checks that were decided, met or not.
@@ -13,7 +13,7 @@ pub struct BenchChecks {
 }
 
 impl BenchChecks {
-    /// Returns the verdict, with `waivers` applied to the gaps.
+    /// Returns invalid if a check failed, else unknown if an undecided gap is not accepted by `waivers`, else valid.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
         Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
     }

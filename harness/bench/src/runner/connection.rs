@@ -1,4 +1,4 @@
-//! One connection of the generator: its operations in flight, their timeout, and reconnecting.
+//! One pipelined connection of a benchmark's load generator: sends operations, times them out, and reconnects.
 
 use std::io;
 use std::task::{Context, Poll};
@@ -14,25 +14,25 @@ use crate::definition::Benchmark;
 
 /// Pause before a lost connection is opened again, so that a dead server costs no CPU time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
-/// An attempt to connect again gets the timeout of a request, but at least this. A longer one would sit out the
-/// retransmissions of its first packet after a partition.
+/// A reconnect gets the request timeout, but at least this. With a long timeout, it would still be waiting for TCP to
+/// retransmit its SYN after a partition has healed.
 const RECONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// A connection that was idle for so long may have been closed by its server.
 const IDLE_MIN: Duration = Duration::from_millis(10);
 /// A node is unreachable if a connection to it cannot be opened for so long.
 const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
 
-/// A source of operations, which also takes their results.
+/// Supplies operations to connections, and receives their results. An operation is *due* at its scheduled send time.
 pub(super) trait OperationSource {
-    /// Takes an operation that is due, for a connection to `node` that has had room since `free_since`.
+    /// Returns the next due operation, if any, for a connection to `node` that has had a free slot since `free_since`.
     fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight>;
-    /// Takes the result of an operation.
-    fn complete(&mut self, flight: InFlight, response: Response, now: Instant);
-    /// Takes an operation that timed out or lost its connection.
-    fn abandon(&mut self, flight: InFlight, error: &str, now: Instant);
-    /// Is called regularly while `node` takes no connection.
+    /// Records the response to an operation.
+    fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant);
+    /// Records that an operation timed out or lost its connection.
+    fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant);
+    /// Called periodically while no connection to the node can be opened.
     fn note_unreachable(&mut self, _node: usize, _now: Instant) {}
-    /// Is called regularly, also while no connection has room.
+    /// Called periodically, even while all connections are busy.
     fn tick(&mut self, now: Instant);
     /// Returns when the next operation is due, if that depends on the time.
     fn next_due(&self) -> Option<Instant>;
@@ -56,9 +56,9 @@ pub(super) struct Connection {
     server: Server,
     timeout: Duration,
     state: State,
-    /// The operations in flight, by ticket.
+    /// The operations in flight. A slot's index is the *ticket* that matches a response to its request.
     slots: Vec<Option<InFlight>>,
-    /// The tickets of empty slots, each with the time since when it is empty.
+    /// The ticket of each free slot, and the time at which it became free.
     free: Vec<(usize, Instant)>,
 }
 
@@ -85,12 +85,12 @@ impl Connection {
         self.free.len() == self.slots.len()
     }
 
-    pub(super) fn has_room(&self) -> bool {
+    pub(super) fn has_free_slot(&self) -> bool {
         !self.free.is_empty() && matches!(self.state, State::Open(_))
     }
 
-    /// Takes responses, and sends what is due. Returns whether it sent anything. Keeps `now` up to date, which saves
-    /// idle connections from reading the clock.
+    /// Receives responses, and sends due operations. Returns whether it sent any. Updates `now` after doing work, so
+    /// that idle connections need not read the clock.
     pub(super) fn visit(
         &mut self,
         context: &mut Context<'_>,
@@ -104,24 +104,24 @@ impl Connection {
         }
         self.reconnect(context, *now);
         let State::Open(pipeline) = &mut self.state else { return false };
-        let room = self.free.len();
+        let free_before = self.free.len();
         while let Some(&(ticket, since)) = self.free.last()
-            && let Some(flight) = source.take(self.node, *now, since)
+            && let Some(in_flight) = source.take(self.node, *now, since)
         {
-            pipeline.send(ticket, flight.operation.request, records);
-            self.slots[ticket] = Some(flight);
+            pipeline.send(ticket, in_flight.operation.request, records);
+            self.slots[ticket] = Some(in_flight);
             self.free.pop();
         }
-        let left = self.free.len();
-        if left < room {
-            // This poll sends the requests. If it also frees a slot, that needs another turn.
+        let free_after = self.free.len();
+        if free_after < free_before {
+            // Polling flushes the requests. If it also frees a slot, wake the task again to refill that slot.
             self.receive(context, source, records, now);
-            if self.free.len() > left {
+            if self.free.len() > free_after {
                 context.waker().wake_by_ref();
             }
             *now = Instant::now();
         }
-        left < room
+        free_after < free_before
     }
 
     fn receive(
@@ -140,26 +140,28 @@ impl Connection {
                 Ok(answer) => answer,
                 Err(error) => return self.close(source, &error.to_string(), *now),
             };
-            let flight = self.slots[ticket].take().expect("a response has the ticket of a request");
-            if let Some(operation) = flight.operation.rest().filter(|_| response == Response::Done)
+            let in_flight =
+                self.slots[ticket].take().expect("a response has the ticket of a request");
+            if let Some(operation) =
+                in_flight.operation.rest().filter(|_| response == Response::Done)
             {
                 pipeline.send(ticket, operation.request, records);
-                self.slots[ticket] = Some(InFlight { operation, ..flight });
+                self.slots[ticket] = Some(InFlight { operation, ..in_flight });
             } else {
                 self.free.push((ticket, *now));
-                source.complete(flight, response, *now);
+                source.complete(in_flight, response, *now);
             }
         }
     }
 
-    /// Does the periodic work. An overdue reply closes the connection, because it would answer a later request.
+    /// Enforces timeouts and reconnects. A timeout closes the connection, or the late reply would be misattributed.
     pub(super) fn tick(
         &mut self,
         context: &mut Context<'_>,
         source: &mut impl OperationSource,
         now: Instant,
     ) {
-        if self.slots.iter().flatten().any(|flight| now - flight.sent > self.timeout) {
+        if self.slots.iter().flatten().any(|in_flight| now - in_flight.sent > self.timeout) {
             self.close(source, &format!("no reply within {:?}", self.timeout), now);
         } else if self.has_idled(now) {
             self.replace_if_closed(context, now);
@@ -187,9 +189,9 @@ impl Connection {
     /// Fails all operations in flight, and begins to connect again.
     fn close(&mut self, source: &mut impl OperationSource, why: &str, now: Instant) {
         for (ticket, slot) in self.slots.iter_mut().enumerate() {
-            let Some(flight) = slot.take() else { continue };
+            let Some(in_flight) = slot.take() else { continue };
             self.free.push((ticket, now));
-            source.abandon(flight, why, now);
+            source.abandon(in_flight, why, now);
         }
         self.connect_after(RECONNECT_PAUSE, now);
     }

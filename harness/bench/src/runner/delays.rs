@@ -1,7 +1,7 @@
-//! Tracks when the generator was behind its own schedule, for example because it got no CPU.
+//! Tracks the intervals in which a benchmark's load generator was behind its own schedule, such as for lack of CPU.
 //!
-//! Such a time is in the latency of each operation that was due or in flight meanwhile. Without all of it, a latency is a
-//! lower bound for what the server would have needed. A result is sound if it holds for both values.
+//! These delays inflate the latency of every operation that was scheduled or in flight at the time. Subtracting them
+//! gives a lower bound for the server's own latency. A result is trusted only if it holds with and without them.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -14,13 +14,13 @@ use super::generator::TICK;
 
 pub(super) struct GeneratorDelays {
     measured: Range<Instant>,
-    /// When the generator must run next, even if it has nothing to do.
+    /// When the generator's periodic timer should fire next. A late tick reveals a delay even while it is idle.
     next_tick: Instant,
-    /// Disjoint delays in their order, each with the sum of all earlier ones.
+    /// The recent delays, disjoint and in order, each with the total length of all earlier delays.
     recent: VecDeque<(Range<Instant>, Duration)>,
-    /// The age from which a delay affects no operation any more.
+    /// Delays older than this can no longer affect an operation, and are forgotten.
     horizon: Duration,
-    /// The sum of all delays within the measured time.
+    /// The total delay within `measured`, the time after the warm-up.
     pub(super) total: Duration,
 }
 
@@ -37,7 +37,7 @@ impl GeneratorDelays {
         GeneratorDelays { measured, next_tick, recent: VecDeque::new(), horizon, total }
     }
 
-    /// Notes that the generator does `now` what was `expected` earlier. Returns whether that is late.
+    /// Records a delay if an action scheduled for `expected` happens too late, at `now`. Returns whether it did.
     #[inline]
     pub(super) fn note_action(&mut self, expected: Instant, now: Instant) -> bool {
         let is_late = now > expected + LATENESS_MAX;
@@ -47,7 +47,6 @@ impl GeneratorDelays {
         is_late
     }
 
-    /// Notes the generator's periodic work.
     pub(super) fn note_tick(&mut self, now: Instant) {
         self.note_action(self.next_tick, now);
         self.next_tick = now + TICK;

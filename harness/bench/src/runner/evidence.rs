@@ -1,7 +1,8 @@
-//! Checks the evidence that a benchmark needs besides its thresholds: operations succeeded outside the faults, the asked load was applied,
-//! every node got its share, and a spike overloaded the server.
+//! Checks that a benchmark's step (its measurement at one request rate) is meaningful, beyond meeting its thresholds.
 //!
-//! Operations go to whichever connection is free, so a dead or slow node leaves few traces in the percentiles.
+//! Operations must succeed outside of faults, the requested load must be applied, and a load spike must overload the
+//! server. Every node must answer its share of the operations: they go to whichever connection is free, so a dead node
+//! barely shows in the percentiles. Most findings are *gaps*, which make the verdict unknown and not invalid.
 
 use checker::{Reason, Undecided};
 use plan::fault::FaultTag;
@@ -9,34 +10,34 @@ use results::bench::{Check, NodeShare, Period, Recording, Step};
 
 use crate::definition::{Benchmark, Spike, Threshold};
 
-/// A node must answer this part of its share at a rate that the cluster sustains, and else the second.
+/// The fraction of its fair share that a node must answer at a sustained rate, and when the cluster is saturated.
 const SHARE_MIN: f64 = 0.5;
 const SHARE_AT_SATURATION_MIN: f64 = 0.1;
 /// The period after a spike includes the recovery, in which shares may be uneven.
 const SHARE_AFTER_SPIKE_MIN: f64 = 0.25;
-/// A smaller share of operations is left to chance, because connections take turns.
+/// A fair share of fewer operations than this is not checked, because chance dominates it.
 const OPERATIONS_MIN: f64 = 10.0;
 
-/// A failed check, or a gap.
+/// A failed check (`Ok`), or a gap (`Err`).
 type Problem = Result<Check, Undecided>;
 
-/// Returns what a step has failed or lacks, apart from its thresholds.
+/// Returns the failed checks and the gaps of a step, apart from those of its thresholds.
 pub(super) fn problems(benchmark: &Benchmark, recording: &Recording) -> Vec<Problem> {
     let step = Step::of(recording);
     let shares =
         recording.nodes.iter().filter_map(|it| uneven_share(benchmark, recording, &step, it));
     let gaps = [
         unexplained_failures(benchmark, recording),
-        unused_operation(recording),
-        lasting_silence(benchmark, recording),
-        missing_load(benchmark, recording, &step),
+        never_successful_kind(recording),
+        silent_node(benchmark, recording),
+        missed_rate(benchmark, recording, &step),
         missing_overload(&step),
     ];
     let problems = gaps.into_iter().flatten().map(Err).chain(shares).map(|problem| match problem {
         Ok(check) => Ok(Check::failed(format!("At {}: {}.", step.name(), check.summary))),
         Err(gap) => Err(gap.preceded_by(&format!("at {}: ", step.name()))),
     });
-    missed_default(benchmark, recording).into_iter().chain(problems).collect()
+    default_error_limit(benchmark, recording).into_iter().chain(problems).collect()
 }
 
 fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
@@ -44,7 +45,7 @@ fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
 }
 
 /// Applies the default limit for `errors`. Reports mention it only if it is not met.
-fn missed_default(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
+fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
     if benchmark.has_periods() || limits_errors(benchmark, Period::Before) || recording.due() == 0 {
         return None;
     }
@@ -77,8 +78,8 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     Some(Reason::FailedOperations.because(detail + &error.unwrap_or_default()))
 }
 
-/// Reports a kind of operation that always failed or mismatched, however rare it is in the mix.
-fn unused_operation(recording: &Recording) -> Option<Undecided> {
+/// Reports a kind of operation that never succeeded, however rare it is in the mix.
+fn never_successful_kind(recording: &Recording) -> Option<Undecided> {
     let kind = recording.has_succeeded.iter().position(|it| *it == Some(false))?;
     let error = recording.troubles.first_error.as_deref().unwrap_or("a mismatch");
     let detail = format!("no `{}` succeeded (the first error: {error})", recording.kinds[kind]);
@@ -86,14 +87,14 @@ fn unused_operation(recording: &Recording) -> Option<Undecided> {
 }
 
 /// Reports a node that stopped answering, however late in the step, and did not answer the probes after it.
-fn lasting_silence(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
+fn silent_node(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
     let is_silent = recording.estimates.lower_bounds > 0 && recording.service_times.count() > 0;
     (is_silent && !may_lose_members(benchmark))
         .then(|| Reason::SilentNode.because("a node stopped answering, and did not answer again"))
 }
 
-/// Reports that the server did not get or did not handle the asked rate.
-fn missing_load(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Option<Undecided> {
+/// Reports that the generator did not send the requested rate, or that the server did not keep up with it.
+fn missed_rate(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Option<Undecided> {
     if !recording.has_kept_time() {
         let percent = step.generator_delayed * 100.0;
         return Some(Reason::LateGenerator.because(format!(
@@ -120,7 +121,7 @@ fn missing_overload(step: &Step) -> Option<Undecided> {
     })
 }
 
-/// Reports a `node` that answered too little. One that a spike has put out of service fails.
+/// Reports a `node` that answered too few operations. That is a failure after a load spike, and otherwise a gap.
 fn uneven_share(
     benchmark: &Benchmark,
     recording: &Recording,
@@ -128,13 +129,13 @@ fn uneven_share(
     node: &NodeShare,
 ) -> Option<Problem> {
     let (nodes, name) = (&recording.nodes, &node.name);
-    let is_paced = step.asked_per_second.is_some() && !step.saturated;
-    let least = if is_paced { SHARE_MIN } else { SHARE_AT_SATURATION_MIN };
+    let is_sustained = step.asked_per_second.is_some() && !step.saturated;
+    let floor = if is_sustained { SHARE_MIN } else { SHARE_AT_SATURATION_MIN };
     let detail = if nodes.len() == 1 {
         return None;
     } else if node.was_unreachable {
         format!("{name} took no requests for a while, so the figures are those of the other nodes")
-    } else if let Some(shortfall) = shortfall(nodes, node, Period::Before, least) {
+    } else if let Some(shortfall) = shortfall(nodes, node, Period::Before, floor) {
         format!("{name} {shortfall}, so the figures hide it")
     } else if benchmark.suite.faults.is_empty() {
         let shortfall = shortfall(nodes, node, Period::After, SHARE_AFTER_SPIKE_MIN)?;
@@ -153,7 +154,7 @@ fn may_lose_members(benchmark: &Benchmark) -> bool {
     benchmark.suite.faults.iter().any(|it| it.has(FaultTag::ChangesMembers))
 }
 
-/// Returns what the settings of a benchmark leave out of the figures of a step.
+/// Returns what the step did not measure because of the benchmark's settings, such as nodes without a connection.
 pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<String> {
     let gaps = recording.nodes.iter().filter_map(|node| {
         let name = &node.name;
@@ -169,13 +170,14 @@ pub(super) fn not_checked(benchmark: &Benchmark, recording: &Recording) -> Vec<S
     gaps.chain(queues).collect()
 }
 
-/// Describes what `node` has answered in a period, if that is below the `least` part of its share.
-fn shortfall(nodes: &[NodeShare], node: &NodeShare, period: Period, least: f64) -> Option<String> {
-    let held = if period == Period::After { node.answered_while_held } else { [0; 2] };
-    let answered = node.answered[period as usize] - held[0];
-    let all = nodes.iter().map(|it| it.answered[period as usize]).sum::<u64>() - held[1];
+/// Describes how few operations `node` answered in `period`, if that is below `floor` of its fair share. After a
+/// fault, counting starts when the node's connections are free of requests from the fault.
+fn shortfall(nodes: &[NodeShare], node: &NodeShare, period: Period, floor: f64) -> Option<String> {
+    let excluded = if period == Period::After { node.answered_while_held } else { [0; 2] };
+    let answered = node.answered[period as usize] - excluded[0];
+    let all = nodes.iter().map(|it| it.answered[period as usize]).sum::<u64>() - excluded[1];
     let connections: u32 = nodes.iter().map(|it| it.connections).sum();
     let share = all as f64 * f64::from(node.connections) / f64::from(connections);
-    (share >= OPERATIONS_MIN && (answered as f64) < share * least)
+    (share >= OPERATIONS_MIN && (answered as f64) < share * floor)
         .then(|| format!("answered {answered} of {all} operations instead of about {share:.0}"))
 }

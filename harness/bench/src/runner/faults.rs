@@ -1,11 +1,8 @@
-//! Injects the faults of a benchmark. They are a run without workloads, whose history tells the generator when each
-//! begins and ends.
+//! Injects faults while a benchmark is measured, by executing the fault schedule as a test run without workloads.
 //!
-//! ```text
-//! generator   load ─► Loaded      ┌─► step, with its periods ──────────┐
-//!                       │       Start          ▲ Begin, End            ▼
-//! conductor             └─► timeline of the plan ─► history ─► checks of the faults
-//! ```
+//! The load generator first stores its records, and signals `loaded`. The `Conductor` then executes the faults, and
+//! each begin and end in its history is forwarded to the generator, which splits its measurements into before, during
+//! and after. Finally the history is checked for crashes, and for faults that had no effect.
 
 use std::sync::{Arc, Mutex};
 
@@ -35,9 +32,9 @@ use super::{BenchChecks, BenchSession, Servers};
 
 /// An event that the nemesis sends to the generator, in the order of time.
 pub(super) enum FaultEvent {
-    /// The timeline begins.
+    /// The warm-up begins, so the generator may start.
     Start,
-    /// A fault is requested, or has got its nodes.
+    /// Fault `number` begins. This is sent again once the fault has chosen its nodes.
     Begin {
         number: u64,
         name: String,
@@ -49,7 +46,7 @@ pub(super) enum FaultEvent {
     },
 }
 
-/// The generator's ends of the channels.
+/// The generator's ends of the channels to the nemesis. It signals `loaded` once the initial records are stored.
 pub(super) struct FaultLink {
     pub(super) loaded: oneshot::Sender<()>,
     pub(super) events: mpsc::UnboundedReceiver<FaultEvent>,
@@ -74,12 +71,12 @@ impl Observer for Forwarder {
             }
             _ => return,
         };
-        // The step may be over.
+        // The receiver is gone if the measurement has ended.
         let _ = self.0.send(forwarded);
     }
 }
 
-/// The parts of a run that are needed to inject faults into a cluster that already serves.
+/// The parts of a test run that are needed to inject faults into a cluster that is already available.
 pub(super) struct FaultRun<'r> {
     pub(super) plan: &'r Plan,
     pub(super) directory: &'r RunDirectory,
@@ -98,9 +95,9 @@ impl FaultRun<'_> {
         let FaultRun { plan, directory, journal, clients } = *self;
         let (loaded, has_loaded) = oneshot::channel();
         let (sender, events) = mpsc::unbounded_channel();
-        let measured = session.start_generator(servers, Some(FaultLink { loaded, events }));
+        let measurement = session.start_generator(servers, Some(FaultLink { loaded, events }));
         if cluster.supervising(has_loaded).await?.is_err() {
-            return measured.await;
+            return measurement.await;
         }
         let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
         let leader_watch = cluster.watch_leaders();
@@ -123,17 +120,17 @@ impl FaultRun<'_> {
         };
         let mut conductor = Conductor::new(run, cluster, journal);
         conductor.execute_phases(&ContainerWorkloads::default()).await?;
-        let mut conclusion = conductor.supervising(measured).await??;
+        let mut checks = conductor.supervising(measurement).await??;
         drop(leader_watch);
         conductor.stop(scrapers).await?;
         let history = read_history(&directory.history())?;
-        conclusion.extend(problems(plan, &history));
-        conclusion.gaps.extend(Scope::gaps_in(&history).into_iter().map(Gap::scope));
-        Ok(conclusion)
+        checks.extend(problems(plan, &history));
+        checks.gaps.extend(Scope::gaps_in(&history).into_iter().map(Gap::scope));
+        Ok(checks)
     }
 }
 
-/// Returns the crashes and other violations in the history of the faults, and its gaps, also the waived ones.
+/// Checks the history of the faults. Returns a failed check for each violation, and each reason for an unknown verdict.
 fn problems(plan: &Plan, history: &History) -> Vec<Result<Check, Undecided>> {
     let mut findings = derive_findings(plan, history, &Budget::default());
     findings.push(fault_checker(plan).check(history));

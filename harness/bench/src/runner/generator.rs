@@ -1,7 +1,7 @@
-//! The load generator: one task that keeps all connections supplied with the operations that are due.
+//! A benchmark's load generator: one task that sends each operation at its scheduled time on any free connection.
 //!
-//! Each turn visits every connection, takes its responses and refills it at once, so that the server has work while the
-//! others are visited. When the generator falls behind, more operations are due in each turn and share system calls.
+//! Each turn of its loop visits every connection, reads its responses and refills it at once, so the server has work
+//! while the others are visited. If the generator falls behind, each turn sends more operations per system call.
 
 use std::future::poll_fn;
 use std::io;
@@ -26,7 +26,7 @@ pub(super) const TICK: Duration = Duration::from_millis(10);
 
 pub(super) struct Generator {
     connections: Vec<Connection>,
-    /// The connection that is visited first: the one after the last that took an operation.
+    /// The connection at which the next turn starts, so that operations are spread round-robin.
     first: usize,
     records: Records,
     timer: PreciseTimer,
@@ -58,7 +58,7 @@ impl Generator {
         })
     }
 
-    /// Returns a share without operations for each of the `servers` to which it has connected.
+    /// Returns zeroed per-node counters for `servers`, each with the node's number of connections.
     pub(super) fn shares(&self, servers: &[Server]) -> Vec<NodeShare> {
         let shares = servers.iter().enumerate().map(|(node, server)| {
             let mut share = NodeShare::default();
@@ -70,9 +70,9 @@ impl Generator {
         shares.collect()
     }
 
-    /// Carries out operations until `source` is over and none is in flight.
+    /// Sends operations until `source` has no more and none is in flight.
     pub(super) async fn drive(&mut self, source: &mut impl OperationSource) -> io::Result<()> {
-        // Tokio's budget would end each turn after some connections, and starve the others.
+        // Tokio's cooperative budget would end each turn after some connections, and starve the others.
         tokio::task::coop::unconstrained(poll_fn(|context| self.turn(context, source))).await
     }
 
@@ -83,9 +83,9 @@ impl Generator {
     ) -> Poll<io::Result<()>> {
         let mut now = Instant::now();
         let (first, count) = (self.first, self.connections.len());
-        for at in (first..count).chain(0..first) {
-            if self.connections[at].visit(context, source, &mut self.records, &mut now) {
-                self.first = (at + 1) % count;
+        for index in (first..count).chain(0..first) {
+            if self.connections[index].visit(context, source, &mut self.records, &mut now) {
+                self.first = (index + 1) % count;
             }
         }
         if now >= self.next_tick {
@@ -96,7 +96,8 @@ impl Generator {
         if source.is_over(now) && self.connections.iter().all(Connection::is_idle) {
             return Poll::Ready(Ok(()));
         }
-        let due = source.next_due().filter(|_| self.connections.iter().any(Connection::has_room));
+        let due =
+            source.next_due().filter(|_| self.connections.iter().any(Connection::has_free_slot));
         let wake_at = due.map_or(self.next_tick, |it| it.min(self.next_tick));
         ready!(self.timer.poll_until(context, wake_at))?;
         // Returning lets the runtime see which sockets have become ready.

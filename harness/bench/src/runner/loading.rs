@@ -1,4 +1,4 @@
-//! Writes the initial records of a benchmark, as fast as the server takes them.
+//! Writes the initial records before a benchmark is measured, as fast as the server accepts them.
 
 use std::time::Duration;
 
@@ -8,11 +8,10 @@ use workloads::bench::{Operations, Response};
 
 use super::connection::{InFlight, OperationSource};
 
-/// Loading is given up after so many timeouts without a stored record.
+/// Loading fails if no record is stored for this many request timeouts.
 const TIMEOUTS_MAX: u32 = 3;
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
-/// The source of the writes that store the initial records.
 pub(super) struct Loading<'o> {
     operations: &'o mut Operations,
     /// How long loading may go on without storing a record.
@@ -48,8 +47,8 @@ impl OperationSource for Loading<'_> {
         Some(InFlight { operation: operation?, node, due: now, sent: now })
     }
 
-    fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
-        self.operations.complete(flight.operation, response == Response::Done);
+    fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {
+        self.operations.complete(in_flight.operation, response == Response::Done);
         match response {
             Response::Done => self.last_stored = now,
             Response::Missing | Response::Mismatch => {
@@ -59,8 +58,8 @@ impl OperationSource for Loading<'_> {
         }
     }
 
-    fn abandon(&mut self, flight: InFlight, error: &str, now: Instant) {
-        self.complete(flight, Response::Failed(error.to_owned()), now);
+    fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {
+        self.complete(in_flight, Response::Failed(error.to_owned()), now);
     }
 
     fn tick(&mut self, now: Instant) {

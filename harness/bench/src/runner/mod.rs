@@ -1,11 +1,8 @@
-//! Executes a benchmark: starts the cluster, loads the records, and measures step after step.
+//! Executes a benchmark: starts the cluster, stores the initial records, measures each step, and checks the thresholds.
 //!
-//! ```text
-//! Benchmark ─► cluster up ─► Generator: load, then for each step warm-up + measurement ─► checks ─► cluster down
-//! ```
-//!
-//! The generator has a thread and a runtime of its own. So it shares nothing and needs no lock, and the CPU time
-//! of that thread tells whether it was the bottleneck.
+//! A *step* is a warm-up and a measurement at one request rate. A *ramp* searches for the highest sustainable rate with
+//! several steps. A *gap* is a reason for an unknown verdict. The load generator has its own thread and runtime, so it
+//! needs no locks, and that thread's CPU time shows whether it was the bottleneck.
 
 mod checks;
 mod connection;
@@ -63,16 +60,16 @@ pub struct BenchSession {
     pub skip_load: bool,
     /// The source of the operations, values and arrival times.
     pub seed: Seed,
-    /// The time from which the log of latencies counts.
+    /// The zero point of the timestamps in the latency log.
     pub origin: Instant,
     /// Shows a line of progress.
     pub report: fn(&str),
-    /// Gets each step when it has ended, so that a signal or a failure loses none.
+    /// Receives the measurements of each step as soon as it ends, so that a signal or a failure loses none.
     pub steps: Sender<Recording>,
 }
 
-/// What the steps of a benchmark share.
-struct Load {
+/// The state that is kept from one step to the next.
+struct LoadState {
     generator: Generator,
     operations: Operations,
     nodes: Vec<NodeShare>,
@@ -99,34 +96,34 @@ impl BenchSession {
             let run = FaultRun { plan, directory, journal, clients: &clients };
             return Box::pin(run.measure(cluster, self, servers)).await;
         }
-        let mut conclusion = cluster.supervising(self.on_servers(servers)).await??;
+        let mut outcome = cluster.supervising(self.on_servers(servers)).await??;
         for (name, node) in cluster.nodes() {
-            // No fault explains it, and the figures include the outage.
+            // No fault caused this restart, and the measurements include the outage.
             if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
                 let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
-                conclusion.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
+                outcome.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
         }
         let mut crashes = cluster.crashes()?;
         cluster.stop_with_assertions().await?;
         crashes.extend(cluster.crashes()?);
-        conclusion.extend(cluster.take_unclean_shutdowns().into_iter().map(Err));
-        let mut fail = |summary| conclusion.checks.push(Check::failed(summary));
+        outcome.extend(cluster.take_unclean_shutdowns().into_iter().map(Err));
+        let mut fail = |summary| outcome.checks.push(Check::failed(summary));
         for crash in crashes {
             fail(format!("Node {} exited unexpectedly: {}.", crash.node, crash.status));
         }
         if let Some(line) = search_logs(&cluster, directory, &mut |_| Ok(()))?.first() {
             fail(format!("A line of a log matches `fail-on-log`: {line}"));
         }
-        Ok(conclusion)
+        Ok(outcome)
     }
 
-    /// Measures servers that are running.
+    /// Measures servers that are already running.
     pub async fn on_servers(self, servers: Servers) -> Result<BenchChecks> {
         self.start_generator(servers, None).await
     }
 
-    /// Starts the generator's thread at once, and returns the wait for it.
+    /// Starts the generator's thread immediately, and returns a future for its result.
     fn start_generator(
         self,
         servers: Servers,
@@ -140,7 +137,7 @@ impl BenchSession {
     }
 
     async fn measure(&self, servers: &Servers, faults: Option<FaultLink>) -> Result<BenchChecks> {
-        let mut load = self.load(servers).await?;
+        let mut load = self.connect_and_load(servers).await?;
         if let Some(FaultLink { loaded, mut events }) = faults {
             let has_started = loaded.send(()).is_ok() && events.recv().await.is_some();
             ensure!(has_started, "the benchmark was interrupted");
@@ -162,8 +159,7 @@ impl BenchSession {
         Ok(self.conclude(&steps, generator_limit))
     }
 
-    /// Connects to the servers, and writes the records.
-    async fn load(&self, servers: &Servers) -> Result<Load> {
+    async fn connect_and_load(&self, servers: &Servers) -> Result<LoadState> {
         let Benchmark { mix, distribution, records, .. } = self.benchmark;
         let mut operations =
             Operations::new(mix, distribution, records, self.seed.stream("bench/operations"));
@@ -176,11 +172,11 @@ impl BenchSession {
             generator.drive(&mut loading).await?;
             loading.finish()?;
         }
-        Ok(Load { nodes: generator.shares(&servers), generator, operations, faults: None })
+        Ok(LoadState { nodes: generator.shares(&servers), generator, operations, faults: None })
     }
 
-    async fn step(&self, load: &mut Load, rate: Option<u32>) -> Result<Recording> {
-        let Load { generator, operations, nodes, faults } = load;
+    async fn step(&self, load: &mut LoadState, rate: Option<u32>) -> Result<Recording> {
+        let LoadState { generator, operations, nodes, faults } = load;
         let mut measurement =
             Measurement::begin(self, operations, rate, nodes.clone(), faults.take());
         generator.drive(&mut measurement).await?;
@@ -208,9 +204,8 @@ impl BenchSession {
         PROBING_MAX.min(self.benchmark.timeout * PROBING_TIMEOUTS)
     }
 
-    /// Returns a step at the highest rate that was sustained within the thresholds, or else at the lowest tried,
-    /// and a step at the next higher rate.
-    async fn ramp(&self, load: &mut Load) -> Result<(Recording, Option<Recording>)> {
+    /// Returns the steps at the highest rate that passed (or else the lowest tried), and at the lowest that failed.
+    async fn ramp(&self, load: &mut LoadState) -> Result<(Recording, Option<Recording>)> {
         let mut ramp = Ramp::default();
         let mut last_steps = BTreeMap::new();
         while let Some(rate) = ramp.rate() {
@@ -218,13 +213,13 @@ impl BenchSession {
             ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
             last_steps.insert(rate, recording);
         }
-        // The last step at a rate agrees with the majority.
+        // If a rate was repeated, its last step is the one that agrees with the majority.
         let rate = ramp.highest_passed().or(ramp.lowest_failed());
         let highest = rate.and_then(|it| last_steps.remove(&it)).expect("a ramp has a first rate");
         Ok((highest, ramp.lowest_failed().and_then(|it| last_steps.remove(&it))))
     }
 
-    /// Whether a step may have been too much only for the generator.
+    /// Whether the load generator, and not the server, may have been the bottleneck in `step`.
     fn is_limited_by_generator(&self, step: &Recording) -> bool {
         let mut results =
             self.checks_of_step(step).chain(evidence::problems(&self.benchmark, step));
@@ -236,14 +231,15 @@ impl BenchSession {
         self.benchmark.thresholds.iter().filter(|it| it.is_for_each_step()).map(|it| it.check(step))
     }
 
-    /// Checks the `steps` that count. `generator_limit` is the rate at which the generator has ended a ramp.
+    /// Checks `steps`. `generator_limit` is the rate at which a ramp ended because the generator could not keep up.
     fn conclude(&self, steps: &[Recording], generator_limit: Option<u32>) -> BenchChecks {
-        let mut conclusion = BenchChecks::default();
-        conclusion.extend(steps.iter().flat_map(|step| self.checks_of_step(step)));
+        let mut outcome = BenchChecks::default();
+        outcome.extend(steps.iter().flat_map(|step| self.checks_of_step(step)));
         let fastest = steps.iter().max_by_key(|step| Step::of(step).throughput() as u64);
         let fastest = fastest.expect("a benchmark has a rate");
-        let others = self.benchmark.thresholds.iter().filter(|it| !it.is_for_each_step());
-        conclusion.extend(others.map(|threshold| {
+        let throughput_limits =
+            self.benchmark.thresholds.iter().filter(|it| !it.is_for_each_step());
+        outcome.extend(throughput_limits.map(|threshold| {
             match (threshold.check(fastest), generator_limit) {
                 (Ok(Check { is_met: false, summary }), Some(rate)) => Reason::LateGenerator
                     .unknown(format!(
@@ -253,9 +249,9 @@ impl BenchSession {
                 (checked, _) => checked,
             }
         }));
-        conclusion.extend(steps.iter().flat_map(|it| evidence::problems(&self.benchmark, it)));
-        conclusion.gaps.extend(self.not_checked(steps).map(Gap::scope));
-        conclusion
+        outcome.extend(steps.iter().flat_map(|it| evidence::problems(&self.benchmark, it)));
+        outcome.gaps.extend(self.not_checked(steps).map(Gap::scope));
+        outcome
     }
 
     fn not_checked(&self, steps: &[Recording]) -> impl Iterator<Item = String> {

@@ -1,4 +1,4 @@
-//! Follows the faults and the spike of a step while it is measured, and sorts its operations into their periods.
+//! Assigns a benchmark's operations to the *periods* before, during and after a fault or load spike, while it runs.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::step::thread_cpu_time;
 use crate::definition::Spike;
 
 pub(super) struct Periods {
-    /// The end of the warm-up.
+    /// The end of the warm-up, from which the times in `timeline` count.
     start: Instant,
     pub(super) timeline: Timeline,
     events: Option<UnboundedReceiver<FaultEvent>>,
@@ -22,10 +22,10 @@ pub(super) struct Periods {
 
 #[derive(Clone, Copy)]
 enum SpikeState {
-    Ahead(Spike),
-    /// With the generator's CPU time at its begin.
+    Pending(Spike),
+    /// Holds the CPU time that the load generator had used when the spike began.
     Active(Spike, Duration),
-    /// With the share of its time in which the generator was busy.
+    /// Holds the fraction of the spike for which the load generator was busy.
     Over(f64),
 }
 
@@ -40,37 +40,37 @@ impl Periods {
             start,
             timeline: Timeline::new(session.benchmark.duration, rate),
             events,
-            spike: session.benchmark.spike.map_or(SpikeState::Over(0.0), SpikeState::Ahead),
+            spike: session.benchmark.spike.map_or(SpikeState::Over(0.0), SpikeState::Pending),
             report: session.report,
         }
     }
 
-    /// Adds an operation that was due in the measured time, and returns its period.
+    /// Adds an operation that was scheduled for the time `due`, after the warm-up, and returns its period.
     pub(super) fn record(&mut self, due: Instant, outcome: Outcome, now: Instant) -> Period {
         self.catch_up(now);
         self.timeline.record(due - self.start, outcome)
     }
 
-    /// Takes over the begins and ends that have happened.
+    /// Adds the begins and ends of faults and of the spike that have happened by `now` to the timeline.
     pub(super) fn catch_up(&mut self, now: Instant) {
         while let Some(event) = self.events.as_mut().and_then(|it| it.try_recv().ok()) {
             match event {
                 FaultEvent::Start => {}
                 FaultEvent::Begin { number, name, at } => {
-                    self.follow_spike(at);
+                    self.update_spike(at);
                     self.timeline.begin(number, name, at - self.start);
                 }
                 FaultEvent::End { number, at } => {
-                    self.follow_spike(at);
+                    self.update_spike(at);
                     self.timeline.end(number, at - self.start);
                 }
             }
         }
-        self.follow_spike(now);
+        self.update_spike(now);
     }
 
-    fn follow_spike(&mut self, now: Instant) {
-        if let SpikeState::Ahead(spike) = self.spike
+    fn update_spike(&mut self, now: Instant) {
+        if let SpikeState::Pending(spike) = self.spike
             && now >= self.start + spike.span().start
         {
             let name = format!("spike to {}/s", spike.rate);
@@ -89,7 +89,6 @@ impl Periods {
         }
     }
 
-    /// Returns the share of the spike in which the generator was busy.
     pub(super) fn generator_busy(&self) -> f64 {
         if let SpikeState::Over(busy) = self.spike { busy } else { 0.0 }
     }

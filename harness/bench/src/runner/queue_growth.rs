@@ -1,20 +1,20 @@
-//! Distinguishes a server that falls behind from one that is slow but keeps up.
+//! Measures how much queueing delay grows during a benchmark, to tell a server that falls behind from a slow one.
 //!
-//! A server that gets more than it can do answers the operations of a step over a longer time than they were due in: the
-//! duration, and the growth of their wait. That growth is taken from the fastest operation of the first and of the last
-//! tenth, so that neither a slow tail nor a short stall counts as a queue.
+//! If requests arrive faster than a server handles them, even the fastest ones wait longer and longer. So the growth is
+//! the difference between the lowest latencies in the last and in the first tenth of the measured time. Using minimums
+//! keeps a slow tail or a short stall from counting as a queue.
 
 use std::time::Duration;
 
 use workloads::bench::Kind;
 
-/// The first and the last part of so many are compared.
+/// The measured time is divided into this many parts, of which the first and the last are compared.
 const PARTS: u32 = 10;
 
 pub(super) struct QueueGrowth {
     first_part_end: Duration,
     last_part_start: Duration,
-    /// Reads and writes may have queues of their own.
+    /// One entry for each kind of operation, because reads and writes may have separate queues.
     by_kind: Vec<Waits>,
 }
 
@@ -34,7 +34,7 @@ impl QueueGrowth {
         }
     }
 
-    /// Adds a successful operation that was `due` so long after the warm-up.
+    /// Adds a successful operation whose scheduled time was `due` after the end of the warm-up.
     #[inline]
     pub(super) fn record(&mut self, kind: Kind, due: Duration, latency: Duration) {
         let waits = &mut self.by_kind[kind as usize];
@@ -47,7 +47,7 @@ impl QueueGrowth {
         *fastest = Some(fastest.map_or(latency, |it| it.min(latency)));
     }
 
-    /// Returns the growth over the whole step, as the mean of all operations.
+    /// Returns the growth extrapolated to the whole measured time, averaged over the kinds by their operation counts.
     pub(super) fn mean(&self) -> Duration {
         let all: u64 = self.by_kind.iter().map(|it| it.answered).sum();
         let parts = self.by_kind.iter().filter_map(|it| {

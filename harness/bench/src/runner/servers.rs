@@ -1,4 +1,4 @@
-//! The servers to which the generator connects: each node, or whichever is the primary.
+//! Chooses the servers to which a benchmark's load generator connects: every node, or only the current primary.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,9 +14,9 @@ use workloads::bench::BenchProtocol;
 
 use super::CONNECT_TIMEOUT;
 
-/// For so long, connections share the result of a search for the primary.
+/// How long the result of a search for the primary is cached for all connections.
 const SEARCH_AGE_MAX: Duration = Duration::from_millis(50);
-/// How long a search after the first one waits for nodes that do not answer.
+/// How long a search for a new primary waits for nodes that do not answer.
 const SEARCH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The nodes of a benchmark.
@@ -27,7 +27,7 @@ pub struct Servers {
     pub avoids_replicas: bool,
 }
 
-/// Where some connections lead.
+/// The destination of a connection.
 #[derive(Clone)]
 pub(super) enum Server {
     Node {
@@ -50,12 +50,12 @@ impl Servers {
     pub(super) async fn select(&self, protocol: &BenchProtocol) -> Vec<Server> {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {
-            let roles = nodes.iter().map(async |(_, address)| {
+            let is_replica_by_node = nodes.iter().map(async |(_, address)| {
                 let is_replica = timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await;
                 matches!(is_replica, Ok(Ok(true)))
             });
-            let mut roles = join_all(roles).await.into_iter();
-            nodes.retain(|_| roles.next() == Some(false));
+            let mut is_replica_by_node = join_all(is_replica_by_node).await.into_iter();
+            nodes.retain(|_| is_replica_by_node.next() == Some(false));
             match nodes[..] {
                 [] => nodes.clone_from(&self.nodes),
                 [(_, address)] => {
@@ -91,7 +91,7 @@ impl Server {
         }
     }
 
-    /// Returns the address for a connection that was lost.
+    /// Returns the address to reconnect to. Searches for the primary again if the cached result is too old.
     pub(super) async fn current_address(&self) -> io::Result<SocketAddr> {
         if let Server::Primary(primary) = self {
             let mut found = primary.found.lock().await;
@@ -105,7 +105,7 @@ impl Server {
 }
 
 impl Primary {
-    /// Returns the first node to answer that it is no replica.
+    /// Returns the first node that replies that it is not a replica.
     async fn search(&self) -> Option<SocketAddr> {
         let probes = self.candidates.iter().map(|&address| {
             let is_replica = self.protocol.is_replica(address);

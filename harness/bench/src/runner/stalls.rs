@@ -1,14 +1,9 @@
-//! Tracks timed-out and shed operations until their node next answers, to estimate their latencies.
+//! Estimates the latencies of a benchmark's operations that timed out, or were *shed* (dropped unsent as overdue).
 //!
-//! ```text
-//! due ── sent ── timeout ┄┄┄┄ the node answers another request
-//! └────────────── estimate ──┘
-//! ```
-//!
-//! Reads and writes stall separately: a node that waits for its disk or for a write quorum still answers reads.
-//!
-//! All connections share one schedule, so a shed operation has no node and waits for any. If a stall outlasts its step,
-//! [`StallProbes`] finds its end. Operations that were due at about the same time are grouped, which bounds the memory.
+//! The estimate is the time from an operation's scheduled start (`due`) until its node next answers any request. Reads
+//! and writes are tracked in separate *lanes*, because a node that waits for its disk or for a write quorum still
+//! answers reads. A shed operation has no node, so any node's answer counts. If a stall outlasts the measurement,
+//! [`StallProbes`] finds its end. Operations with similar `due` times are grouped, which bounds the memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,7 +14,7 @@ use workloads::bench::{Kind, Operation, Request, Response};
 
 use super::connection::{InFlight, OperationSource};
 
-/// A backlog with more groups halves its resolution. This must exceed the number of slots of a step.
+/// A backlog with more groups halves its time resolution. This must exceed the number of `Slot`s (histograms).
 const GROUPS_MAX: usize = 8192;
 
 /// The reads or the writes of one node.
@@ -29,10 +24,10 @@ pub(super) struct Lane {
     is_write: bool,
 }
 
-/// The operations of one step that wait for an estimate.
+/// The unanswered operations of one step (the measurement at one rate) whose latencies are not estimated yet.
 pub(super) struct Stalls {
     start: Instant,
-    /// The backlog of each silent lane. That of shed operations has the key `None`.
+    /// The waiting operations of each stalled lane. Shed operations have the key `None`.
     backlogs: BTreeMap<Option<Lane>, Backlog>,
     estimates: Estimates,
     /// The estimates since the last [`Stalls::take_estimated`], each with the time at which its operations were due.
@@ -55,9 +50,9 @@ struct Group {
 
 impl Lane {
     #[inline]
-    pub(super) fn of(flight: InFlight) -> Lane {
-        let is_read = matches!(flight.operation.kind, Kind::Read | Kind::Scan);
-        Lane { node: flight.node, is_write: !is_read }
+    pub(super) fn of(in_flight: InFlight) -> Lane {
+        let is_read = matches!(in_flight.operation.kind, Kind::Read | Kind::Scan);
+        Lane { node: in_flight.node, is_write: !is_read }
     }
 }
 
@@ -75,7 +70,7 @@ impl Stalls {
         self.backlogs.is_empty()
     }
 
-    /// Adds an operation that got no answer in `lane`, or without a lane one that was shed.
+    /// Adds an operation that got no answer in `lane`, or was shed (`None`). `slot` is the histogram for its estimate.
     pub(super) fn add(&mut self, lane: Option<Lane>, slot: Slot, due: Instant) {
         let backlog = self.backlogs.entry(lane).or_default();
         backlog.merge(slot, Group { due: due - self.start, count: 1 });
@@ -87,7 +82,7 @@ impl Stalls {
         }
     }
 
-    /// Estimates the operations that waited for this answer in `lane`.
+    /// Ends the stall of `lane`, and that of the shed operations, because the lane has answered.
     #[inline]
     pub(super) fn note_answer(&mut self, lane: Lane, now: Instant) {
         if !self.is_empty() {
@@ -119,7 +114,7 @@ impl Stalls {
         }
     }
 
-    /// Returns a request to `node` for whose answer operations wait. It is a write only if writes are waiting.
+    /// Returns a request whose answer from `node` would end a stall. It is a write only if no reads are waiting.
     fn probe_for(&self, node: usize) -> Option<Operation> {
         let is_silent = |is_write| self.backlogs.contains_key(&Some(Lane { node, is_write }));
         if is_silent(false) || self.backlogs.contains_key(&None) {
@@ -159,15 +154,15 @@ impl OperationSource for StallProbes<'_> {
         (now < self.deadline && self.probed.insert(node)).then_some(probe)
     }
 
-    fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
-        self.probed.remove(&flight.node);
+    fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {
+        self.probed.remove(&in_flight.node);
         if !matches!(response, Response::Failed(error) if reports_no_reply(&error)) {
-            self.stalls.note_answer(Lane::of(flight), now);
+            self.stalls.note_answer(Lane::of(in_flight), now);
         }
     }
 
-    fn abandon(&mut self, flight: InFlight, _: &str, _: Instant) {
-        self.probed.remove(&flight.node);
+    fn abandon(&mut self, in_flight: InFlight, _: &str, _: Instant) {
+        self.probed.remove(&in_flight.node);
     }
 
     fn tick(&mut self, _: Instant) {}

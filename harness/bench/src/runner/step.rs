@@ -1,12 +1,10 @@
-//! One step of a benchmark: when its operations are due, and what became of them.
+//! Measures one *step* of a benchmark: a warm-up and a measured time, at one request rate or in a closed loop.
 //!
-//! ```text
-//! start ── warm-up ──┬──── measured ────┬── what is still due or in flight ends
-//! ```
-//!
-//! Every operation that was due in the measured time is counted once: answered, failed or shed. The step waits for the
-//! last of them, because leaving out the slowest would flatter the percentiles. [`run::clients::arrivals`] says why
-//! latencies count from when an operation was due. A read without its record has not done its work, and fails.
+//! At a fixed rate (an open loop), each operation is *due* at a scheduled time, and its latency counts from then, which
+//! avoids coordinated omission. Each operation due in the measured time is counted once: as answered, as failed, or as
+//! *shed* (dropped because no connection was free within the timeout). The step waits for the last of them, because
+//! omitting the slowest would flatter the percentiles. A read that finds no record fails. With faults or a load spike,
+//! operations are also assigned to the *periods* before, during and after.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -29,9 +27,9 @@ use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
 use crate::definition::{Benchmark, Intervals};
 
-/// A step has intervals of about a second, but no more than so many.
+/// Latencies are recorded in intervals of about a second, but in no more than this many.
 const INTERVALS_MAX: u64 = 60;
-/// A node is unreachable if it answers nothing for so long, while each node could have answered so many operations.
+/// A node is unreachable if it is silent for this long, while the cluster answers this many operations per node.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 const SILENT_OPERATIONS_MAX: u64 = 10;
 const REPORT_EVERY: Duration = Duration::from_secs(10);
@@ -41,14 +39,14 @@ pub(super) struct Measurement<'s> {
     operations: &'s mut Operations,
     start: Instant,
     measured: Range<Instant>,
-    /// The times of an open loop, and when its next operation is due.
+    /// In an open loop, the source of the arrival times, and when the next operation is due.
     schedule: Option<(ArrivalTimes, Instant)>,
     interval: Duration,
     cpu_time_at_start: Duration,
     next_report: Instant,
     recording: Recording,
     pub(super) stalls: Stalls,
-    /// When each node last answered, and how many operations all had answered by then.
+    /// For each node, when it last answered, and how many operations the whole cluster had answered by then.
     last_answers: Vec<(Instant, u64)>,
     queue: QueueGrowth,
     delays: GeneratorDelays,
@@ -56,7 +54,7 @@ pub(super) struct Measurement<'s> {
 }
 
 impl<'s> Measurement<'s> {
-    /// Begins a step at this rate, or as a closed loop.
+    /// Begins a step at `rate` operations per second, or as a closed loop if that is `None`.
     pub(super) fn begin(
         session: &'s BenchSession,
         operations: &'s mut Operations,
@@ -67,14 +65,14 @@ impl<'s> Measurement<'s> {
         let Benchmark { warm_up, duration, arrivals, spike, .. } = session.benchmark;
         let count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
         let (interval, first) = (duration / count, session.origin.elapsed() + warm_up);
-        let intervals = (0..count).map(|at| Interval {
-            span: first + interval * at..first + interval * (at + 1),
+        let intervals = (0..count).map(|index| Interval {
+            span: first + interval * index..first + interval * (index + 1),
             latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
         });
         let (kinds, intervals) = (Kind::names(), intervals.collect());
         let random =
             (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
-        let over_time = |rate: u32| {
+        let rate_schedule_of = |rate: u32| {
             spike.map_or(Rate::Constant(rate.into()), |it| it.rate_schedule(rate, warm_up))
         };
         let start = Instant::now();
@@ -86,7 +84,7 @@ impl<'s> Measurement<'s> {
             start,
             measured: measured.clone(),
             schedule: rate
-                .map(|it| (ArrivalTimes { rate: over_time(it), part: 1.0, random }, start)),
+                .map(|it| (ArrivalTimes { rate: rate_schedule_of(it), part: 1.0, random }, start)),
             interval,
             cpu_time_at_start: thread_cpu_time(),
             next_report: start + REPORT_EVERY,
@@ -110,18 +108,18 @@ impl<'s> Measurement<'s> {
         }
     }
 
-    /// Notes how busy the generator was, when the last operation has ended.
+    /// Records the load generator's CPU utilization. Called when the last operation has ended.
     pub(super) fn stop(&mut self) {
         let busy = thread_cpu_time().saturating_sub(self.cpu_time_at_start);
         let in_spike = self.periods.as_ref().map_or(0.0, Periods::generator_busy);
         self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(in_spike);
     }
 
-    /// Returns the recording. Operations that still wait for an estimate get a lower bound.
+    /// Returns the measurements. Operations whose node is still stalled get a lower bound as their latency.
     pub(super) fn finish(mut self, now: Instant) -> Recording {
         self.recording.generator_delay = self.delays.total;
         self.recording.estimates = self.stalls.finish(now);
-        self.follow_periods(now);
+        self.update_periods(now);
         // A closed loop has no queue.
         if self.schedule.is_some() {
             self.recording.queue_growth = self.queue.mean();
@@ -129,7 +127,7 @@ impl<'s> Measurement<'s> {
         Recording { timeline: self.periods.map(|it| it.timeline), ..self.recording }
     }
 
-    fn follow_periods(&mut self, now: Instant) {
+    fn update_periods(&mut self, now: Instant) {
         let estimated = self.stalls.take_estimated();
         let Some(periods) = &mut self.periods else { return };
         periods.catch_up(now);
@@ -152,14 +150,14 @@ impl<'s> Measurement<'s> {
     }
 
     #[inline]
-    fn note_effect(&mut self, flight: InFlight, has_effect: bool) {
-        *self.recording.has_succeeded[flight.operation.kind as usize].get_or_insert(false) |=
+    fn note_effect(&mut self, in_flight: InFlight, has_effect: bool) {
+        *self.recording.has_succeeded[in_flight.operation.kind as usize].get_or_insert(false) |=
             has_effect;
     }
 
-    /// Notes that a request of `period` has freed a connection to `node`.
+    /// Saves the answer counts when a request from a fault ends. Until then, it blocked a connection to `node`.
     #[inline]
-    fn note_release(&mut self, node: usize, period: Period) {
+    fn note_connection_freed(&mut self, node: usize, period: Period) {
         if period == Period::During && !self.session.benchmark.suite.faults.is_empty() {
             let nodes = &mut self.recording.nodes;
             let after = |it: &NodeShare| it.answered[Period::After as usize];
@@ -167,18 +165,18 @@ impl<'s> Measurement<'s> {
         }
     }
 
-    fn count_failure(&mut self, flight: InFlight, error: &str, now: Instant) {
-        self.operations.complete(flight.operation, false);
-        self.note_effect(flight, false);
-        if flight.due >= self.measured.start {
-            let period = self.add_to_period(flight.due, Outcome::Unsuccessful, now);
-            self.note_release(flight.node, period);
+    fn count_failure(&mut self, in_flight: InFlight, error: &str, now: Instant) {
+        self.operations.complete(in_flight.operation, false);
+        self.note_effect(in_flight, false);
+        if in_flight.due >= self.measured.start {
+            let period = self.add_to_period(in_flight.due, Outcome::Unsuccessful, now);
+            self.note_connection_freed(in_flight.node, period);
             self.recording.troubles.failed += 1;
             self.recording.troubles.first_error.get_or_insert_with(|| error.to_owned());
         }
     }
 
-    /// Takes the next time of an open loop, if it is at least `overdue` ago.
+    /// Removes and returns the next scheduled time of an open loop, if that is at least `overdue` in the past.
     fn pop_due(&mut self, now: Instant, overdue: Duration) -> Option<Instant> {
         let due = self.next_due().filter(|due| *due + overdue <= now)?;
         let (times, next) = self.schedule.as_mut()?;
@@ -216,42 +214,42 @@ impl OperationSource for Measurement<'_> {
         Some(InFlight { operation, node, due, sent: now })
     }
 
-    fn complete(&mut self, flight: InFlight, response: Response, now: Instant) {
+    fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {
         if let Response::Failed(error) = &response {
             if reports_no_reply(error) {
-                return self.abandon(flight, error, now);
+                return self.abandon(in_flight, error, now);
             }
-            self.stalls.note_answer(Lane::of(flight), now);
-            return self.count_failure(flight, error, now);
+            self.stalls.note_answer(Lane::of(in_flight), now);
+            return self.count_failure(in_flight, error, now);
         }
-        self.stalls.note_answer(Lane::of(flight), now);
+        self.stalls.note_answer(Lane::of(in_flight), now);
         if response == Response::Missing {
-            self.recording.troubles.missing += u64::from(flight.due >= self.measured.start);
-            return self.count_failure(flight, "a record was not found", now);
+            self.recording.troubles.missing += u64::from(in_flight.due >= self.measured.start);
+            return self.count_failure(in_flight, "a record was not found", now);
         }
-        self.operations.complete(flight.operation, true);
-        self.note_effect(flight, response == Response::Done);
+        self.operations.complete(in_flight.operation, true);
+        self.note_effect(in_flight, response == Response::Done);
         self.recording.completed += u64::from(self.measured.contains(&now));
-        let Some(interval) = self.interval_of(flight.due) else { return };
-        self.last_answers[flight.node] = (now, self.recording.completed);
-        let latency = now - flight.due;
-        let period = self.add_to_period(flight.due, Outcome::Answered(latency), now);
-        self.note_release(flight.node, period);
-        self.queue.record(flight.operation.kind, flight.due - self.measured.start, latency);
+        let Some(interval) = self.interval_of(in_flight.due) else { return };
+        self.last_answers[in_flight.node] = (now, self.recording.completed);
+        let latency = now - in_flight.due;
+        let period = self.add_to_period(in_flight.due, Outcome::Answered(latency), now);
+        self.note_connection_freed(in_flight.node, period);
+        self.queue.record(in_flight.operation.kind, in_flight.due - self.measured.start, latency);
         let Recording { nodes, intervals, service_times, undelayed, .. } = &mut self.recording;
-        let delay = self.delays.since(flight.due, now);
+        let delay = self.delays.since(in_flight.due, now);
         undelayed[period as usize].record(latency.saturating_sub(delay).as_nanos() as u64);
-        nodes[flight.node].answered[period as usize] += 1;
-        intervals[interval].latencies[flight.operation.kind as usize]
+        nodes[in_flight.node].answered[period as usize] += 1;
+        intervals[interval].latencies[in_flight.operation.kind as usize]
             .record(latency.as_nanos() as u64);
-        service_times.record((now - flight.sent).as_nanos() as u64);
+        service_times.record((now - in_flight.sent).as_nanos() as u64);
     }
 
-    fn abandon(&mut self, flight: InFlight, error: &str, now: Instant) {
-        self.count_failure(flight, error, now);
-        if let Some(interval) = self.interval_of(flight.due) {
-            let slot = Slot::new(interval, Some(flight.operation.kind as usize));
-            self.stalls.add(Some(Lane::of(flight)), slot, flight.due);
+    fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {
+        self.count_failure(in_flight, error, now);
+        if let Some(interval) = self.interval_of(in_flight.due) {
+            let slot = Slot::new(interval, Some(in_flight.operation.kind as usize));
+            self.stalls.add(Some(Lane::of(in_flight)), slot, in_flight.due);
         }
     }
 
@@ -264,7 +262,7 @@ impl OperationSource for Measurement<'_> {
     fn tick(&mut self, now: Instant) {
         self.delays.note_tick(now);
         self.shed(now);
-        self.follow_periods(now);
+        self.update_periods(now);
         let expected = SILENT_OPERATIONS_MAX * self.last_answers.len() as u64;
         for node in 0..self.last_answers.len() {
             let (time, completed) = self.last_answers[node];
@@ -292,7 +290,6 @@ impl OperationSource for Measurement<'_> {
     }
 }
 
-/// Returns how long this thread has used a CPU.
 pub(super) fn thread_cpu_time() -> Duration {
     clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }

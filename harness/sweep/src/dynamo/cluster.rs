@@ -1,4 +1,5 @@
-//! The cluster of the built-in table: the subject's own, with the size, data centres and links of the options.
+//! Builds the cluster that `schism sweep dynamo` measures. It starts from the subject (a built-in target or the user's
+//! suite), and applies the options for N (replicas per key), nodes, data centres and network delay.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ const REPLICAS: u8 = 3;
 const REPLICAS_MAX: usize = 15;
 const DELAY: Duration = Duration::from_millis(5);
 const WAN_DELAY: Duration = Duration::from_millis(30);
-/// A round trip must fit into the margin that samples leave at the end of a fault.
+/// Samples exclude a short margin at the end of each fault, and one round trip must fit into that margin.
 const MEAN_DELAY_MAX: Duration = Duration::from_millis(50);
 const WAN_DELAY_MAX: Duration = Duration::from_millis(100);
 const DATACENTRE_NAMES: [&str; 4] = ["east", "west", "north", "south"];
@@ -31,7 +32,7 @@ pub(super) struct SweepCluster {
 }
 
 impl DynamoTable {
-    /// Returns the cluster under faults, with `values` for the variables of `subject`.
+    /// Returns the cluster for the runs with faults. `values` set the variables of the subject's suite.
     pub(super) fn cluster(
         &self,
         subject: &SweepSubject,
@@ -39,20 +40,21 @@ impl DynamoTable {
     ) -> Result<SweepCluster> {
         let total: u8 = self.datacentres.iter().sum();
         let requested = self.n.or((total > 0).then_some(total));
-        let own = subject.variables()?.remove("n");
-        values
-            .extend(requested.filter(|_| own.is_some()).map(|it| ("n".to_owned(), it.to_string())));
+        let suite_n = subject.variables()?.remove("n");
+        values.extend(
+            requested.filter(|_| suite_n.is_some()).map(|it| ("n".to_owned(), it.to_string())),
+        );
         let mut suite = subject.parse(&values)?;
         let has_keyspaces = suite.cluster.supports(Capability::Placement);
-        let own = own.and_then(|it| it.parse().ok());
-        let n = requested.or(own).or((!subject.is_suite).then_some(REPLICAS));
+        let suite_n = suite_n.and_then(|it| it.parse().ok());
+        let n = requested.or(suite_n).or((!subject.is_suite).then_some(REPLICAS));
         self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
         let (n, by_datacentre) = if has_keyspaces {
-            let own = suite.cluster.keyspaces.values().next().map(|it| it.n);
-            let n = n.map(usize::from).or(own).unwrap_or(REPLICAS.into());
+            let first_n = suite.cluster.keyspaces.values().next().map(|it| it.n);
+            let n = n.map(usize::from).or(first_n).unwrap_or(REPLICAS.into());
             (n, datacentres.values().map(|it| it.len().min(n)).collect_vec())
         } else {
             let n = set_replicas(&mut suite, n.map(usize::from))?;
@@ -85,7 +87,7 @@ impl DynamoTable {
         } else if let Some(nodes) = self.nodes {
             suite.cluster.nodes = nodes.into();
         } else if !subject.is_suite {
-            // Other servers start slowly, and with N nodes theory gives exact shares.
+            // External servers start slowly, so they get the fewest nodes: N, rounded up to an odd number.
             let is_lightweight = suite.cluster.target().info.is_lightweight;
             let lightweight_nodes = if n < 5 { 5 } else { 7 };
             suite.cluster.nodes =
@@ -124,14 +126,14 @@ impl DynamoTable {
     }
 }
 
-/// Gives each key of another target `requested` replicas, and returns how many it has.
+/// Sets an external target's replicas per key to `requested` if its templates use `replicas`. Returns the resulting N.
 fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
-    let own = suite.cluster.own_target();
-    let base = own.like.as_deref().and_then(registry::built_in).map(ReadyMadeTarget::description);
-    let templates = serde_json::to_string(&own.over(base.unwrap_or_default()))?;
+    let spec = suite.cluster.own_target();
+    let base = spec.like.as_deref().and_then(registry::built_in).map(ReadyMadeTarget::description);
+    let templates = serde_json::to_string(&spec.over(base.unwrap_or_default()))?;
     let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
     if requested.is_some() && reference.is_match(&templates) {
-        let target = Description { replicas: requested, ..own };
+        let target = Description { replicas: requested, ..spec };
         suite.cluster.target = Some(TargetSpec::Described(Box::new(target)));
     }
     let replicas = suite.cluster.target().replica_count(suite, "");
@@ -155,12 +157,11 @@ impl SweepCluster {
         self.suite.cluster.lan.map_or_default(|it| it.delay + it.tail)
     }
 
-    /// Returns the further mean delay between data centres.
+    /// Returns the additional mean delay between data centres.
     pub(super) fn wan_delay(&self) -> Option<Duration> {
         self.suite.cluster.wan.map(|it| it.delay + it.tail)
     }
 
-    /// Returns the data centres, if there are several.
     pub(super) fn datacentres(&self) -> Vec<Datacentre> {
         let all = self.suite.cluster.datacentres.iter().zip(&self.replicas);
         let several = all.filter(|_| self.replicas.len() > 1).map(|((name, nodes), replicas)| {

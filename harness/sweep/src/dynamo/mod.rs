@@ -1,7 +1,8 @@
-//! The built-in table of `schism sweep dynamo`: its options, and the keyspaces that they select.
+//! The options of `schism sweep dynamo`, which measures the trade-offs of quorum settings (N, R, W) on one database.
 //!
-//! Where R and W belong to a keyspace or a request, all of an experiment share one cluster. They meet the same fault
-//! and the same load, and a sweep needs few cluster starts.
+//! There are three experiments: *freshness* (latency and stale reads without faults), *availability* under a fault, and
+//! *carts* (items lost from shopping carts under last-write-wins and under vector clocks). A [`Keyspace`] is one
+//! setting of R and W in one experiment. Where possible, all settings share a cluster, and so meet the same fault.
 
 mod cluster;
 mod subject;
@@ -27,16 +28,16 @@ use self::subject::QuorumControl;
 pub use self::subject::SweepSubject;
 use super::{Fault, Grid};
 
-/// The default operations per second of a configuration, on a lightweight target.
+/// Default operations per second of each setting on a lightweight target, such as the bundled store.
 const RATE: u32 = 100;
 
-/// Other servers and their clients need several times the CPU for an operation.
-const RATE_OF_TARGETS: u32 = 16;
-const TOTAL_RATE_OF_TARGETS_MAX: u32 = 144;
-/// The store hedges a read after a hundredth of its timeout.
+/// The lower default for external targets, which need several times the CPU, and its limit for all settings together.
+const EXTERNAL_RATE: u32 = 16;
+const EXTERNAL_TOTAL_RATE_MAX: u32 = 144;
+/// The bundled store sends a read to a further replica (hedges) after its timeout divided by this.
 const HEDGE_SHARE: u32 = 100;
 const FAULT_DURATION: Duration = Duration::from_millis(3500);
-/// How long a fault of another target goes on by default after its failure detection, and at least.
+/// The default and the shortest time that a fault continues after an external target has detected it.
 const AFTER_DETECTION: Duration = Duration::from_secs(15);
 const AFTER_DETECTION_MIN: Duration = Duration::from_secs(1);
 const FAULT_DURATION_MAX: Duration = Duration::from_mins(5);
@@ -99,21 +100,22 @@ pub struct DynamoTable {
     rate: Option<u32>,
 }
 
-/// The options, resolved for one subject.
+/// The options, resolved for the database under test (`subject`). `quorums` describes what that target supports.
 struct Experiments<'a> {
     options: &'a DynamoTable,
     subject: &'a SweepSubject,
     cluster: SweepCluster,
-    control: QuorumControl,
+    quorum_control: QuorumControl,
     quorums: Quorums,
 }
 
 impl DynamoTable {
-    /// Returns what is measured on `subject`, and the cells to run.
+    /// Returns the description of the experiments for the report, and the suites to run.
     pub fn compose(&self, subject: &SweepSubject) -> Result<(Setup, Grid)> {
-        let (control, quorums) = subject.control(&subject.parse(&VariableValues::new())?)?;
+        let (quorum_control, quorums) =
+            subject.quorum_control(&subject.parse(&VariableValues::new())?)?;
         let cluster = self.cluster(subject, VariableValues::new())?;
-        let experiments = Experiments { options: self, subject, cluster, control, quorums };
+        let experiments = Experiments { options: self, subject, cluster, quorum_control, quorums };
         experiments.validate()?;
         let setup = experiments.setup();
         let grid = experiments.grid(&setup)?;
@@ -124,7 +126,7 @@ impl DynamoTable {
 impl Experiments<'_> {
     /// Whether the suite's keyspaces set the quorums and the conflict policy.
     fn has_keyspaces(&self) -> bool {
-        self.control == QuorumControl::Keyspace
+        self.quorum_control == QuorumControl::Keyspace
     }
 
     fn is_lightweight(&self) -> bool {
@@ -151,8 +153,8 @@ impl Experiments<'_> {
             self.has_keyspaces() || quorum.is_empty(),
             "--quorum is an option of the bundled store"
         );
-        let detection = self.quorums.failure_detection.filter(|_| !self.is_lightweight());
-        let least = detection.unwrap_or_default() + AFTER_DETECTION_MIN;
+        let detection_timeout = self.quorums.failure_detection.filter(|_| !self.is_lightweight());
+        let least = detection_timeout.unwrap_or_default() + AFTER_DETECTION_MIN;
         ensure!(
             (least..=FAULT_DURATION_MAX).contains(&self.fault_duration()),
             "--lasting must outlast the target's failure detection: from {least:?} to {FAULT_DURATION_MAX:?}"
@@ -184,55 +186,55 @@ impl Experiments<'_> {
         setup.tail_ms = milliseconds(lan.tail);
         setup.tail_shape = lan.tail_shape;
         setup.detection_ms = self.quorums.failure_detection.map(|it| it.as_millis() as u64);
-        let share = if self.has_keyspaces() { HEDGE_SHARE } else { 1 };
-        setup.hedge_ms = milliseconds(self.timeout(Fault::None) / share);
+        let divisor = if self.has_keyspaces() { HEDGE_SHARE } else { 1 };
+        setup.hedge_ms = milliseconds(self.timeout(Fault::None) / divisor);
         setup.settle = SETTLE_TIME;
         setup.keyspaces = self.keyspaces(&setup);
         setup
     }
 
-    /// Returns the operations per second of each configuration.
+    /// Returns the operations per second of each setting of R and W.
     fn rate(&self) -> u32 {
         let count = self.level_pairs().len();
-        let usual = if self.is_lightweight() { RATE } else { RATE_OF_TARGETS };
-        let total = self.quorums.rate.unwrap_or(TOTAL_RATE_OF_TARGETS_MAX);
-        self.options.rate.unwrap_or(usual.min(total / count.max(1) as u32).max(2))
+        let default_rate = if self.is_lightweight() { RATE } else { EXTERNAL_RATE };
+        let total = self.quorums.rate.unwrap_or(EXTERNAL_TOTAL_RATE_MAX);
+        self.options.rate.unwrap_or(default_rate.min(total / count.max(1) as u32).max(2))
     }
 
     fn fault_duration(&self) -> Duration {
-        // A lower rate needs longer for as many samples.
+        // At a lower rate, the fault must last longer to give the same number of samples.
         let seconds =
-            (AFTER_DETECTION.as_secs() * u64::from(RATE_OF_TARGETS)) / u64::from(self.rate());
+            (AFTER_DETECTION.as_secs() * u64::from(EXTERNAL_RATE)) / u64::from(self.rate());
         let after_detection = AFTER_DETECTION.max(Duration::from_secs(seconds));
-        let of_target =
+        let external_duration =
             self.quorums.failure_detection.unwrap_or_default().saturating_add(after_detection);
-        let default = if self.is_lightweight() { FAULT_DURATION } else { of_target };
+        let default = if self.is_lightweight() { FAULT_DURATION } else { external_duration };
         self.options.lasting.unwrap_or(default)
     }
 
-    /// Returns the timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
+    /// Returns the request timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
     fn timeout(&self, fault: Fault) -> Duration {
         let lan = self.cluster.lan_delay().max(Duration::from_millis(10));
         let delays = if fault == Fault::None { 3 * HEDGE_SHARE } else { 30 };
         lan * delays + self.cluster.wan_delay().unwrap_or_default() * 4
     }
 
-    /// Returns the `requested` levels, or else the usual ones that the target has.
+    /// Returns the `requested` consistency levels, or else the common ones that the target supports.
     fn selected_levels(&self, requested: &[Level]) -> Vec<Level> {
         if !requested.is_empty() {
             return requested.iter().copied().sorted().dedup().collect();
         }
         let n = usize::from(self.cluster.n());
-        let has = |level: &Level| self.quorums.refuse(*level, n).is_none();
+        let is_supported = |level: &Level| self.quorums.refuse(*level, n).is_none();
         let local = [Level::LocalOne, Level::LocalQuorum, Level::Quorum];
         let global = [Level::One, Level::Quorum, Level::All];
         let has_datacentres = self.cluster.replicas.len() > 1;
-        if has_datacentres && (self.has_keyspaces() || local.iter().all(has)) {
+        if has_datacentres && (self.has_keyspaces() || local.iter().all(is_supported)) {
             local.into()
-        } else if global.iter().all(has) {
+        } else if global.iter().all(is_supported) {
             global.into()
         } else if !self.quorums.levels.is_empty() {
-            self.quorums.levels.iter().copied().filter(has).sorted().dedup().collect()
+            self.quorums.levels.iter().copied().filter(is_supported).sorted().dedup().collect()
         } else if has_datacentres || n > 5 {
             [1, n / 2 + 1, n].into_iter().dedup().map(Level::Count).collect()
         } else {
@@ -240,7 +242,6 @@ impl Experiments<'_> {
         }
     }
 
-    /// Returns each combination of the levels of reads and writes.
     fn level_pairs(&self) -> Vec<[Level; 2]> {
         let [r, w] = [&self.options.r, &self.options.w].map(|it| self.selected_levels(it));
         iproduct!(r, w).map(<[Level; 2]>::from).collect()
@@ -249,19 +250,20 @@ impl Experiments<'_> {
     fn keyspaces(&self, setup: &Setup) -> Vec<Keyspace> {
         let levels = self.level_pairs();
         let rate = self.rate();
-        let probe = |levels| self.keyspace(Experiment::Freshness, levels, false, rate);
-        let mut keyspaces = levels.iter().copied().map(probe).collect_vec();
-        // The model needs the service times of R=W=1.
+        let freshness = |levels| self.keyspace(Experiment::Freshness, levels, false, rate);
+        let mut keyspaces = levels.iter().copied().map(freshness).collect_vec();
+        // The model that predicts stale reads is calibrated with the latencies of R=W=1, so add that setting.
         let has_model =
             setup.datacentres.is_empty() && keyspaces.iter().any(|it| !setup.overlaps(*it));
-        let one = self.selected_levels(&[]).into_iter().find(|it| it.of(setup.n.into()) == Some(1));
+        let level_one =
+            self.selected_levels(&[]).into_iter().find(|it| it.of(setup.n.into()) == Some(1));
         if has_model && keyspaces.iter().all(|it| [it.r, it.w] != [1, 1]) {
-            keyspaces.splice(..0, one.map(|it| probe([it; 2])));
+            keyspaces.splice(..0, level_one.map(|it| freshness([it; 2])));
         }
-        let partial = keyspaces.iter().filter(|it| !setup.overlaps(**it)).count() as u32;
+        let non_overlapping = keyspaces.iter().filter(|it| !setup.overlaps(**it)).count() as u32;
         for keyspace in &mut keyspaces {
-            // A curve needs more samples than a median. With data centres nearly all quorums have a curve.
-            let factor = if setup.datacentres.is_empty() || partial <= 3 { 2 } else { 1 };
+            // Quorums that need not overlap get a staleness curve, which needs more samples than a median latency.
+            let factor = if setup.datacentres.is_empty() || non_overlapping <= 3 { 2 } else { 1 };
             keyspace.rate = if setup.overlaps(*keyspace) { rate / 2 } else { rate * factor };
         }
         for is_sloppy in [false, true].into_iter().filter(|&it| self.selects_quorum(it, setup)) {

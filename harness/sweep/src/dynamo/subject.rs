@@ -1,4 +1,4 @@
-//! The database that the built-in table measures, and how its R and W are set.
+//! The database that `schism sweep dynamo` measures, and how its read and write quorums (R and W) can be set.
 
 use anyhow::{Result, bail};
 use plan::suite::variables::VariableValues;
@@ -6,7 +6,7 @@ use plan::suite::{Suite, variables};
 use plan::targets::{Capability, Quorums};
 use workloads::Level;
 
-/// The bundled store, a ready-made target, or the cluster of a suite.
+/// The database under test: the bundled store, a built-in external target, or the cluster of the user's suite.
 #[derive(Debug)]
 pub struct SweepSubject {
     /// The name of the suite's file, or of the target.
@@ -28,7 +28,7 @@ pub(super) enum QuorumControl {
 }
 
 impl SweepSubject {
-    /// Returns a built-in target, with time for servers that start slowly.
+    /// Returns the built-in target `name` in a minimal suite, whose timeouts allow for servers that start slowly.
     pub fn target(name: &str) -> SweepSubject {
         let text = serde_json::json!({
             "suite": "dynamo",
@@ -49,16 +49,15 @@ impl SweepSubject {
         Ok(variables::defaults(&self.name, &self.text)?)
     }
 
-    /// Returns the suite with `values` for its variables.
     pub(super) fn parse(&self, values: &VariableValues) -> Result<Suite> {
         Ok(Suite::parse_cluster(&self.name, &self.text, values)?)
     }
 
-    /// Returns where R and W are set in `suite`, and what the target says of them.
-    pub(super) fn control(&self, suite: &Suite) -> Result<(QuorumControl, Quorums)> {
+    /// Returns where R and W are set in `suite`, and which quorum settings its target supports.
+    pub(super) fn quorum_control(&self, suite: &Suite) -> Result<(QuorumControl, Quorums)> {
         let mut quorums = suite.cluster.target().info.quorums.clone();
         let variables = self.variables()?;
-        let control = if suite.cluster.supports(Capability::Placement) {
+        let quorum_control = if suite.cluster.supports(Capability::Placement) {
             QuorumControl::Keyspace
         } else if quorums.per_request {
             QuorumControl::Request
@@ -71,14 +70,14 @@ impl SweepSubject {
                 self.name
             );
         };
-        // A suite whose own value is `QUORUM` has a server that takes such names.
+        // If the default of `r` is a name such as `QUORUM`, the server accepts named consistency levels.
         let is_named = |it: &String| it.parse().is_ok_and(|it| !matches!(it, Level::Count(_)));
-        if control == QuorumControl::Variables
+        if quorum_control == QuorumControl::Variables
             && quorums.levels.is_empty()
             && is_named(&variables["r"])
         {
             quorums.levels = vec![Level::One, Level::Quorum, Level::All];
         }
-        Ok((control, quorums))
+        Ok((quorum_control, quorums))
     }
 }

@@ -1,5 +1,8 @@
-//! The suites of the built-in table: one for freshness, one for each quorum type and fault, and one for carts.
-//! If variables set R and W, each setting has these suites.
+//! Generates the suites that `schism sweep dynamo` runs, one for each cell of a grid of clusters (rows) and faults.
+//!
+//! The experiments are *freshness* (stale reads without faults), *availability* under each fault, and *carts* (whether
+//! items added to a shopping cart are lost). A [`Keyspace`] is one setting of R and W in one experiment, and gets its
+//! own workload. An experiment's settings share a cluster, unless R and W are variables of the user's suite.
 
 use std::time::Duration;
 
@@ -19,18 +22,18 @@ use crate::grid::heading;
 use crate::prediction::Prediction;
 use crate::{Fault, Faults, Grid};
 
-/// The freshness probes run this many times as long as a fault of the bundled store, or of another target.
-const PROBING_FACTOR: u32 = 8;
-const PROBING_FACTOR_OF_TARGETS: u32 = 5;
-/// Operations per second on one cart.
+/// The freshness experiment lasts this many fault durations, on the bundled store and on external targets.
+const FRESHNESS_FACTOR: u32 = 8;
+const EXTERNAL_FRESHNESS_FACTOR: u32 = 5;
+/// Operations per second on one shopping cart, which is one key of the `set` workload.
 const CART_RATE: u32 = 10;
-/// `lww` is not linearizable at any R and W, so that is not checked.
+/// Linearizability is not checked, because last-write-wins violates it at any R and W.
 const REGISTER_CHECKERS: [&str; 3] = ["stale-reads", "lost-writes", "convergence"];
-/// Virtual machines compile their code in this time.
-const WARM_UP_OF_TARGETS: Duration = Duration::from_secs(8);
+/// JIT warm-up for external servers.
+const EXTERNAL_WARM_UP: Duration = Duration::from_secs(8);
 const QUIESCE: Duration = Duration::from_secs(30);
 
-/// The keyspaces that share a cluster.
+/// A row of the grid: the settings of R and W that run together on one cluster.
 struct Row {
     name: String,
     keyspaces: Vec<Keyspace>,
@@ -38,36 +41,38 @@ struct Row {
 
 impl Experiments<'_> {
     pub(super) fn grid(&self, setup: &Setup) -> Result<Grid> {
-        let detection = self.quorums.failure_detection.unwrap_or_default();
-        let mut grid = Grid { detection, ..Grid::default() };
+        let detection_timeout = self.quorums.failure_detection.unwrap_or_default();
+        let mut grid = Grid { detection_timeout, ..Grid::default() };
         let mut clusters: Vec<(String, Suite)> = Vec::new();
         for row in self.rows(&setup.keyspaces) {
-            let first = row.keyspaces[0];
-            let suite = self.base_suite(first)?;
-            if self.control == QuorumControl::Variables {
-                let equal = clusters.iter().find(|it| it.1.cluster == suite.cluster);
-                let other = equal.map_or(first.sizes(), |it| it.0.clone());
+            let setting = row.keyspaces[0];
+            let suite = self.base_suite(setting)?;
+            if self.quorum_control == QuorumControl::Variables {
+                // Two settings must not give equal clusters. `sizes` formats a setting, as in `R=1 W=2`.
+                let same_cluster = clusters.iter().find(|it| it.1.cluster == suite.cluster);
+                let label = same_cluster.map_or(setting.sizes(), |it| it.0.clone());
                 ensure!(
-                    other == first.sizes(),
-                    "{other} and {} give the same cluster; select its settings with --r and --w",
-                    first.sizes()
+                    label == setting.sizes(),
+                    "{label} and {} give the same cluster; select its settings with --r and --w",
+                    setting.sizes()
                 );
-                clusters.push((other, suite.clone()));
+                clusters.push((label, suite.clone()));
             }
-            for (name, column) in self.columns(first, setup)? {
-                let fault = column.ready_made.expect("the column is ready-made");
+            for (name, column) in self.columns(setting, setup)? {
+                let fault = column.preset.expect("the column is ready-made");
                 let about = column.about.clone();
                 let mut suite = self.build_suite(suite.clone(), &row, column, setup)?;
                 suite.suite = grid.next_name(&row.name, &name);
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
                 if !self.is_lightweight() {
-                    // Before a fault, the second half is the baseline.
+                    // Latencies count after the warm-up. With a fault, its second half counts as the baseline.
                     cell.warm_up =
                         cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
+                // With a preset fault, `crate::theory` derives the expected verdicts. Otherwise they are listed here.
                 if self.has_keyspaces() && setup.datacentres.is_empty() {
-                    cell.ready_made = Some(fault);
+                    cell.preset = Some(fault);
                 } else {
                     let predictions = row.keyspaces.iter().flat_map(|it| predict(setup, *it));
                     cell.predictions = predictions.collect();
@@ -84,7 +89,7 @@ impl Experiments<'_> {
                 Experiment::Availability => it.quorum(),
                 _ => "carts",
             };
-            let is_own_row = self.control == QuorumControl::Variables;
+            let is_own_row = self.quorum_control == QuorumControl::Variables;
             if is_own_row { format!("{experiment} {}", it.sizes()) } else { experiment.to_owned() }
         };
         let rows =
@@ -95,9 +100,9 @@ impl Experiments<'_> {
         rows.collect()
     }
 
-    /// Returns the subject's suite, with the quorums of `keyspace` if its variables set them.
+    /// Returns the suite of the database under test. If R and W are its variables, they are set as in `keyspace`.
     fn base_suite(&self, keyspace: Keyspace) -> Result<Suite> {
-        if self.control != QuorumControl::Variables {
+        if self.quorum_control != QuorumControl::Variables {
             return Ok(self.cluster.suite.clone());
         }
         let levels = keyspace.levels().map(|it| it.to_string());
@@ -109,9 +114,10 @@ impl Experiments<'_> {
         Ok(cluster.suite)
     }
 
-    /// Returns the faults of the experiment of `keyspace`, by name.
+    /// Returns the grid's columns for the experiment of `keyspace`: each fault with its phases, by name.
     fn columns(&self, keyspace: Keyspace, setup: &Setup) -> Result<Vec<(String, Column)>> {
-        let factor = if self.is_lightweight() { PROBING_FACTOR } else { PROBING_FACTOR_OF_TARGETS };
+        let factor =
+            if self.is_lightweight() { FRESHNESS_FACTOR } else { EXTERNAL_FRESHNESS_FACTOR };
         let (kinds, lasting) = match keyspace.experiment {
             Experiment::Freshness => (vec![Fault::None], self.fault_duration() * factor),
             Experiment::Availability => (self.options.fault.clone(), self.fault_duration()),
@@ -120,31 +126,33 @@ impl Experiments<'_> {
         let faults = Faults { kinds, lasting: Some(lasting) };
         let mut columns = Vec::new();
         for (name, column) in faults.columns(&[], &[])? {
-            let with = |kind: &str, mut options: Value, about: &str| -> Result<Column> {
+            let build = |kind: &str, mut options: Value, about: &str| -> Result<Column> {
                 options["at"] = json!("0s");
                 options["lasting"] = json!(in_milliseconds(lasting));
                 let faults = singleton_map_recursive::deserialize(json!([{ kind: options }]))?;
                 Ok(Column { about: format!("{about}, for {lasting:?}."), faults, ..column.clone() })
             };
             let sites = &setup.datacentres;
-            match column.ready_made {
+            match column.preset {
                 Some(Fault::Partition) if !sites.is_empty() => {
                     let groups =
                         json!({ "groups": sites.iter().map(|it| &it.nodes).collect_vec() });
-                    columns
-                        .push((name, with("partition", groups, "No data centre reaches another")?));
+                    columns.push((
+                        name,
+                        build("partition", groups, "No data centre reaches another")?,
+                    ));
                 }
                 Some(Fault::Kill) if !sites.is_empty() => {
                     for site in sites {
                         let nodes = json!({ "nodes": site.nodes, "at-once": "all" });
-                        let column = with("kill", nodes, "All its nodes are killed")?;
+                        let column = build("kill", nodes, "All its nodes are killed")?;
                         columns.push((format!("{} is down", site.name), column));
                     }
                 }
                 _ => columns.push((name, column)),
             }
         }
-        // Carts are compared under one fault, in which a majority remains.
+        // Carts use only the last column. With data centres, that kills the last one, so a majority remains.
         if keyspace.is_cart() {
             columns.drain(..columns.len() - 1);
         }
@@ -159,7 +167,7 @@ impl Experiments<'_> {
         column: Column,
         setup: &Setup,
     ) -> Result<Suite> {
-        let fault = column.ready_made.expect("the column is ready-made");
+        let fault = column.preset.expect("the column is ready-made");
         if fault == Fault::None && setup.probed_nodes.is_none() && setup.nodes > setup.n {
             suite.cluster.nodes = setup.n.into();
         }
@@ -168,12 +176,12 @@ impl Experiments<'_> {
             // Some carts must be finished before the fault.
             Duration::from_millis(if row.keyspaces[0].is_cart() { 3000 } else { 1500 })
         } else {
-            WARM_UP_OF_TARGETS.max(suite.phases.warm_up)
+            EXTERNAL_WARM_UP.max(suite.phases.warm_up)
         };
         let nodes = suite.client_nodes().len() as u32;
-        let loads = row.keyspaces.iter().map(|&it| self.load(it, fault, nodes, setup));
+        let entries = row.keyspaces.iter().map(|&it| self.workload_entry(it, fault, nodes, setup));
         suite.workloads =
-            singleton_map_recursive::deserialize::<Vec<Load>, _>(loads.collect::<Value>())
+            singleton_map_recursive::deserialize::<Vec<Load>, _>(entries.collect::<Value>())
                 .context("failed to combine the options")?;
         suite.phases.faults = column.phases.faults;
         // Replicas cannot be seen to converge while clients write.
@@ -202,24 +210,25 @@ impl Experiments<'_> {
         if !self.subject.is_suite {
             suite.timeouts = Timeouts::default();
         }
-        // A new node serves only after one request timeout, and after round trips for each keyspace.
+        // A new node accepts requests only after one request timeout, and after round trips for each keyspace.
         suite.timeouts.startup.get_or_insert(Duration::from_mins(2));
         Ok(())
     }
 
-    fn load(&self, keyspace: Keyspace, fault: Fault, nodes: u32, setup: &Setup) -> Value {
-        let own = self.cluster.suite.workloads.first().map(|it| it.timeout);
-        // The store gives up before its client does. Another server may never answer.
+    fn workload_entry(&self, keyspace: Keyspace, fault: Fault, nodes: u32, setup: &Setup) -> Value {
+        let suite_timeout = self.cluster.suite.workloads.first().map(|it| it.timeout);
+        // The bundled store times out before its client does. An external server may never answer.
         let (timeout, longest_wait) = if self.has_keyspaces() {
             (self.timeout(fault) * 3, self.timeout(Fault::Partition))
         } else {
-            let timeout = (self.timeout(Fault::Partition) * 3).max(own.unwrap_or_default());
+            let timeout =
+                (self.timeout(Fault::Partition) * 3).max(suite_timeout.unwrap_or_default());
             (timeout, timeout)
         };
-        // Enough for all operations to time out, so that blocked clients do not lower the availability.
+        // There are enough clients for all operations to time out, so blocked clients do not lower availability.
         let clients = (longest_wait.as_secs_f64() * f64::from(keyspace.rate * 3 / 2)) as u32;
         json!({
-            "workload": self.workload(keyspace, setup),
+            "workload": self.workload_spec(keyspace, setup),
             "clients": (clients + nodes).next_multiple_of(nodes),
             "placement": "per-node",
             "rate": keyspace.rate,
@@ -228,7 +237,7 @@ impl Experiments<'_> {
         })
     }
 
-    fn workload(&self, keyspace: Keyspace, setup: &Setup) -> Value {
+    fn workload_spec(&self, keyspace: Keyspace, setup: &Setup) -> Value {
         let name = keyspace.name();
         if keyspace.is_cart() {
             return json!({ "set": {
@@ -242,39 +251,40 @@ impl Experiments<'_> {
             let keys = (setup.mean_delay_ms() * f64::from(keyspace.rate) / 1e3) as u64;
             options["keys"] = json!(keys.max(1));
             options["write-once"] = json!(true);
-            // Final reads of thousands of keys would add half to the time. The runs with faults have them.
+            // Final reads of thousands of keys would take 50 % more time, and the runs with faults make them anyway.
             options["checkers"] = json!(["stale-reads"]);
             options["final-keys"] = json!(10);
         } else if self.is_lightweight() {
             // Availability depends on where a key's replicas are, so keys change often.
             options["ops-per-key"] = json!(4);
         } else {
-            // Final reads are slow, so keys last longer. Some servers refuse concurrent writes, so there are more.
+            // Final reads are slow, so a key is used longer. Many keys at once avoid write conflicts.
             options["keys"] = json!(keyspace.rate.max(24));
             options["ops-per-key"] = json!(if setup.nodes > setup.n { 8 } else { 24 });
-            let mut own =
+            let mut existing =
                 self.cluster.suite.workloads.iter().map(|it| it.workload.without_command());
-            let register = own.find(|it| matches!(it, WorkloadSpec::Register(_)));
-            if let Some(WorkloadSpec::Register(own)) = register {
-                options["conflicts"] = json!(own.conflicts);
+            let register = existing.find(|it| matches!(it, WorkloadSpec::Register(_)));
+            if let Some(WorkloadSpec::Register(existing)) = register {
+                options["conflicts"] = json!(existing.conflicts);
             }
         }
-        if self.control == QuorumControl::Request {
+        if self.quorum_control == QuorumControl::Request {
             [options["r"], options["w"]] = keyspace.levels().map(|it| json!(it.to_string()));
         }
         json!({ "register": options })
     }
 }
 
-/// Returns what theory expects of `keyspace` on another target, or in several data centres.
+/// Returns which checkers must pass for `keyspace` on an external target, or in several data centres.
 fn predict(setup: &Setup, keyspace: Keyspace) -> Vec<Prediction> {
     let is_fresh = setup.guarantees_fresh_reads(keyspace);
-    let gap = if setup.overlaps(keyspace) {
+    let reason = if setup.overlaps(keyspace) {
         "the quorums are not strict"
     } else {
         "the quorums need not overlap"
     };
-    let stale_reads = if is_fresh { Expected::Holds } else { Expected::MayBreak(gap.to_owned()) };
+    let stale_reads =
+        if is_fresh { Expected::Holds } else { Expected::MayBreak(reason.to_owned()) };
     let converges = setup.facts.reports_convergence;
     // `lost-writes` expects a write on every replica in the end, which quorums alone do not guarantee.
     let keeps_writes = converges && keyspace.experiment != Experiment::LwwCart;

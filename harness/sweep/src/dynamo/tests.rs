@@ -100,11 +100,11 @@ fn quorums_of_requests_share_a_cluster_whose_faults_outlast_failure_detection() 
         "R=ONE W=ALL, R=QUORUM W=QUORUM, R=QUORUM W=ALL, R=ALL W=ONE, R=ALL W=QUORUM, R=ALL W=ALL"
     );
     let suite = &grid.cells[1].suite;
-    assert!(suite.phases.faults > grid.detection && !grid.detection.is_zero());
+    assert!(suite.phases.faults > grid.detection_timeout && !grid.detection_timeout.is_zero());
     let load = &suite.workloads[1];
     let options = load.workload.build().describe().client_options;
     assert_eq!([options.r, options.w], [Some(Level::One), Some(Level::Quorum)]);
-    let in_flight = f64::from(RATE_OF_TARGETS) * load.timeout.as_secs_f64();
+    let in_flight = f64::from(EXTERNAL_RATE) * load.timeout.as_secs_f64();
     assert!(f64::from(load.clients) > in_flight, "timeouts would hold up other requests");
 }
 

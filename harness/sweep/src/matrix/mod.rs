@@ -1,7 +1,7 @@
-//! `schism matrix`: a sweep that measures nothing, and repeats each cell until its predictions are decided.
+//! `schism matrix`: tests the harness against a grid of configurations and faults whose verdicts are known in theory.
 //!
-//! A predicted violation must be found, so the matrix shows both what the harness misses and what it reports wrongly.
-//! The built-in table, with all reasons, is `ci/suites/matrix.yaml`.
+//! Each cell predicts which properties hold and which are violated, and is run with new seeds until that is confirmed
+//! or refuted. This reveals both missed violations and false alarms. The default table is `ci/suites/matrix.yaml`.
 
 mod text;
 
@@ -19,8 +19,8 @@ use super::{CellTally, Grid};
 /// The table embedded in the binary.
 pub const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");
 
-/// Runs the cells with these `numbers`, and calls `print` with a line for each. Returns the results so far, and
-/// whether all cells were run.
+/// Runs the cells of `grid` at the indexes `numbers`, and calls `print` with a line for each. Returns the results of
+/// the finished cells by index, together with the error that stopped the others, if any.
 pub fn run_cells<'g>(
     search: &SeedSearch,
     grid: &'g Grid,
@@ -60,7 +60,7 @@ impl CellTally<'_> {
 }
 
 impl SearchProgress for CellTally<'_> {
-    /// The seeds of `search` test the properties that should hold. The search for a violation continues past them.
+    /// A property that should hold is tested with the seeds of `search`. A violation is sought until the timeout.
     fn next_run(&self, search: &SeedSearch) -> Option<NextRun> {
         let runs = self.run_count();
         let needs_run = |prediction: &Prediction| {

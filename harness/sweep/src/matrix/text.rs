@@ -1,5 +1,5 @@
-//! Formats the results as a table with a line for each row, followed by each cell in which run and
-//! theory disagree.
+//! Formats the results of `schism matrix`: a table of configurations and faults that marks each property as held or
+//! violated, followed by a sentence for each result that differs from its prediction.
 
 use std::collections::BTreeMap;
 
@@ -16,8 +16,7 @@ const DISAGREES: &str = "!!";
 const LEGEND: &str =
     "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
 
-/// Formats the results in `tallies`, which has the numbers of cells as keys. Rows without results
-/// are left out.
+/// Formats `tallies`, whose keys are indexes into `grid.cells`. Rows without results are left out.
 pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
     let columns = grid.faults.iter().map(|it| it.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
@@ -81,7 +80,6 @@ fn first_violation(tally: &CellTally<'_>, prediction: &Prediction) -> Option<Str
     })
 }
 
-/// Formats the line that reports a finished cell.
 pub(super) fn progress(tally: &CellTally<'_>) -> String {
     let agreement = match tally.agreement() {
         Verdict::Valid => "as predicted",

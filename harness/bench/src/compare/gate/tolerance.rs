@@ -1,4 +1,5 @@
-//! By how much a metric may be worse than its baseline, and whether a confidence interval decides that.
+//! Parses `--tolerance`, the percentage by which a benchmark's metric may be worse than its baseline, and tests a
+//! confidence interval against it. A *step* is one request rate; a *period* is before, during or after a fault.
 
 use std::str::FromStr;
 
@@ -10,15 +11,15 @@ use crate::compare::figure::DelayAccounting;
 use crate::compare::ratio::quantile;
 use crate::definition::split_period;
 
-/// The most rounds of a gate.
+/// The most repetitions (rounds) of a benchmark that a regression gate may run on each side.
 pub const ROUNDS_MAX: usize = 1000;
-/// An interval that only just fits decides in half of all attempts. One that is narrower by this factor does in four of five.
-const POWER: f64 = 1.4;
+/// An interval that only just fits is conclusive half the time. One narrower by this factor has 80 % power.
+const POWER_FACTOR: f64 = 1.4;
 
 /// An entry of `--tolerance`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Tolerance {
-    /// `None` stands for the usual metrics of a step.
+    /// `None` stands for the default metrics: p50 and p99 at a fixed rate, and throughput in a closed loop.
     metric: Option<Metric>,
     percent: f64,
 }
@@ -30,10 +31,10 @@ pub(super) enum Metric {
 }
 
 impl Tolerance {
-    /// Applies without `--tolerance`: 10 % for the usual metrics.
+    /// Applies without `--tolerance`: 10 % for the default metrics.
     pub const DEFAULT: Tolerance = Tolerance { metric: None, percent: 10.0 };
 
-    /// Whether it needs faults or a spike.
+    /// Whether it limits one period, such as `during.p99`, which exists only with faults or a load spike.
     pub fn needs_periods(&self) -> bool {
         matches!(self.metric, Some(Metric::Latency(Some(_), _)))
     }
@@ -47,19 +48,19 @@ impl Tolerance {
         }
     }
 
-    /// Returns each metric of `step` with its percentage. A named metric overrides the usual ones.
+    /// Returns each metric of `step` with its tolerance in percent. A named metric overrides an unnamed tolerance.
     pub(super) fn of_step(all: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
-        let usual = match step.asked_per_second {
+        let defaults = match step.asked_per_second {
             Some(_) => {
                 &[Metric::Latency(None, Percentile::P50), Metric::Latency(None, Percentile::P99)][..]
             }
             None => &[Metric::Throughput],
         };
-        let general = all.iter().filter(|it| it.metric.is_none());
-        let general = general.flat_map(|it| usual.iter().map(|metric| (*metric, it.percent)));
+        let unnamed = all.iter().filter(|it| it.metric.is_none());
+        let unnamed = unnamed.flat_map(|it| defaults.iter().map(|metric| (*metric, it.percent)));
         let named = all.iter().filter_map(|it| Some((it.metric?, it.percent)));
         let mut metrics: Vec<(Metric, f64)> = Vec::new();
-        for (metric, percent) in general.chain(named) {
+        for (metric, percent) in unnamed.chain(named) {
             metrics.retain(|it| it.0 != metric);
             metrics.push((metric, percent));
         }
@@ -76,7 +77,7 @@ impl Metric {
         }
     }
 
-    /// Returns its value, with the estimates of operations that timed out. `None` if the samples are too few.
+    /// Returns the metric's value in `step`, including estimates for timed-out operations. `None` with too few samples.
     pub(super) fn value(self, step: &Step, delays: DelayAccounting) -> Option<f64> {
         let is_undelayed = delays == DelayAccounting::Removed;
         let (measured, undelayed, percentile) = match self {
@@ -86,26 +87,26 @@ impl Metric {
             }
             Metric::Latency(None, percentile) => (step.plotted_us(), step.undelayed_us, percentile),
             Metric::Latency(Some(period), percentile) => {
-                let figures = step.periods.iter().find(|it| it.period == period)?;
-                (figures.latency_us, figures.undelayed_us, percentile)
+                let results = step.periods.iter().find(|it| it.period == period)?;
+                (results.latency_us, results.undelayed_us, percentile)
             }
         };
         undelayed.filter(|_| is_undelayed).unwrap_or(measured).at(percentile).map(|it| it as f64)
     }
 
-    /// Returns the ratio at which it is worse by `percent`.
+    /// Returns the ratio of candidate to baseline at which the metric is worse by `percent`.
     fn limit(self, percent: f64) -> f64 {
         if self == Metric::Throughput { 1.0 - percent / 100.0 } else { 1.0 + percent / 100.0 }
     }
 
-    /// Whether all of the interval is within the tolerance, or all of it beyond. `None` if it includes the tolerance.
+    /// Whether the whole interval of `ratio` is within the tolerance or beyond it. `None` if it spans the tolerance.
     pub(super) fn is_within(self, ratio: Ratio, percent: f64) -> Option<bool> {
         let [low, high] = [ratio.low, ratio.high]
             .map(|it| (it <= self.limit(percent)) != (self == Metric::Throughput));
         (low == high).then_some(low)
     }
 
-    /// Estimates the rounds that would decide, if the change and its spread are as these `rounds` have shown.
+    /// Estimates how many rounds would be conclusive, assuming the ratio and variance seen in these `rounds`.
     pub(super) fn rounds_needed(
         self,
         ratio: Ratio,
@@ -117,7 +118,7 @@ impl Metric {
             |rounds: usize| quantile(rounds as f64 - 1.0, confidence) / (rounds as f64).sqrt();
         let spread = (ratio.high / ratio.value).ln() / half_width(rounds);
         let margin = (ratio.value / self.limit(percent)).ln().abs();
-        (rounds + 1..=ROUNDS_MAX).find(|it| spread * half_width(*it) * POWER <= margin)
+        (rounds + 1..=ROUNDS_MAX).find(|it| spread * half_width(*it) * POWER_FACTOR <= margin)
     }
 }
 
@@ -132,8 +133,8 @@ impl FromStr for Tolerance {
         let percent =
             percent.ok_or("a tolerance is a percentage above zero, written like 10% or p99=20%")?;
         let metric = name.map(|name| {
-            let (period, figure) = split_period(name);
-            match Percentile::ALL.into_iter().find(|it| it.to_string() == figure) {
+            let (period, statistic) = split_period(name);
+            match Percentile::ALL.into_iter().find(|it| it.to_string() == statistic) {
                 Some(percentile) => Ok(Metric::Latency(period, percentile)),
                 None if name == "throughput" => Ok(Metric::Throughput),
                 None => Err(format!(

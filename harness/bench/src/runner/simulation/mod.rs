@@ -76,21 +76,21 @@ impl Simulation<'_> {
             let first = self.now_ms as usize % CONNECTIONS;
             for index in (first..CONNECTIONS).chain(0..first) {
                 let connection = &mut connections[index];
-                if let Some((flight, _)) = connection.take_if(|it| it.1 <= self.now_ms) {
+                if let Some((in_flight, _)) = connection.take_if(|it| it.1 <= self.now_ms) {
                     let response = if fails(self.now_ms) {
                         Response::Failed("ERR".into())
                     } else {
                         Response::Done
                     };
-                    source.complete(flight, response, now);
-                } else if let Some((flight, _)) =
+                    source.complete(in_flight, response, now);
+                } else if let Some((in_flight, _)) =
                     connection.take_if(|it| now - it.0.sent > self.timeout)
                 {
-                    source.abandon(flight, "no reply", now);
+                    source.abandon(in_flight, "no reply", now);
                 }
                 if connection.is_none() {
-                    let flight = source.take(index % NODES, now, now);
-                    *connection = flight.map(|it| (it, reply_time(it, self.now_ms)));
+                    let in_flight = source.take(index % NODES, now, now);
+                    *connection = in_flight.map(|it| (it, reply_time(it, self.now_ms)));
                 }
             }
             source.tick(now);

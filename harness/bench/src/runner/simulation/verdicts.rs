@@ -37,8 +37,8 @@ async fn a_server_that_hangs_in_the_last_moments_is_unknown() {
 #[tokio::test(start_paused = true)]
 async fn a_rare_kind_of_operation_must_succeed_too() {
     // Updates are answered at odd milliseconds, when all replies are errors.
-    let reply_time = |flight: InFlight, sent_ms: u32| {
-        (sent_ms + 2) & !1 | u32::from(flight.operation.kind == workloads::bench::Kind::Update)
+    let reply_time = |in_flight: InFlight, sent_ms: u32| {
+        (sent_ms + 2) & !1 | u32::from(in_flight.operation.kind == workloads::bench::Kind::Update)
     };
     let conditions =
         Conditions { reply_time: &reply_time, fails: &|ms| ms % 2 == 1, ..Conditions::PERFECT };
@@ -153,7 +153,7 @@ async fn a_node_that_the_other_one_stands_in_for_makes_the_verdict_unknown() {
 async fn a_node_is_not_underused_while_requests_that_a_fault_dropped_hold_its_connections() {
     let file = file_with("duration: 6s, timeout: 4s", "faults: [pause: { at: 2s, lasting: 1s }]");
     let with = |held_ms: u32, later_ms: u32| {
-        let reply_time = |flight: InFlight, sent_ms| match (flight.node, sent_ms) {
+        let reply_time = |in_flight: InFlight, sent_ms| match (in_flight.node, sent_ms) {
             (1, 3000..4000) => sent_ms + held_ms,
             (1, 4000..) => sent_ms + later_ms,
             _ => sent_ms + 1,
