@@ -1,4 +1,4 @@
-//! The configuration file of a node of the bundled store.
+//! Builds the configuration file of a node of the bundled store from the plan of a run.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
     }
 }
 
-/// Returns the members that `node` knows. A spare node may ask any other when it joins.
+/// Returns the initial members. A spare node, which joins later, lists all nodes so that it can contact any of them.
 fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
     let members = suite.member_names();
     let is_spare = !members.contains(&node.name);
@@ -51,8 +51,8 @@ pub(super) fn member(suite: &Suite, peer: &Peer) -> store::Member {
     }
 }
 
-/// Returns the settings of keys without a keyspace, which a suite cannot change. With the store's own, `r: 1` and
-/// `w: 1`, the members would refuse every node that brings a second data centre.
+/// Returns the settings for keys outside any keyspace, which a suite cannot configure. They use majority quorums if a
+/// data centre may be added, because with the default `r: 1` and `w: 1` the members would refuse its first node.
 fn default_keyspace(plan: &Plan) -> store::Keyspace {
     // Under `schism up`, a key without a prefix should behave like the cluster's other keys.
     if plan.live_scenario().is_some()

@@ -1,5 +1,5 @@
-//! Requests that the harness sends to nodes besides the workload: whether they answer, whether they
-//! are quiescent, and their wall clock.
+//! Administrative requests that the harness sends to nodes of the bundled store, outside the workload and its history:
+//! health checks, pending background work, the cluster map, Merkle roots and the wall clock.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
 pub struct BackgroundWork {
     /// Hints not yet delivered to their owners.
     pub hints_pending: u64,
-    /// Outstanding replies that may still lead to hints or repairs.
+    /// Requests that still await replies from replicas, which may lead to hints or read repairs.
     pub late_tasks: u64,
     /// Members that the node has marked down.
     pub nodes_down: u64,
@@ -48,7 +48,7 @@ impl BackgroundWork {
         })
     }
 
-    /// Describes the first kind of work that is pending, to follow the node's name.
+    /// Describes the first kind of pending work as a predicate for the node's name, such as "has 3 hints to hand over".
     pub fn pending(&self) -> Option<String> {
         let kinds = [
             ("has", self.hints_pending, "hints to hand over"),
@@ -74,7 +74,7 @@ pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status
     })
 }
 
-/// Returns the map that a node uses.
+/// Returns the node's cluster map, which lists the members and any membership change in progress.
 pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<ClusterMap> {
     match request(node, &["KV.MAP"], timeout).await? {
         Reply::Bulk(text) => yaml::parse(&text).context("KV.MAP did not return a map"),
@@ -108,14 +108,14 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
 
 pub use cluster::clocks::read_time as clock;
 
-/// Sends one request on a connection of its own. An error reply is an error.
+/// Sends one request on a new connection. An error reply from the node is returned as `Err`.
 pub(crate) async fn request(
     node: impl Into<Endpoint>,
-    words: &[&str],
+    arguments: &[&str],
     timeout: Duration,
 ) -> Result<Reply> {
     let mut connection = Connection::open_to(&node.into(), timeout).await?;
-    connection.request(words).await.map_err(|error| anyhow!("{error}"))
+    connection.request(arguments).await.map_err(|error| anyhow!("{error}"))
 }
 
 /// Returns a numeric field of `INFO`.

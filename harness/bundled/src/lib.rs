@@ -1,4 +1,4 @@
-//! Everything in the harness that knows the bundled store.
+//! Connects the harness to the bundled store, the Dynamo-style database that ships with schism.
 //!
 //! [`Bundled`] is the store as a target, and [`clients`] has its driver. The crate also holds the [`faults`] that need
 //! the store's files, the generator of its suites for [`explore`], the [`selftest`] with planted bugs, and the

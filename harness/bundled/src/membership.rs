@@ -1,4 +1,4 @@
-//! Membership changes of the bundled store, through `KV.MAP`, `KV.MEMBERS` and `KV.CHANGE`.
+//! Requests and observes membership changes of the bundled store, with `KV.CHANGE`, `KV.MAP` and `KV.MEMBERS`.
 
 use std::time::Duration;
 
@@ -85,7 +85,7 @@ fn view_of(map: &ClusterMap) -> View {
     View { epoch: map.epoch, members: members.collect(), phase, ..View::default() }
 }
 
-/// Adds the reply to `KV.MEMBERS`. Returns `None` if that is malformed.
+/// Fills in each member's share of the ring and health from the reply to `KV.MEMBERS`. `None` if it is malformed.
 fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
     let Reply::Array(rows) = rows else { return None };
     for row in rows {
@@ -107,7 +107,7 @@ fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
 fn classify(error: &RequestError) -> ChangeError {
     let is_definite = match error {
         RequestError::Unsent(_) => true,
-        // Members that have voted for the change keep their votes.
+        // An undecided change may still take effect, because members that voted for it keep their votes.
         RequestError::Refused(why) => {
             !why.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
         }

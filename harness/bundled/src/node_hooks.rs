@@ -1,4 +1,4 @@
-//! The skewed clock and the faulty disk that the harness gives to `schism node`.
+//! Injects faults inside a node of the bundled store: its clock and file layer follow the harness's control files.
 
 use std::io;
 use std::path::Path;

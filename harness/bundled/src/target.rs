@@ -1,4 +1,4 @@
-//! The bundled store as a [`Target`]: its facts, how a node is started, and which abilities it has.
+//! Implements [`Target`] for the bundled store: its capabilities, how a node is started, and how its state is queried.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,13 +29,13 @@ use crate::{config, control, validate};
 
 /// The client port under `schism up`, so that `redis-cli -h n1` finds it.
 const REDIS_PORT: u16 = 6379;
-/// A node pings a silent peer after 150 ms, and gives it up 500 ms later.
-const FAILURE_DETECTION: Duration = Duration::from_millis(750);
-/// The operations per second of a sweep, for all settings together.
+/// The time within which a failed peer is marked down: it is pinged after 150 ms of silence, and has 500 ms to reply.
+const FAILURE_DETECTION_TIMEOUT: Duration = Duration::from_millis(750);
+/// The request rate of `schism sweep` in operations per second, shared by all configurations that it compares.
 const SWEEP_RATE: u32 = 900;
-/// A node can be told to crash at a named point in its code.
+/// The capability to crash a node at a named point in its code.
 pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
-/// A node exits on a data directory that it must not use.
+/// The capability of a node to refuse a data directory that belongs to another node or cluster.
 pub(crate) const DISK_IDENTITY: Capability =
     Capability::Custom("data directories that identify their node");
 
@@ -47,7 +47,7 @@ impl Target for Bundled {
     fn describe(&self, _: &[String]) -> TargetInfo {
         let quorums = Quorums {
             strict: true,
-            failure_detection: Some(FAILURE_DETECTION),
+            failure_detection: Some(FAILURE_DETECTION_TIMEOUT),
             rate: Some(SWEEP_RATE),
             ..Quorums::default()
         };

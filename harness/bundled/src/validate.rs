@@ -1,4 +1,4 @@
-//! Checks the bundled store's options in a suite.
+//! Validates the bundled store's options in a suite, to report a mistake with its path before any node starts.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use store::config::Quorum;
 use store::peer::gossip::GOSSIP_EVERY_MS;
 use workloads::{Datatype, WorkloadSpec};
 
-/// The lower limit of `reap-every` and `hint-age`. Each round of reaping asks every node.
+/// The minimum of `reap-every` and `hint-age`. Each tombstone collection ("reap") contacts every node.
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
-/// Returns the first option that nodes would refuse.
+/// Returns an error for the first option that the nodes would refuse.
 pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.timeout.is_zero() {
@@ -28,8 +28,8 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
     if let Some(every) = cluster.gossip_every
         && !GOSSIP_EVERY_MS.contains(&(every.as_millis() as u64))
     {
-        let (least, most) = GOSSIP_EVERY_MS.into_inner();
-        let message = format!("must be from {least}ms to {most}ms, not {every:?}");
+        let (min, max) = GOSSIP_EVERY_MS.into_inner();
+        let message = format!("must be from {min}ms to {max}ms, not {every:?}");
         return Err(ValidationError::at(steps!["cluster", "gossip-every"], message));
     }
     if cluster.memtable_bytes == Some(0) {
@@ -43,20 +43,20 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
             return Err(ValidationError::at(steps!["cluster", "keyspaces"], message));
         }
         if let Some((field, why)) = keyspace.contradictions().into_iter().next() {
-            let at = steps!["cluster", "keyspaces", name.as_str(), field];
-            return Err(ValidationError::at(at, why));
+            let path = steps!["cluster", "keyspaces", name.as_str(), field];
+            return Err(ValidationError::at(path, why));
         }
     }
     validate_atomicity(suite)?;
     validate_expiry(suite)?;
-    let possible = Configuration::initial(suite).check();
-    possible.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
+    let placement_check = Configuration::initial(suite).check();
+    placement_check.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
 }
 
-/// Refuses `expiry` where its commands would all be rejected, so that the run would not test it.
+/// Rejects the workload option `expiry` on a keyspace that would refuse every expiry command.
 fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
-    for load in &suite.workloads {
-        if let WorkloadSpec::Register(options) = load.workload.without_command()
+    for entry in &suite.workloads {
+        if let WorkloadSpec::Register(options) = entry.workload.without_command()
             && options.expiry
             && let Some(keyspace) = suite.cluster.keyspaces.get(&options.keyspace)
             && (keyspace.quorum == Quorum::Sloppy || keyspace.policy == Policy::Siblings)
@@ -70,10 +70,10 @@ fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-/// Refuses a workload with conditional writes that its keyspace would all reject.
+/// Rejects a workload that needs atomic updates, such as compare-and-set, on a keyspace that does not support them.
 fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
-    for load in &suite.workloads {
-        let workload = load.workload.build();
+    for entry in &suite.workloads {
+        let workload = entry.workload.build();
         let info = workload.describe();
         let needs_atomicity = match info.datatype {
             Datatype::Register => info.operations.contains(&Function::Cas),
@@ -85,8 +85,8 @@ fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
         });
         if needs_atomicity && !is_atomic {
             let message = format!("`{}` needs policy `consensus`", info.name);
-            let at = steps!["cluster", "keyspaces", info.keyspace, "policy"];
-            return Err(ValidationError::at(at, message));
+            let path = steps!["cluster", "keyspaces", info.keyspace, "policy"];
+            return Err(ValidationError::at(path, message));
         }
     }
     Ok(())

@@ -1,7 +1,7 @@
-//! Finds the first of several builds that shows a violation.
+//! `schism bisect`: binary search for the first build of a server that shows a violation.
 //!
-//! Each build is run several times, because a violation may show in only one run of ten. A build that is neither good
-//! nor bad is skipped, as by `git bisect skip`.
+//! Each build is run several times, because a violation may show in only one run of ten. A build is good if its verdict
+//! is valid, and bad if it is invalid. One with an unknown verdict is skipped, as by `git bisect skip`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -25,17 +25,17 @@ pub struct BuildResult {
 }
 
 impl BuildResult {
-    /// Runs `build` `times` times with each seed, in directories below `home`. Fails only if `executor` stops.
+    /// Runs `build` `times` times with each seed, below `root`. Fails only if `executor` is cancelled.
     pub fn of(
         build: &RunSubject,
         seeds: Seeds,
         times: u8,
         executor: &Executor,
-        home: &Path,
+        root: &Path,
     ) -> Result<BuildResult> {
         let mut result = BuildResult::default();
         let jobs = iproduct!(1..=times, seeds.iter())
-            .map(|(repeat, seed)| build.job(seed, home.join(format!("seed-{seed}-{repeat}"))));
+            .map(|(repeat, seed)| build.job(seed, root.join(format!("seed-{seed}-{repeat}"))));
         let work = |job: &_| Ok(executor.run(job).and_then(ProcessOutput::outcome));
         executor.for_each(jobs, work, |_, outcome| {
             match outcome {
@@ -50,13 +50,13 @@ impl BuildResult {
         Ok(result)
     }
 
-    /// Returns `Invalid` if any run was, and `Valid` only if all runs completed and most were valid.
+    /// Returns `Invalid` if any run was invalid, and `Valid` only if all runs completed and most were valid.
     pub fn verdict(&self) -> Verdict {
         let is_decided =
             self.errors.is_empty() && self.count(Verdict::Unknown) * 2 < self.verdicts.len();
-        let gap = (!is_decided)
+        let unknown_reason = (!is_decided)
             .then(|| checker::Reason::NotExercised.because("too few runs had a verdict"));
-        Verdict::of(self.count(Verdict::Invalid) > 0, gap.as_slice())
+        Verdict::of(self.count(Verdict::Invalid) > 0, unknown_reason.as_slice())
     }
 
     fn count(&self, verdict: Verdict) -> usize {

@@ -1,6 +1,6 @@
 //! The commands that search for a failure or its cause: exploration, shrinking, bisection and crash points.
 //!
-//! Each draws plans, and has the executor of `batch` run them.
+//! Each generates plans (fully determined test runs), and runs them with the executor of the crate `batch`.
 
 pub mod bisect;
 pub mod crash_points;

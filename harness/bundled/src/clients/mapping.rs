@@ -1,7 +1,6 @@
-//! Carries out operations as RESP requests on one connection.
-//!
-//! Each datatype has a [`RespMapping`], which defines the requests of an operation and how to read the
-//! replies. Errors are handled alike for all workloads, by [`classify`].
+//! The generic client of the bundled store, which executes operations as RESP (Redis protocol) requests. Each datatype
+//! has a [`RespMapping`], which builds the requests and parses the replies. [`classify`] turns errors into `fail` or
+//! `info`. Siblings are a key's concurrent values; a write that carries a read's causal context replaces those it saw.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -88,7 +87,7 @@ pub(super) fn unsupported(f: &Function) -> FailedStep {
     FailedStep::PriorRead(RequestError::Refused(reply))
 }
 
-/// Reads one node's own copy of a key: its values, and their version.
+/// Reads the connected node's local copy of a key, without a quorum. Returns its values and their version.
 pub(super) async fn read_replica(
     connection: &mut Connection,
     key: &str,
@@ -98,7 +97,7 @@ pub(super) async fn read_replica(
     Ok((values, String::from_utf8_lossy(&version).into_owned()))
 }
 
-/// Reads a key through a coordinator: the context, and every sibling.
+/// Reads a key at its configured consistency level. Returns the causal context and all siblings.
 pub(super) async fn read_siblings(
     connection: &mut Connection,
     key: &str,
@@ -120,7 +119,7 @@ pub(super) fn parse_versioned(reply: &Reply) -> Option<(Vec<u8>, Vec<Vec<u8>>)> 
     }
 }
 
-/// Returns the bytes of a string reply; none for nil.
+/// Returns the bytes of a string reply, an empty vector for nil, and `None` for any other reply.
 fn text(reply: &Reply) -> Option<Vec<u8>> {
     match reply {
         Reply::Bulk(bytes) => Some(bytes.to_vec()),

@@ -17,7 +17,7 @@ use workloads::{ClientOptions, Connector, Datatype, Driver, Operations};
 
 use self::mapping::RespConnector;
 
-/// The driver of the bundled store.
+/// Says which operations the bundled store supports, and creates the client for a workload's datatype.
 pub struct StoreDriver;
 
 impl Driver for StoreDriver {

@@ -1,4 +1,4 @@
-//! Counters and locks on the bundled store.
+//! The client for counters and leased locks on the bundled store. `acquire` returns a fencing token.
 //!
 //! | operation | request |
 //! |---|---|
@@ -62,7 +62,7 @@ impl RespMapping for ObjectMapping {
     }
 }
 
-/// Tokens have the order of their owners only if each was drawn while its owner held the lock.
+/// Takes the next token, then confirms that `owner` still holds the lock. Otherwise tokens could be out of order.
 async fn fencing_token(
     connection: &mut Connection,
     key: &str,
@@ -77,8 +77,8 @@ async fn fencing_token(
     }
 }
 
-async fn request_integer(connection: &mut Connection, words: &[&str]) -> Result<i64, RequestError> {
-    match connection.request(words).await? {
+async fn request_integer(connection: &mut Connection, args: &[&str]) -> Result<i64, RequestError> {
+    match connection.request(args).await? {
         Reply::Integer(number) => Ok(number),
         other => Err(garbled(&other)),
     }

@@ -1,4 +1,5 @@
-//! Pipelines on the bundled store: the commands of one operation go into one packet.
+//! The client of the `pipeline` workload on the bundled store. An operation's value is a list of commands, which are
+//! sent together without waiting for replies. Its result is the replies up to the first error, as text.
 
 use checker::{Function, Pipelines, Value};
 use itertools::Itertools as _;
@@ -13,6 +14,7 @@ use super::register::CENTURY_SECONDS;
 
 #[derive(Clone)]
 pub(super) struct PipelineMapping {
+    /// Whether to exercise the expiry code: `SET` gets a time to live that never runs out, and `UNLINK` replaces `DEL`.
     pub(super) expiry: bool,
 }
 
@@ -51,11 +53,11 @@ impl RespMapping for PipelineMapping {
     }
 }
 
-/// Splits `commands` into words, and expands each single letter to the full name of a key.
+/// Splits `commands` into requests. A single letter such as `a` is a key, and is expanded to `{key}/a`.
 fn requests(key: &str, commands: &str) -> Vec<Vec<String>> {
     let is_key = |word: &str| matches!(word.as_bytes(), [b'a'..=b'z']);
-    let full = |word| if is_key(word) { format!("{key}/{word}") } else { word.to_owned() };
-    commands.split(Pipelines::SEPARATOR).map(|it| it.split(' ').map(full).collect()).collect()
+    let expand = |word| if is_key(word) { format!("{key}/{word}") } else { word.to_owned() };
+    commands.split(Pipelines::SEPARATOR).map(|it| it.split(' ').map(expand).collect()).collect()
 }
 
 fn text(reply: &Reply) -> String {

@@ -1,4 +1,4 @@
-//! Registers on the bundled store.
+//! The client for registers on the bundled store. With the option `expiry`, keys are deleted by making them expire.
 //!
 //! | operation | request | value |
 //! |---|---|---|
@@ -23,19 +23,19 @@ use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
 /// A time to live in seconds that outlasts every run, even with skewed clocks.
 pub(super) const CENTURY_SECONDS: &str = "3155760000";
 
-/// The requests for registers.
 #[derive(Clone)]
 pub(super) struct RegisterMapping {
     pub(super) options: ClientOptions,
+    /// Counts deletes, in order to alternate between two ways of expiring a key.
     pub(super) deletes: u64,
 }
 
 impl RegisterMapping {
-    fn text(&self, number: i64) -> String {
+    fn encode(&self, number: i64) -> String {
         if self.options.long_values { filler::fill(number) } else { number.to_string() }
     }
 
-    fn number(&self, text: &[u8]) -> i64 {
+    fn decode(&self, text: &[u8]) -> i64 {
         if self.options.long_values { filler::number(text) } else { integer(text) }
     }
 }
@@ -50,15 +50,15 @@ impl RespMapping for RegisterMapping {
         match (f, value) {
             (Function::Read, _) => {
                 let text = read(connection, key).await?;
-                Ok((text.map_or(Value::Nil, |text| Value::Int(self.number(&text))), None))
+                Ok((text.map_or(Value::Nil, |text| Value::Int(self.decode(&text))), None))
             }
             (Function::Write, Value::Int(number)) => {
-                let request = ["SET", key, &self.text(*number), "EX", CENTURY_SECONDS];
+                let request = ["SET", key, &self.encode(*number), "EX", CENTURY_SECONDS];
                 set(connection, if self.options.expiry { &request } else { &request[..3] }).await?;
                 Ok((value.clone(), None))
             }
             (Function::Cas, _) if let Some([from, to]) = invocation.cas() => {
-                let request = ["SET", key, &self.text(to), "IFEQ", &self.text(from)];
+                let request = ["SET", key, &self.encode(to), "IFEQ", &self.encode(from)];
                 Ok((invocation.cas_result(set_if(connection, &request).await?), None))
             }
             (Function::Delete, _) => {
@@ -74,9 +74,9 @@ impl RespMapping for RegisterMapping {
                 let (values, version) = read_replica(connection, key).await?;
                 let value = match values.as_slice() {
                     [] => Value::Nil,
-                    [one] => Value::Int(self.number(one)),
+                    [one] => Value::Int(self.decode(one)),
                     several => Value::Set(
-                        several.iter().map(|it| self.number(it)).sorted().dedup().collect(),
+                        several.iter().map(|it| self.decode(it)).sorted().dedup().collect(),
                     ),
                 };
                 Ok((value, Some(version)))

@@ -1,4 +1,5 @@
-//! Sets on the bundled store, kept as siblings that each add merges.
+//! The client for sets on the bundled store. A set is one value, and concurrent writes leave several (siblings). An add
+//! writes their union with the causal context of its read, so that it replaces exactly the siblings that it saw.
 //!
 //! | operation | requests | value |
 //! |---|---|---|
@@ -17,7 +18,7 @@ use super::mapping::{
     FailedStep, RespMapping, read_replica, read_siblings, union, unsupported, write_with_context,
 };
 
-/// Adds of multiples of this number always read first, so that siblings do not pile up.
+/// Adding an element that is a multiple of this number always reads first, so that siblings do not pile up.
 const MERGE_EVERY: i64 = 8;
 /// The number of keys whose last write a client remembers.
 const REMEMBERED_MAX: usize = 1000;
@@ -26,7 +27,7 @@ const REMEMBERED_MAX: usize = 1000;
 pub(super) struct SetMapping {
     pub(super) adds: Adds,
     pub(super) count_siblings: bool,
-    /// Context and elements of this client's last write of each key, if adds are chained.
+    /// With `Adds::Chained`, the context and elements of the last write of each key. They replace the next add's read.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
 

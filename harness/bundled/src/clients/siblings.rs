@@ -1,4 +1,4 @@
-//! Multi-value registers on the bundled store.
+//! The client for multi-value registers on the bundled store, where a key keeps all concurrent values (siblings).
 //!
 //! | operation | requests | reply |
 //! |---|---|---|
@@ -7,10 +7,9 @@
 //! | `read` | `KV.GET key` | the siblings |
 //! | `read-replica` | `KV.REPLICA key` | the siblings in one node's copy |
 //!
-//! Deletes do not use `DEL`, which writes no tombstone if it finds no value. It may have found none
-//! because it read the only replica that had received an earlier unanswered delete. Its reply is
-//! then correct, but a later read may still see the value. `KV.DEL` always writes its context to W
-//! replicas.
+//! Deletes do not use `DEL`, which writes no tombstone if it finds no value. It may have found none because it read the
+//! only replica that had received an earlier unanswered delete. Its reply is then correct, but a later read may still
+//! see the value. `KV.DEL` always writes its context to W replicas.
 
 use checker::{Function, Value};
 use itertools::Itertools as _;

@@ -1,7 +1,6 @@
-//! Draws the conditions of a run: mild faults that last for the whole faults phase.
-//!
-//! Clock skew, a slow link or a slow disk stops no node, so it hides no other fault. It widens races, and overlaps
-//! with every fault of the run. Drawn as one of the few faults, it would meet a given other one in a run of hundreds.
+//! Adds background conditions to a run of `schism explore`: clock skew, slow links or a slow disk for the whole faults
+//! phase. They stop no node, so they mask no other fault, but they widen race windows. They are chosen separately from
+//! the run's few main faults, because they would otherwise coincide with a given fault only once in hundreds of runs.
 
 use std::time::Duration;
 
@@ -10,10 +9,10 @@ use plan::suite::Suite;
 use search::explore::space::{Choices, faults, parse_entry};
 use serde_json::{Value, json};
 
-/// The weight of a run without a condition, beside a weight of 1 for each of its options.
+/// The weight of leaving a condition out. Each variant of the condition has a weight of 1.
 const NO_CONDITION_WEIGHT: usize = 5;
 
-/// Adds conditions to the faults of `suite`, unless it has a fault of their kind.
+/// May add each condition whose kind of fault `suite` does not have yet. `victim` is the node whose clock is skewed.
 pub(super) fn add(
     suite: &mut Suite,
     victim: &str,
@@ -39,11 +38,11 @@ pub(super) fn add(
         ("links", "impair", slow_links),
         ("fsyncs of a node", "disk", slow_disks),
     ];
-    for (name, kind, options) in conditions {
+    for (name, kind, variants) in conditions {
         let is_new = suite.faults.iter().all(|it| it.kind() != kind);
-        let possible = options
+        let possible = variants
             .into_iter()
-            .map(|(label, keys)| (label, whole_phase_fault(kind, keys, suite.phases.faults)))
+            .map(|(label, options)| (label, whole_phase_fault(kind, options, suite.phases.faults)))
             .filter(|(_, it)| is_new && is_allowed(it))
             .map(|(label, it)| (label, with_first(suite, it)))
             .filter(|(_, suite)| faults::is_schedulable(suite));
@@ -59,9 +58,9 @@ fn with_first(suite: &Suite, condition: FaultSpec) -> Suite {
     suite
 }
 
-/// Returns the fault of this kind with these keys that lasts for the whole `phase`.
-fn whole_phase_fault(kind: &str, mut keys: Value, phase: Duration) -> FaultSpec {
-    keys["at"] = json!("0s");
-    keys["lasting"] = json!(format!("{}us", phase.as_micros()));
-    parse_entry(json!({ kind: keys }))
+/// Returns a fault of `kind` with these `options` that lasts for the whole `phase`.
+fn whole_phase_fault(kind: &str, mut options: Value, phase: Duration) -> FaultSpec {
+    options["at"] = json!("0s");
+    options["lasting"] = json!(format!("{}us", phase.as_micros()));
+    parse_entry(json!({ kind: options }))
 }

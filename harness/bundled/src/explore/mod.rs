@@ -1,4 +1,5 @@
-//! Draws a cluster of the bundled store, the faults that it must survive, and the properties that must hold.
+//! Generates a random suite for the bundled store, for `schism explore`: a cluster, its quorums, workloads and faults.
+//! It combines only faults and properties under which a correct store passes, so that every violation is a bug.
 
 mod conditions;
 #[cfg(test)]
@@ -18,18 +19,18 @@ use workloads::KeyProperty::{Convergence, LostWrites};
 
 use self::workload_kinds::add_workloads;
 
-/// Small clusters are cheaper, and have fewer replicas to hide what one of them does wrong.
+/// The cluster sizes to choose from. Most are small: they are cheaper, and have fewer replicas to mask a faulty one.
 const NODE_COUNTS: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /// How long a cluster may take to recover. Nearly all need less than a tenth of it.
 const QUIESCE: Duration = Duration::from_secs(30);
-/// The replication of all keyspaces of a run.
+/// The replication factor and the read and write quorums, which all keyspaces of a run share.
 #[derive(Clone, Copy)]
 struct Quorums {
     n: usize,
     r: Level,
     w: Level,
     is_sloppy: bool,
-    /// Whether every read quorum meets every write quorum.
+    /// Whether every read quorum intersects every write quorum.
     overlap: bool,
 }
 
@@ -54,10 +55,10 @@ pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
         suite.phases.quiesce *= 2;
     }
     limit_hints(&mut suite, quorums, choices);
-    let has_two_replicas =
+    let writes_two_replicas =
         suite.cluster.spares == 0 && !quorums.is_sloppy && quorums.w != Level::from(1);
     if suite.cluster.sync != Sync::Always
-        && has_two_replicas
+        && writes_two_replicas
         && space.faults.is_empty()
         && choices.one_in("unsynced writes are lost", 2)
     {
@@ -103,13 +104,13 @@ fn add_unsynced_power_loss(
     scenarios::add(suite, &candidates, choices);
 }
 
-/// Limits the hints of some runs, because hints hide what anti-entropy does wrong.
+/// Limits the size or age of hints in some runs, because hinted handoff masks bugs in anti-entropy.
 fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let mut limits = vec![("none", (None, None)); 3];
     if suite.cluster.nodes > 1 {
         limits.push(("1 kB", (Some(1000), None)));
     }
-    // A fallback replica without room refuses a write, but a hint that expires may be its only copy.
+    // With sloppy quorums, a size limit is safe, but an age limit is not: a hint may be a write's only copy.
     if quorums.n > 1 && !quorums.is_sloppy {
         limits.push(("100 ms", (None, Some(Duration::from_millis(100)))));
     }
@@ -121,7 +122,7 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     let is_allowed = |it: &FaultSpec| space.allows(it) && survives(&without_faults, quorums, it);
     let candidates = faults::catalogue().into_iter().chain(replication_change(suite, quorums));
     let candidates: Vec<FaultCandidate> = candidates
-        .filter(|it| is_allowed(&it.spec) && faults::fits(suite, &it.spec))
+        .filter(|it| is_allowed(&it.spec) && faults::can_add(suite, &it.spec))
         .map(|it| FaultCandidate { weight: it.weight * weight_factor(quorums, &it.spec), ..it })
         .collect();
     let members = suite.cluster.nodes - suite.cluster.spares;
@@ -141,7 +142,7 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     conditions::add(suite, &victim, is_allowed, choices);
 }
 
-/// Returns the faults that a correct store survives if the run has no others.
+/// Returns the built-in scenarios that a correct store survives, provided that the run has no other faults.
 fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<FaultCandidate> {
     let cluster = &suite.cluster;
     if cluster.spares > 0 || quorums.is_sloppy || quorums.w == Level::from(1) {
@@ -158,7 +159,7 @@ fn empty_suite(nodes: usize, choices: &mut Choices) -> Suite {
     let memtables =
         [("2 kB", Some(2_000)), ("8 kB", Some(8_000)), ("64 kB", Some(64_000)), ("64 MiB", None)];
     plan::through_yaml::convert(&json!({
-        // Replays go to `runs/SUITE`. Under the name `explore` they would take over the link to the latest exploration.
+        // Not `explore`: replays go to `runs/SUITE`, and would replace the link to the latest exploration.
         "suite": "drawn",
         "cluster": {
             "nodes": nodes,
@@ -180,7 +181,7 @@ fn empty_suite(nodes: usize, choices: &mut Choices) -> Suite {
 impl Quorums {
     fn draw(members: usize, choices: &mut Choices) -> Quorums {
         let n = choices.one_of("N", (1..=members).chain([members.min(3); 3]));
-        // Quorums that only just overlap show a single wrong answer.
+        // Prefer R + W = N + 1, where a single wrong replica causes a visible anomaly.
         let weight = |r, w| match (r + w == n + 1, r > n / 2 && w > n / 2) {
             (true, true) => 5 * n,
             (true, false) => n,
@@ -203,7 +204,7 @@ fn two_datacentres(suite: &mut Suite, choices: &mut Choices) -> Quorums {
     Quorums { n: 2, r: level, w: level, is_sloppy: false, overlap: level != Level::LocalQuorum }
 }
 
-/// Returns a restart with one replica more or less. Only majorities are sure to overlap across such a change.
+/// Returns a fault that restarts the cluster with N changed by one, if quorums are majorities, which still overlap.
 fn replication_change(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option<FaultCandidate> {
     let (majority, cluster) = (|n: usize| Level::from(n / 2 + 1), &suite.cluster);
     let next = if n < cluster.nodes { n + 1 } else { n - 1 };
@@ -218,7 +219,7 @@ fn replication_change(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option
     })
 }
 
-/// Returns how much more often than usual `fault` is drawn, because it is what the cluster was configured for.
+/// Returns the multiplier for the weight of `fault`. Sloppy quorums are only exercised by faults that cause timeouts.
 fn weight_factor(quorums: Quorums, fault: &FaultSpec) -> usize {
     if quorums.is_sloppy && fault.has(FaultTag::CausesTimeouts) { 3 } else { 1 }
 }

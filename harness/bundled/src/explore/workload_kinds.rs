@@ -1,4 +1,5 @@
-//! Draws the workloads of a run on the bundled store, each with its keyspace and its properties.
+//! Chooses the workloads of a `schism explore` run on the bundled store. Each gets its own keyspace, with a policy for
+//! resolving conflicts, and is checked only for the properties that the run's quorums guarantee.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use workloads::KeyProperty::{
 
 use super::Quorums;
 
-/// How often tombstones are reaped. At 10 ms, rounds of reaping meet the next writes of their keys.
+/// How often tombstones are garbage-collected ("reaped"). At 10 ms, that races with the next writes of their keys.
 const REAP_INTERVALS: [(&str, Option<Duration>); 4] = [
     ("10ms", Some(Duration::from_millis(10))),
     ("100ms", Some(Duration::from_millis(100))),
@@ -80,7 +81,7 @@ const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
             overlap_properties: &[LostWrites, StaleReads, Resurrection],
         },
     ),
-    // A key of a pipeline has one client and one coordinator, so `lww` must keep the order of its commands too.
+    // Each pipeline key has one client and one coordinator, so even last-write-wins must keep its commands in order.
     (
         "pipeline",
         WorkloadKind {
@@ -97,15 +98,15 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
     let mut deletes = false;
     for slot in 0..choices.one_of("number of workloads", [1, 2, 3]) {
-        let fits = |(name, kind): &(&str, WorkloadKind)| match (overlap, slot) {
+        let is_eligible = |(name, kind): &(&str, WorkloadKind)| match (overlap, slot) {
             _ if suite.cluster.keyspaces.contains_key(*name) => false,
             (true, _) => true,
-            // The others would guarantee little more than convergence.
+            // Without overlapping quorums, the first workload must still detect lost writes.
             (false, 0) => kind.properties.contains(&LostWrites),
             (false, _) => kind.workload != "pipeline",
         };
-        let offered = WORKLOAD_KINDS.into_iter().filter(fits).map(|it| (it.0, it));
-        let (name, kind) = choices.labelled(&format!("workload#{slot}"), offered);
+        let candidates = WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|it| (it.0, it));
+        let (name, kind) = choices.labelled(&format!("workload#{slot}"), candidates);
         deletes |= kind.deletes;
         let policy = match kind.policies {
             [only] => only,

@@ -1,15 +1,12 @@
-//! Faults that end a node at a given point of its work, such as after a log record was written and
-//! before it is synced, or after the fsync and before the write is acknowledged.
+//! The fault `crash-at`: crashes a node at a named point in its storage code, such as after a log record was written
+//! and before it is synced, or after the fsync and before the write is acknowledged.
 //!
-//! A kill from outside comes at an arbitrary time and rarely hits such a point. Here the node's
-//! file layer has orders ([`Orders`]) to kill the process when it
-//! reaches the point, which under load happens at once. The node stays down until the fault ends.
-//! With `power-loss` it also loses what was not synced. It then only stops at the point, and the next poll
-//! silences and kills it.
+//! A kill from outside rarely hits such a point. Here the harness instructs the node's file layer ([`Orders`]) to kill
+//! the process at the point. The node stays down until the fault ends. With `power-loss` it also loses unsynced writes.
+//! It then pauses at the point instead, and `poll` kills it without letting its connections send FIN or RST.
 //!
-//! Every write passes through the log. Tables, manifests and new logs are written when a memtable
-//! is full (64 MiB by default), which a run of a few minutes never reaches: their points need a
-//! suite with smaller memtables.
+//! Every write passes through the log. Tables, manifests and new logs are written when a memtable is full (64 MiB by
+//! default), which a run of a few minutes never reaches: their points need a suite with smaller memtables.
 
 use std::fmt;
 
@@ -37,13 +34,13 @@ fault_options! {
     }
 }
 
-/// A node that is to end at a point of its work.
+/// One planned crash: the node, and the point at which it crashes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Crash {
     /// Name of the node.
     pub node: String,
-    /// The point at which it ends.
+    /// The point at which the node crashes.
     pub point: Point,
     /// Whether the node also loses what it had not synced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -65,7 +62,7 @@ pub struct CrashAt {
     crash: Crash,
     /// How many such crashes the node's disk had counted before this fault.
     crashes_before: u64,
-    /// Whether the node stops at its point, and waits for its power to be cut.
+    /// Whether the node pauses (SIGSTOP) at the crash point, so that the harness can simulate a power loss there.
     stops_at_point: bool,
     /// How the process exited at that point.
     exit: Option<ExitEvidence>,
@@ -102,17 +99,17 @@ impl Fault for CrashAt {
     fn validate(
         spec: &CrashSpec,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        let points = [at, &["points".into()]].concat();
+        let points = [path, &["points".into()]].concat();
         if spec.points.is_empty() {
             return Err(ValidationError::at(&points, "names no point"));
         }
-        let is_rare =
+        let is_unreachable =
             |point| suite.cluster.memtable_bytes.is_none() && !ALWAYS_REACHED.contains(point);
-        if let Some(rare) = spec.points.iter().position(is_rare) {
-            let at = [&points[..], &[rare.into()]].concat();
-            return Err(ValidationError::at(&at, "is a crash point that no node reaches within a run").help(
+        if let Some(index) = spec.points.iter().position(is_unreachable) {
+            let path = [&points[..], &[index.into()]].concat();
+            return Err(ValidationError::at(&path, "is a crash point that no node reaches within a run").help(
                 "memtables are flushed at 64 MiB, unless `cluster` has `memtable-bytes` (16000, for example)",
             ));
         }

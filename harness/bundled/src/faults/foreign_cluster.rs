@@ -1,4 +1,6 @@
-//! Runs another cluster inside this process: for its data directory, or as a leftover that dials a node.
+//! Runs a second, unrelated cluster of the bundled store inside the harness process. The fault `foreign-disk` uses it
+//! to create another cluster's data directory. `leftover-node` uses it as a leftover cluster: one that was never shut
+//! down, and keeps connecting to an address that now belongs to a node under test.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
@@ -13,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use workloads::BoxFuture;
 use workloads::connection::Connection;
 
-/// Stops a leftover node when it is awaited or dropped. Returns whether it has reached its former member.
+/// Stops the leftover cluster when awaited or dropped. Resolves to whether it has reached the node under test.
 pub(crate) type StopLeftover = BoxFuture<'static, Result<bool>>;
 
 /// The other cluster deletes at most this many keys, because the nemesis waits for it.
@@ -38,7 +40,7 @@ pub(crate) fn sample_keys(directory: &Path) -> Vec<String> {
     keys.into_iter().step_by(step).collect()
 }
 
-/// Runs the node of `config` as a new cluster of one, in which `keys` are written and deleted.
+/// Fills the data directory of `config` by running a new single-node cluster that writes and deletes `keys`.
 pub(crate) async fn create(config: Config, keys: &[String]) -> Result<()> {
     let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
     let mut config = new_cluster(config);
@@ -54,14 +56,14 @@ pub(crate) async fn create(config: Config, keys: &[String]) -> Result<()> {
     result
 }
 
-/// Starts a cluster like that of `config`, and lets a node with the name and the addresses of its node join
-/// it and stop. The cluster goes on dialling these addresses. `home` has the log of the real node.
-pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLeftover> {
+/// Starts the leftover cluster. A temporary node joins it under the name and addresses of the node under test (that of
+/// `config`) and stops, so the cluster keeps dialling these addresses. `node_dir` has the log of the node under test.
+pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<StopLeftover> {
     let mut config = new_cluster(config);
-    let former = config.members.iter().find(|it| it.node == config.node);
-    let former = former.context("the node is not among its members")?.clone();
+    let tested = config.members.iter().find(|it| it.node == config.node);
+    let tested = tested.context("the node is not among its members")?.clone();
     let route = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
-    route.connect(former.peer)?;
+    route.connect(tested.peer)?;
     let mut reserved = Vec::new();
     for member in &mut config.members {
         let peer = TcpListener::bind((route.local_addr()?.ip(), 0))?;
@@ -73,7 +75,7 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
     }
     let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
     drop(reserved);
-    let directory = tempfile::tempdir_in(home)?;
+    let directory = tempfile::tempdir_in(node_dir)?;
     let config_of = |node: &str| {
         let mut config = config.clone();
         node.clone_into(&mut config.node);
@@ -88,13 +90,13 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
         running.push(spawn(node.run_until(async move { _ = is_stopped.changed().await })));
     }
 
-    let mut joiner = config_of(&former.node);
-    joiner.members.push(former);
+    let mut joiner = config_of(&tested.node);
+    joiner.members.push(tested);
     joiner.join = true;
     joiner.is_new_cluster = false;
     joiner.listen.client = Some(address);
     joiner.listen.peer = Some(ANY_PORT);
-    // Once it can write, the members have met it.
+    // A successful write shows that the members have admitted the temporary node.
     let has_written = async {
         while write_and_delete(address, &[LEFTOVER_PREFIX.to_owned()]).await.is_err() {
             sleep(RETRY_PAUSE).await;
@@ -103,7 +105,7 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
     let join = async { anyhow::Ok(Node::start(joiner).await?.run_until(has_written).await?) };
     timeout(REQUEST_TIMEOUT, join).await.context("the other cluster admitted no node")??;
 
-    let log = home.join("node.log");
+    let log = node_dir.join("node.log");
     let count_mentions =
         move || std::fs::read_to_string(&log).map(|it| it.matches(LEFTOVER_PREFIX).count());
     let before = count_mentions()?;
@@ -119,7 +121,7 @@ pub(crate) async fn start_leftover(config: Config, home: &Path) -> Result<StopLe
 
 fn new_cluster(mut config: Config) -> Config {
     config.is_new_cluster = true;
-    // It listens in the network of the run, like the members.
+    // Allow listening on the run's network without authentication, as the nodes under test do.
     config.insecure = true;
     config.sync = store::Sync::Never;
     config

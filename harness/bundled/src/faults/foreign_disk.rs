@@ -1,7 +1,7 @@
-//! Starts a node on a data directory of another cluster.
+//! The fault `foreign-disk`: starts a node on a data directory of another cluster, which it should refuse.
 //!
-//! In production this is the volume of a staging cluster, or a disk from before the cluster was rebuilt. The
-//! other cluster has the same name, and has deleted the node's keys, so a merge shows as lost writes.
+//! In production this is the volume of a staging cluster, or a disk from before the cluster was rebuilt. The other
+//! cluster has the same name and has deleted the node's keys, so replicating its data shows up as lost writes.
 
 use std::slice::from_ref;
 
@@ -46,9 +46,9 @@ impl Fault for ForeignDisk {
     fn validate(
         _: &CommonOptions,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        CommonOptions::validate_disk_loss(suite, at)
+        CommonOptions::validate_disk_loss(suite, path)
     }
 
     fn draw(

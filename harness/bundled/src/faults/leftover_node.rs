@@ -1,7 +1,6 @@
-//! Lets a node of an earlier cluster dial a node that starts with a new disk.
-//!
-//! In production a cluster was rebuilt, and one of its former members still runs. If the new disk joins
-//! that one, it takes writes that are lost when the operator empties it again.
+//! The fault `leftover-node`: a node restarts with an empty disk, isolated from its own cluster, while members of an
+//! earlier cluster with the same name connect to it. This happens when a cluster is rebuilt and an old member still
+//! runs. If the node joins the old cluster, it accepts writes that are lost when the operator wipes it again.
 
 use std::slice::from_ref;
 
@@ -13,7 +12,7 @@ use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// A node with a new disk that members of an earlier cluster dial.
+/// The nemesis that wipes and isolates a node, and runs the earlier cluster that connects to it.
 pub struct LeftoverNode {
     node: String,
     stop_leftover: Option<StopLeftover>,
@@ -46,9 +45,9 @@ impl Fault for LeftoverNode {
     fn validate(
         _: &CommonOptions,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        CommonOptions::validate_disk_loss(suite, at)
+        CommonOptions::validate_disk_loss(suite, path)
     }
 
     fn draw(
@@ -77,8 +76,8 @@ impl Nemesis for LeftoverNode {
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
         let mut disk = cx.cluster.disk(&self.node)?;
         disk.erase()?;
-        let (config, home) = (read_config(disk.node())?, disk.node().local_home.clone());
-        let started = foreign_cluster::start_leftover(config, &home).await;
+        let (config, node_dir) = (read_config(disk.node())?, disk.node().local_home.clone());
+        let started = foreign_cluster::start_leftover(config, &node_dir).await;
         self.stop_leftover = Some(started.context("failed to start the leftover node")?);
         cx.cluster.start_and_watch(node).await?;
         Ok(())

@@ -1,13 +1,12 @@
-//! Faults that start two nodes on each other's data.
+//! The fault `swap-disks`: restarts two nodes on each other's data directories.
 //!
 //! In production this happens when an operator mounts the wrong volume, or a container gets the
 //! volume claim of another. A store that notices refuses to start, its operator swaps the disks
 //! back, and nothing is lost. A store that starts anyway answers for keys that its disk never held.
 //! Then the disks stay swapped, as they would in production, and the checkers decide.
 //!
-//! The fault waits up to 3 s for both nodes to answer, because a node that is still starting may not have
-//! claimed its empty directory, which the other would then legitimately take. No other fault begins or ends
-//! meanwhile, so one that is due may be too short to take effect.
+//! The fault first waits up to 3 s for both nodes to answer, so that each has written its name to its directory. No
+//! other fault begins or ends meanwhile, so one that is scheduled for that time may be too short to take effect.
 
 use std::collections::BTreeMap;
 
@@ -21,9 +20,8 @@ fault_options! {
     pub struct SwapSpec {}
 }
 
-/// Two nodes with swapped disks.
+/// The nemesis that swaps the data directories of two nodes.
 pub struct SwapDisks {
-    /// The names of the two nodes.
     nodes: Vec<String>,
     /// Whether a node refused to start, so that an operator would notice the mistake.
     has_refused: bool,
@@ -51,9 +49,9 @@ impl Fault for SwapDisks {
         explore_presets: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
     };
 
-    fn validate(_: &SwapSpec, suite: &Suite, at: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(_: &SwapSpec, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
         if suite.cluster.nodes < 2 {
-            return Err(ValidationError::at(at, "needs a cluster of at least two nodes"));
+            return Err(ValidationError::at(path, "needs a cluster of at least two nodes"));
         }
         Ok(())
     }
@@ -95,8 +93,7 @@ impl Nemesis for SwapDisks {
         }
         let exits = cx.cluster.stop_gracefully(&self.nodes).await?;
         if exits.values().any(Option::is_none) {
-            // Another fault holds one of the nodes, so the other one continues with its own
-            // disk.
+            // Another fault holds one of the nodes, so the other one continues with its own disk.
             let stopped = exits.into_iter().filter_map(|(node, exit)| exit.map(|_| node));
             cx.cluster.restart(&stopped.collect::<Vec<_>>()).await?;
             cx.evidence.note("not swapped", format!("one of them was {NOT_RUNNING}"));

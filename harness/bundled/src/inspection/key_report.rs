@@ -1,4 +1,4 @@
-//! Puts the nodes' copies of one key side by side, as text and as JSON.
+//! Formats every node's copy of one key, as text and as JSON. `@n1:1` is the version of the write that stored a value.
 //!
 //! ```text
 //! n1  replica   "milk" @n1:1 | "eggs" @n3:1  clock {n1:1 n3:1}
@@ -19,7 +19,7 @@ pub(super) struct NodeReply {
     pub(super) state: Result<KeyState>,
 }
 
-/// Uses the placement of the first node that answered, and notes where another's differs.
+/// Builds the report. It shows the key's replicas as the first answering node sees them, and any differing view.
 pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
     let states: Vec<&KeyState> = replies.iter().filter_map(|it| it.state.as_ref().ok()).collect();
     let Some(KeyState { placement, .. }) = states.first().copied() else {
@@ -63,7 +63,7 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
     })
 }
 
-/// The actors in all vector clocks. An epoch has many digits, so the actors of a node are shown as `n1`, `n1#2`, ….
+/// The actors (`NODE/EPOCH`) in all vector clocks. Epochs are long, so a node's actors are shown as `n1`, `n1#2`, ….
 struct Actors<'a>(BTreeSet<&'a str>);
 
 impl<'a> Actors<'a> {
@@ -82,29 +82,29 @@ impl<'a> Actors<'a> {
         }
     }
 
-    fn counters(&self, counters: &Counters, separator: &str) -> String {
+    fn format_counters(&self, counters: &Counters, separator: &str) -> String {
         let describe = |(actor, counter): (&String, _)| format!("{}:{counter}", self.name(actor));
         counters.iter().map(describe).join(separator)
     }
 
-    fn record(&self, record: &RecordState) -> String {
+    fn render(&self, record: &RecordState) -> String {
         let quote = |text: &String| format!("\"{}\"", text.replace('"', "\\\""));
         let mut values = record.values.iter().map(|it| {
             let value = it.value.as_ref().map_or_else(|| "tombstone".to_owned(), quote);
-            format!("{value} @{}", self.counters(&it.written, ","))
+            format!("{value} @{}", self.format_counters(&it.written, ","))
         });
         let values =
             if record.values.is_empty() { "no value".to_owned() } else { values.join(" | ") };
         if record.clock.is_empty() {
             return values;
         }
-        format!("{values}  clock {{{}}}", self.counters(&record.clock, " "))
+        format!("{values}  clock {{{}}}", self.format_counters(&record.clock, " "))
     }
 
     fn rows(&self, state: &KeyState, shown: &KeyPlacement) -> Vec<String> {
-        let mut rows: Vec<String> = state.record.iter().map(|it| self.record(it)).collect();
+        let mut rows: Vec<String> = state.record.iter().map(|it| self.render(it)).collect();
         rows.extend(
-            state.hints.iter().map(|(owner, it)| format!("hint for {owner}: {}", self.record(it))),
+            state.hints.iter().map(|(owner, it)| format!("hint for {owner}: {}", self.render(it))),
         );
         if rows.is_empty() {
             rows.push("nothing".to_owned());

@@ -1,4 +1,5 @@
-//! Asks the nodes of the bundled store for their copies of a key, and for their view of each other.
+//! Debugging support for the bundled store: fetches each node's copy of a key and its view of its peers, sets the
+//! variables that make nodes record events and traces, and parses their coverage marks.
 
 mod key_report;
 

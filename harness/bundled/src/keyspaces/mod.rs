@@ -1,4 +1,5 @@
-//! Which nodes of the bundled store hold a key, and how their configuration files change.
+//! Implements `Keyspaces` for the bundled store: computes which nodes replicate a key on the consistent-hash ring, and
+//! reads and edits the nodes' configuration files. A keyspace is a key prefix with its own replication settings.
 
 mod summary;
 
@@ -115,9 +116,10 @@ pub(crate) async fn has_adopted(
     address: SocketAddr,
 ) -> Result<bool> {
     let roots = control::roots(address, Duration::from_millis(250)).await?;
-    let is_of_suite = |set: &String| {
+    let is_suite_keyspace = |set: &String| {
         set.split_once('/').is_some_and(|(name, _)| configuration.keyspaces.contains_key(name))
     };
-    let reported: BTreeSet<_> = roots.into_iter().map(|(set, _)| set).filter(is_of_suite).collect();
+    let reported: BTreeSet<_> =
+        roots.into_iter().map(|(set, _)| set).filter(is_suite_keyspace).collect();
     Ok(reported == replica_sets(configuration, node))
 }

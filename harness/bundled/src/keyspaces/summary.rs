@@ -1,4 +1,4 @@
-//! The settings of a cluster in words, for the headers of reports.
+//! Describes each keyspace's replication settings (policy, N, R, W) in one line, for the header of a report.
 
 use std::collections::BTreeMap;
 
@@ -45,8 +45,7 @@ fn describe_keyspace(keyspace: &store::Keyspace, replicas: &[usize]) -> String {
     format!("{policy} N={n}{places} R={r} W={w}{}{warning}", options.collect::<String>())
 }
 
-/// Returns which acknowledged writes a read may miss, because quorums need not overlap. Then only
-/// convergence is guaranteed.
+/// Returns a warning to append if read and write quorums need not overlap, so that reads may be stale; otherwise "".
 fn overlap_warning(r: Level, w: Level, replicas: &[usize]) -> &'static str {
     let is_single_centre = replicas.len() < 2;
     match overlap((r, replicas), (w, replicas)) {

@@ -1,4 +1,4 @@
-//! The control loop: asks the members for their load, decides, and carries that out.
+//! The control loop of `schism scale`: polls the members' load, lets `Scaler` decide, and adds or removes a node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -21,18 +21,18 @@ use super::starter::{self, JoinProgress, JoiningNode};
 use super::survey;
 use crate::membership;
 
-/// How long a member may take to have a change decided. It gives up by itself before that.
+/// The timeout for a membership change request. The member's own timeout for reaching consensus is shorter.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// Watches one cluster.
+/// The autoscaler of one cluster.
 pub struct ScaleController {
     /// The addresses of members that the policy names.
     seed_addresses: BTreeSet<Address>,
-    /// The addresses in the latest map. An address of a former member may be that of another cluster now.
+    /// The addresses in the latest cluster map. Former members' addresses are dropped: another cluster may reuse them.
     member_addresses: BTreeSet<Address>,
     nodes: BTreeMap<String, SocketAddr>,
     options: ConnectOptions,
-    definition: YamlTarget,
+    launch_template: YamlTarget,
     directory: PathBuf,
     interval: Duration,
     meter: Meter,
@@ -52,13 +52,13 @@ impl ScaleController {
         print: fn(&str) -> Result<()>,
         is_dry_run: bool,
     ) -> Result<ScaleController> {
-        let definition = policy.definition().map_err(|error| anyhow!(error.message))?;
+        let launch_template = policy.definition().map_err(|error| anyhow!(error.message))?;
         let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
         Ok(ScaleController {
             seed_addresses: cluster.into_iter().collect(),
             member_addresses: BTreeSet::new(),
             options,
-            definition,
+            launch_template,
             directory,
             interval: scale.every,
             meter: Meter::new(nodes.keys().cloned()),
@@ -85,7 +85,7 @@ impl ScaleController {
         }
     }
 
-    /// Refuses a policy whose nodes are other members of the cluster, which it would then remove.
+    /// Rejects a policy that reuses the name of a member at another address, because scaling down would remove it.
     fn check_names(&self, map: &ClusterMap) -> Result<()> {
         for member in &map.members {
             if let Some(client) = self.nodes.get(&member.node).filter(|it| **it != member.client) {
@@ -119,8 +119,7 @@ impl ScaleController {
         }
     }
 
-    /// Reports what has become of the node that was started last. Until it has joined, that is a change
-    /// under way.
+    /// Logs when the node started last has joined or failed. Until then, reports a pending change in `survey`.
     fn poll_joining(&mut self, map: &ClusterMap, survey: &mut LoadSurvey) -> Result<()> {
         let Some(joining) = &mut self.joining else { return Ok(()) };
         let event = match joining.poll(map)? {
@@ -136,14 +135,14 @@ impl ScaleController {
         Ok(())
     }
 
-    /// Starts the first of the policy's nodes that is no member.
+    /// Starts the first of the policy's nodes that is not a member yet.
     fn grow(&mut self, map: &ClusterMap) -> Result<()> {
         let mut nodes = self.nodes.iter().zip(1..);
         let Some(((node, &client), number)) = nodes.find(|((node, _), _)| !map.has_member(node))
         else {
             return Ok(());
         };
-        match starter::start(&self.definition, &self.directory, (node, number, client), map) {
+        match starter::start(&self.launch_template, &self.directory, (node, number, client), map) {
             Ok(joining) => {
                 self.joining = Some(joining);
                 self.log.record_event(node, &format!("was started, and joins at {client}"))
@@ -152,7 +151,7 @@ impl ScaleController {
         }
     }
 
-    /// Asks the members to let the last of the policy's nodes leave.
+    /// Decommissions the last of the policy's nodes that is a member, trying each other member as the coordinator.
     async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
         let is_member = |node: &&String| map.has_member(node);
         let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };

@@ -1,4 +1,4 @@
-//! Reports what the controller decides and does: a line on the terminal, and one of JSON in a file.
+//! Logs the autoscaler's decisions and actions, as text on the terminal and as JSON lines in a file.
 //!
 //! ```text
 //! {"time":"2026-01-05T10:00:00Z","decision":"grow","reason":"…","load":{…}}
@@ -16,11 +16,10 @@ use serde_json::{Value, json};
 
 use super::starter::open_for_append;
 
-/// Writes to the terminal and the log file.
 pub(super) struct DecisionLog {
     log: File,
     print: fn(&str) -> Result<()>,
-    /// The last decision on the terminal, without its figures.
+    /// The text of the last decision with its numbers removed, to detect repetitions.
     last_printed: String,
 }
 
@@ -38,8 +37,7 @@ impl DecisionLog {
         Ok(DecisionLog { log, print, last_printed: String::new() })
     }
 
-    /// Reports a decision with its reason. The terminal does not show the same one again and again while only
-    /// its figures change.
+    /// Logs a decision with its reason. The terminal omits it if it differs from the previous one only in its numbers.
     pub(super) fn record_decision(
         &mut self,
         decision: &Decision,
@@ -56,7 +54,7 @@ impl DecisionLog {
         self.write(is_new.then_some(&text), line)
     }
 
-    /// Reports what became of a node.
+    /// Logs an event of a node, such as its start, join or departure.
     pub(super) fn record_event(&mut self, node: &str, event: &str) -> Result<()> {
         let text = format!("        {node} {event}");
         self.write(Some(&text), json!({ "node": node, "event": event }))

@@ -1,7 +1,7 @@
 //! Autoscaling of the bundled store: watches a cluster, and adds and removes nodes by a policy.
 //!
-//! It is a controller outside the nodes: it asks the members for their load, decides, and does what an
-//! operator would. Nothing depends on it. If it ends, the cluster goes on with the members it has.
+//! The controller runs outside the nodes: it polls the members' load, and starts or decommissions nodes as an operator
+//! would. The cluster does not depend on it, and keeps its current members if the controller exits.
 
 mod controller;
 mod decision_log;

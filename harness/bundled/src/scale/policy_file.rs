@@ -1,5 +1,4 @@
-//! The policy file of `schism scale`: which cluster, when it grows and shrinks, and how another node is
-//! started.
+//! The policy file of `schism scale`: which cluster, when it grows and shrinks, and how another node is started.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -12,14 +11,13 @@ use plan::targets::Description;
 use serde::Deserialize;
 use targets::yaml::{Addresses, TemplateNode, TemplateVariables, YamlTarget};
 
-/// The name of the file with the configuration of a node.
 const CONFIG_FILE: &str = "node.yaml";
 
-/// A policy file.
+/// The parsed content of a policy file.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PolicyFile {
-    /// Where clients reach some members.
+    /// The client addresses of some members, through which the others are discovered.
     pub(super) cluster: Vec<store::net::Address>,
     /// When members are added and removed.
     pub(super) scale: Policy,
@@ -63,15 +61,15 @@ impl PolicyFile {
         self.nodes.iter().try_for_each(|(node, &client)| validate_node(&definition, node, client))
     }
 
-    /// Returns how nodes are started.
+    /// Returns the target whose templates give the command line and files of a new node.
     pub(super) fn definition(&self) -> Result<YamlTarget, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
         YamlTarget::joining(&self.target, &program.display().to_string())
     }
 }
 
-/// Checks the configuration that a node would get. A node that does not ask to join would start a cluster of
-/// its own, and serve clients without their data.
+/// Renders and checks the configuration that `node` would get. Without `join: true`, it would start a cluster of its
+/// own, and answer clients from an empty database.
 fn validate_node(
     definition: &YamlTarget,
     node: &str,

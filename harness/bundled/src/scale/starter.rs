@@ -1,9 +1,8 @@
-//! Starts nodes that join the cluster, as the policy describes them.
+//! Starts the process of a new node for the autoscaler, and tracks whether it has joined the cluster.
 //!
-//! A node must outlive the controller: it is a member with data, and killing it with the controller would
-//! cost the cluster a replica. So it gets a process group of its own, which Ctrl-C on the terminal does not
-//! reach, and writes to a file. To have it started again after a crash or a reboot, `start` can name a
-//! supervisor, such as `systemd-run`.
+//! A node must outlive the controller: it is a member with data, and killing it with the controller would cost the
+//! cluster a replica. So it gets a process group of its own, which Ctrl-C on the terminal does not reach, and writes to
+//! a file. To have it started again after a crash or a reboot, `start` can name a supervisor, such as `systemd-run`.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -21,14 +20,14 @@ use tokio::process::{Child, Command};
 
 use super::policy_file::variables;
 
-/// How long a connection may take that shows that an address is in use.
+/// The timeout of the connection attempt that tests whether a node's address is already in use.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a node may take to join after the command that started it has ended, as a supervisor's does.
+/// How long a node may take to join if its start command has exited successfully, as `systemd-run` does at once.
 const JOIN_TIMEOUT: Duration = Duration::from_mins(1);
-/// The end of a log that is shown, in bytes.
+/// How many bytes from the end of a node's log an error message shows.
 const LOG_TAIL_BYTES: u64 = 400;
 
-/// A node that was started and is no member yet.
+/// A node that was started and is not a member yet.
 pub(super) struct JoiningNode {
     pub(super) node: String,
     child: Child,
@@ -36,7 +35,7 @@ pub(super) struct JoiningNode {
     log: PathBuf,
 }
 
-/// Starts `node` with a new directory, so that it joins the cluster with this map.
+/// Starts `node`, the `number`-th of the policy, on an empty directory, so that it joins the cluster of `map`.
 pub(super) fn start(
     definition: &YamlTarget,
     directory: &Path,
@@ -73,7 +72,7 @@ pub(super) fn start(
     Ok(JoiningNode { node: node.to_owned(), child, started_at: Instant::now(), log })
 }
 
-/// What has become of a node that was started.
+/// The state of a node that was started. The strings are messages for the decision log.
 pub(super) enum JoinProgress {
     Joining(String),
     Joined,

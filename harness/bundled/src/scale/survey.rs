@@ -1,5 +1,5 @@
-//! Asks the members of a cluster for their load, on which its scaling depends. Works with any cluster of the bundled
-//! store, whoever started it.
+//! Collects a load report from each member of a cluster of the bundled store, as input for autoscaling. It uses only
+//! the client protocol, so it also works with clusters that the harness did not start.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -18,9 +18,9 @@ use crate::control;
 /// How long a member may take for one answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Returns the latest map that any node at these addresses uses, and the reports of its members.
+/// Returns the newest cluster map (member list) known at any of `addresses`, and the load reports of its members.
 ///
-/// *Errors*: none of them answers.
+/// *Errors*: no node at `addresses` answers.
 pub(crate) async fn collect(
     addresses: &BTreeSet<Address>,
     options: &ConnectOptions,
@@ -44,7 +44,7 @@ pub(crate) async fn collect(
     Ok((map, LoadSurvey { members, change }))
 }
 
-/// Describes the change that a cluster with this map has to complete, if any.
+/// Describes the membership change that is in progress or still needed, if there is one.
 fn pending_change(map: &ClusterMap) -> Option<String> {
     if let Some(change) = &map.change {
         return Some(format!("a membership change is in progress (phase `{}`)", change.phase));

@@ -22,8 +22,8 @@ use store::Bug;
 pub use table::table;
 use trial::SelftestTrial;
 
-/// Executes the selftest, and calls `print` with a line for each trial. Returns the results so far, and whether
-/// all trials were made.
+/// Runs two trials for each bug and seed, one with the bug and one control run, and calls `print` with a line for each.
+/// Returns one row per bug, and the error that stopped the selftest early, if any.
 pub fn run_trials(
     search: &SeedSearch,
     bugs: &[Bug],
@@ -36,8 +36,8 @@ pub fn run_trials(
     let work = |trial: &SelftestTrial| trial.execute(search);
     let result = search.executor.for_each(trials, work, |trial, report| {
         done += 1;
-        let repeat = if report.is_as_expected() { String::new() } else { trial.repeat_hint() };
-        print(&format!("{done}/{all}  {trial}: {report}{repeat}"));
+        let repro_hint = if report.is_as_expected() { String::new() } else { trial.repro_hint() };
+        print(&format!("{done}/{all}  {trial}: {report}{repro_hint}"));
         rows.entry(trial.bug).or_insert_with(|| SelftestRow::new(trial.bug)).add(&report);
         Ok(())
     });

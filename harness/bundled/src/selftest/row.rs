@@ -1,12 +1,11 @@
-//! The results of all seeds of one bug.
+//! One row of the selftest's table: how reliably the harness found a planted bug, over all seeds.
 
 use checker::Verdict;
 use store::Bug;
 
 use super::trial::{DetectionCost, TrialReport};
 
-/// The results of one bug: how often it was found, what that took, and the verdicts on its control
-/// runs.
+/// How often a planted bug was found, at what cost, and the verdicts of its control runs (runs without the bug).
 #[derive(Clone, Debug)]
 pub struct SelftestRow {
     /// The planted bug.
@@ -48,13 +47,13 @@ impl SelftestRow {
         )
     }
 
-    /// Returns a quantile of `measure` over the seeds with which the bug was found.
+    /// Returns a quantile of `metric` over the seeds with which the bug was found. A `per_mille` of 500 is the median.
     pub(super) fn quantile<T: Ord + Copy>(
         &self,
-        measure: fn(&DetectionCost) -> T,
+        metric: fn(&DetectionCost) -> T,
         per_mille: usize,
     ) -> Option<T> {
-        results::quantile(itertools::sorted(self.found.iter().map(measure)).as_slice(), per_mille)
+        results::quantile(itertools::sorted(self.found.iter().map(metric)).as_slice(), per_mille)
     }
 
     pub(super) fn count_controls(&self, verdict: Verdict) -> usize {

@@ -1,4 +1,4 @@
-//! Formats the results of a selftest as a table with a line for each bug.
+//! Formats the selftest's results: for each planted bug, how often and how fast it was found, and its control runs.
 
 use checker::Verdict;
 
@@ -24,7 +24,7 @@ pub fn table(rows: &[SelftestRow]) -> String {
 }
 
 fn cells(row: &SelftestRow) -> [String; 8] {
-    let searches = row.found.len() + row.missed;
+    let trials = row.found.len() + row.missed;
     let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     let seconds = |per_mille| {
         let took = row.quantile(|it| it.took, per_mille);
@@ -32,7 +32,7 @@ fn cells(row: &SelftestRow) -> [String; 8] {
     };
     [
         row.bug.to_string(),
-        format!("{}/{searches}", row.found.len()),
+        format!("{}/{trials}", row.found.len()),
         seconds(500),
         seconds(950),
         or_none(row.quantile(|it| it.operations, 500).map(|it| it.to_string())),
@@ -42,8 +42,7 @@ fn cells(row: &SelftestRow) -> [String; 8] {
     ]
 }
 
-/// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there
-/// are any.
+/// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there are any.
 fn controls(row: &SelftestRow) -> String {
     let count = |verdict| row.count_controls(verdict);
     let others = [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|it| count(*it) > 0);

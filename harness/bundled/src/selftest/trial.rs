@@ -1,4 +1,5 @@
-//! One trial of the selftest: a bug with one seed, repeated until it is found, or its control run.
+//! One trial of the selftest. It either runs a planted bug's suite with new seeds until the expected checker finds the
+//! bug or time is up, or it makes one control run: the same suite without the bug, which must be valid.
 
 use std::fmt;
 use std::time::Duration;
@@ -10,20 +11,17 @@ use checker::Verdict;
 use plan::suite::{EmbeddedSuite, Suite};
 use store::Bug;
 
-/// Distance between the seeds of repeated runs, so that they do not overlap with those of other
-/// trials.
+/// Distance between the seeds of repeated runs, so that they do not overlap with those of other trials.
 const SEED_STRIDE: u64 = 1_000_000;
 
-/// One trial.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SelftestTrial {
     pub(super) bug: Bug,
     pub(super) seed: u64,
-    /// Whether the bug is left out.
+    /// Whether this is the control run, without the bug.
     pub(super) is_control: bool,
 }
 
-/// The result of a trial.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum TrialReport {
     /// The expected checker found the bug.
@@ -45,7 +43,6 @@ pub(super) struct DetectionCost {
 }
 
 impl TrialReport {
-    /// Returns whether the result is as expected.
     pub(super) fn is_as_expected(&self) -> bool {
         matches!(self, TrialReport::Found(_) | TrialReport::Control(Verdict::Valid))
     }
@@ -54,15 +51,15 @@ impl TrialReport {
 impl SelftestTrial {
     /// Executes the trial. Runs are kept only if the result is not as expected.
     pub(super) fn execute(&self, search: &SeedSearch) -> Result<TrialReport> {
-        let home = search.runs.join(format!("{}-{}", self.name(), self.seed));
+        let output_dir = search.runs.join(format!("{}-{}", self.name(), self.seed));
         let suite = if self.is_control { suite_of(self.bug).healthy() } else { suite_of(self.bug) };
         let report = TrialReport::Missed { runs: 0 };
         let progress = TrialProgress { trial: *self, report, took: Duration::ZERO, operations: 0 };
-        Ok(search.repeat(&suite, &home, progress)?.report)
+        Ok(search.repeat(&suite, &output_dir, progress)?.report)
     }
 
-    /// Returns the command that repeats the trial.
-    pub(super) fn repeat_hint(&self) -> String {
+    /// Returns a suffix for the trial's progress line, with the command that reproduces it.
+    pub(super) fn repro_hint(&self) -> String {
         let control = if self.is_control { " --control" } else { "" };
         format!("; repeat: schism run {} --seed {}{control}", self.bug, self.seed)
     }

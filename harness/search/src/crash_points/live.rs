@@ -1,9 +1,8 @@
-//! Enumerates crash points: one run counts a node's file operations, and more runs crash before each, one for
-//! each state that the crash can leave.
+//! Tests crash points on a live cluster. A crash point is the moment before one of a node's file operations. A first
+//! run counts these operations. Each point then gets one run per crash state (disk content that the crash can leave).
 //!
-//! Threads interleave differently in every run, so a point is the n-th operation of one shape, not of all.
-//!
-//! *Invariant*: a point that no run has reached never counts as valid.
+//! Threads interleave differently in every run, so a point is identified as the n-th operation of one shape. A shape is
+//! an operation with its path, with `*` for numbers and random names. A point that no run reaches is never valid.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,24 +21,24 @@ use run::progress::status_line;
 use sandbox::disk::recording::Model;
 use serde_json::Value;
 
-/// How many runs a point gets while their verdict is unknown.
+/// The maximum number of runs of one crash state. It is run again only if its verdict is unknown.
 const ATTEMPTS: usize = 3;
-/// The row of the run that counts the operations, and crashes after them.
+/// The table's label for the first run, which counts the operations and crashes the node after the last one.
 const FINAL_CRASH_ROW: &str = "(the end)";
 
-/// The options of an enumeration.
+/// The options for trying all crash points of a plan.
 pub struct Enumeration {
     /// How many operations of each shape are tried.
     pub depth: u64,
     /// Which states a crash can leave on the disk.
     pub model: Model,
-    /// The directory of the runs. Valid ones are removed.
+    /// The directory in which each run gets a subdirectory. Those of valid runs are removed.
     pub home: PathBuf,
     /// Runs the plans.
     pub executor: Executor,
 }
 
-/// The last run for one point.
+/// The result for one crash point, taken from its last run.
 pub struct CrashTrial {
     shape: String,
     /// The crash, with its evidence.
@@ -47,7 +46,7 @@ pub struct CrashTrial {
     /// The result of the run.
     pub outcome: RunOutcome,
     not_checked: Vec<String>,
-    /// The known failures of all its runs.
+    /// The failures that the suite lists as known, summed over all runs of this point.
     known: Option<KnownOutcome>,
     /// How many states of the point were tried.
     pub states: usize,
@@ -101,7 +100,7 @@ impl Enumeration {
         )
     }
 
-    /// Tries the states of one point, until one is not valid.
+    /// Runs each crash state of `point` (n, shape) until one is not valid. `None` selects the run that counts.
     fn try_point(
         &self,
         plan: &Plan,
@@ -132,13 +131,13 @@ impl Enumeration {
             act.select_state(self.model, state);
         });
         let mut directory = self.home.join(format!("{}-{number}", plan.seed));
-        // An earlier state of this point may have left a known failure.
+        // The run of an earlier state of this point is kept if it had a known failure.
         if directory.exists() {
             directory.set_extension(state.to_string());
         }
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
-            // A server that fails only sometimes would pass in the end.
+            // Do not retry a run that may show a bug: a server that fails only sometimes would pass in the end.
             let unlisted = outcome.unlisted();
             let has_symptom =
                 unlisted.iter().flat_map(|it| &it.undecided).any(Undecided::may_be_a_bug);
@@ -146,7 +145,7 @@ impl Enumeration {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =
                     std::mem::replace(&mut outcome, self.executor.run_plan(&plan, &directory)?);
-                // The retry decides the rest, but the known failures have occurred.
+                // The retry's verdict counts, but the known failures of the earlier attempt are still reported.
                 if let (Some(known), Some(mut earlier)) = (&mut outcome.known, earlier.known) {
                     earlier.conclusion = known.conclusion;
                     known.merge(&earlier);
@@ -178,7 +177,7 @@ fn merge_known<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Opti
     Some(all)
 }
 
-/// There is nothing to enumerate.
+/// The error for a node that made no file operation, and so has no crash points.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "the node made no matching file operation; check that it writes to {{{{data}}}}, or raise --window"
@@ -201,7 +200,7 @@ impl EnumerationTally {
         self.worst().map_or(Verdict::Unknown, |it| it.outcome.conclusion())
     }
 
-    /// Returns what any trial has left unchecked.
+    /// Returns the descriptions of everything that some trial could not check.
     pub fn not_checked(&self) -> BTreeSet<&String> {
         self.trials.iter().flat_map(|it| &it.not_checked).collect()
     }

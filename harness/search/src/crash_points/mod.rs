@@ -1,7 +1,7 @@
-//! Crashes servers at their file operations.
+//! `schism crash-points`: crashes a server at each of its file operations, and checks that it recovers.
 //!
-//! A single node is recorded once, and is then the subject of the crate `crash`. The other nodes of a cluster cannot be
-//! rewound, so there each state gets a [`live`] run.
+//! A single node runs once on a recording disk, and the crate `crash` restarts it on each state that a crash could have
+//! left. The other nodes of a cluster cannot be rewound, so there each state needs a [`live`] run.
 
 pub mod live;
 

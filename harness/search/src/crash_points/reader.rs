@@ -1,4 +1,5 @@
-//! The final reads of a crash state, by the same rule as those of a run.
+//! Reads back all data of a server that was restarted on a crash state (the files that a crash could leave).
+//! `FinalReadRule` decides which reads to send and when to retry, as in a normal run. This file sends them.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use super::server::Server;
 use super::verification::CheckStopped;
 
 impl Server {
-    /// Reads all data, and fails unless the server has answered and delivered it.
+    /// Runs the final reads. Fails if a read never succeeds, or if queued messages are still undelivered at the end.
     pub(super) async fn read_all(&mut self, steps: Steps) -> Result<()> {
         self.session.enter_final_reads();
         let plan = self.plan.clone();
@@ -28,7 +29,7 @@ impl Server {
         let result = shell::execute(&rule, &begin_note, self).await?;
         if let Some(MissingAnswer { function, key, error, .. }) = result.unanswered.first() {
             if result.has_undelivered {
-                // Data that could not be read is not lost.
+                // Drop the final reads, or checkers would report data as lost that merely could not be read.
                 self.session.leave_final_reads();
             }
             bail!(CheckStopped::TimedOut(format!("every `{function}` of {key} failed: {error}")));
@@ -37,7 +38,7 @@ impl Server {
         Ok(())
     }
 
-    /// Whether there is a violation that no later read can undo.
+    /// Whether the history has a violation other than missing data, which a later read might still return.
     fn has_permanent_violation(&self) -> Result<bool> {
         let history = self.session.history()?;
         let mut checkers =

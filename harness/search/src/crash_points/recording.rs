@@ -1,4 +1,5 @@
-//! Records a single server: its first start, the workload, two restarts and a clean shutdown.
+//! Records the file operations of a single server: its first start, the workload, two restarts and a clean shutdown.
+//! Crash states are later built from the recording. `mark()` returns the index of its current crash point.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -28,7 +29,7 @@ impl Server {
     }
 
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
-        let (has_fault, acknowledged) =
+        let (fails_fsync, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
         let mut summary = Recorded {
@@ -49,11 +50,11 @@ impl Server {
             summary.first = self.mounted_disk()?.mark()?;
         }
         self.set_up_workloads().await?;
-        let setup = self.session.events.len();
+        let setup_events = self.session.events.len();
         summary.ready = self.mounted_disk()?.mark()?;
         self.run_workload(&recorder, &mut summary).await?;
         // A server may exit when an fsync fails.
-        if !has_fault {
+        if !fails_fsync {
             self.record_crash()?;
         }
         self.cluster.disk(&self.session.node)?.survey_files()?;
@@ -63,7 +64,7 @@ impl Server {
         summary.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
         summary.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
-        self.require_update(setup, &mut summary)?;
+        self.require_update(setup_events, &mut summary)?;
         self.require_data_on_disk(&mut summary)?;
         self.session.disconnect();
         self.cluster.node(&self.session.node)?.terminate().await?;
@@ -72,7 +73,7 @@ impl Server {
         Ok(summary)
     }
 
-    /// Starts the recording, whose positions count the events of the session and of the returned recorder.
+    /// Mounts the recording disk. It tags each file operation with the number of client events so far (its position).
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
         let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
@@ -87,7 +88,7 @@ impl Server {
         Ok(recorder)
     }
 
-    /// Runs the clients for the warm-up, and then for the window or during the fault's command.
+    /// Runs the clients for the warm-up, and then for `--window` or until the fault's `run` command exits.
     async fn run_workload(&mut self, recorder: &Recorder, summary: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let spec = plan.suite.faults.first().and_then(FaultSpec::options::<CrashPoint>);
@@ -123,13 +124,13 @@ impl Server {
         Ok(())
     }
 
-    /// Makes the test unknown unless the workload had an update acknowledged after the `setup` events.
-    fn require_update(&self, setup: usize, summary: &mut Recorded) -> Result<()> {
+    /// Makes the verdict unknown unless an update was acknowledged after the first `setup_events` events.
+    fn require_update(&self, setup_events: usize, summary: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
         let loads = self.session.loads.iter();
         let acknowledgements =
-            loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup));
+            loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup_events));
         let first = acknowledgements.min().unwrap_or(events.len());
         summary.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
@@ -141,7 +142,7 @@ impl Server {
         Ok(())
     }
 
-    /// Makes the test unknown if the server keeps data outside the recorded disk.
+    /// Makes the verdict unknown if the server keeps data outside the recorded disk.
     fn require_data_on_disk(&mut self, summary: &mut Recorded) -> Result<()> {
         let location = self.cluster.disk(&self.session.node)?.locate_data()?;
         if let Some(file) = location.recovered_from.or(location.written_instead) {

@@ -1,4 +1,5 @@
-//! A single server as the subject of a crash test.
+//! Adapts a single server to `crash::Subject`, the interface through which the crate `crash` first records a workload,
+//! and then restarts and checks the server on each crash state (the files that a crash could have left on its disk).
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,10 +25,10 @@ use workloads::Datatype;
 
 use super::session::ClientSession;
 
-/// The network mode in the summary of a crash state. All releases recognize such a state by it.
+/// The value of `network_mode` that marks a run directory as a saved crash state. All releases rely on this text.
 pub const NETWORK_MODE: &str = "a recorded crash state";
 
-/// Returns why the crash states of `suite` need live runs, if they do.
+/// Returns why `suite` cannot be tested from one recording, so that each crash state needs a run of its own.
 pub fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
     let has_final_reads = suite.workloads.iter().map(|it| it.workload.build()).all(|it| {
         !matches!(it.describe().datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
@@ -48,27 +49,27 @@ pub(super) struct Server {
     pub(super) cluster: Cluster,
     pub(super) session: ClientSession,
     pub(super) directory: RunDirectory,
-    /// Shortens the suite's timeouts.
+    /// If set, replaces the suite's timeouts with a shorter one for the current check.
     pub(super) timeout: Option<Duration>,
     /// The findings of the last check.
     pub(super) findings: Vec<Finding>,
-    /// How many events preceded the last crash.
+    /// The number of client events that preceded the crash being checked.
     pub(super) position: usize,
-    /// The file that was read last, with its events.
+    /// A cache of the recorded history that was read last: its path and its events.
     recorded: (PathBuf, Vec<Event>),
 }
 
 struct ServerSubject {
     server: Server,
-    /// It has one thread, so the history shows the order in which generators were called.
+    /// Single-threaded, so that the history shows the order in which generators were called.
     runtime: Runtime,
 }
 
-/// Prepares the node of `plan` in `home`, without starting it.
-pub fn open(plan: &str, home: &Path) -> Result<Box<dyn Subject>> {
-    let (plan, directory) = (Plan::parse("the plan", plan)?, RunDirectory::open(home)?);
+/// Prepares the node of `plan` in `output_dir`, without starting it.
+pub fn open(plan: &str, output_dir: &Path) -> Result<Box<dyn Subject>> {
+    let (plan, directory) = (Plan::parse("the plan", plan)?, RunDirectory::open(output_dir)?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    // The search injects the faults.
+    // The crate `crash` simulates the crashes, so the cluster itself gets no faults.
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
     let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
     let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
@@ -91,7 +92,7 @@ pub(super) fn write_events(path: &Path, events: &[Event]) -> Result<()> {
 impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
-        // A recording beyond its limit fails the server's writes, and is then the cause of any other error.
+        // A recording over its size limit fails the server's writes. Report that cause before any other error.
         self.server.mounted_disk().map_or(Ok(0), MountedDisk::mark)?;
         recorded
     }
@@ -100,8 +101,8 @@ impl Subject for ServerSubject {
         block_on(&self.runtime, self.server.check(check))
     }
 
-    /// Makes `directory` a run directory.
-    fn save_evidence(&mut self, directory: &Path, repeat: &str) -> Result<()> {
+    /// Saves the history, plan, log and reports of the last check, so that `directory` is a normal run directory.
+    fn save_evidence(&mut self, directory: &Path, repro_command: &str) -> Result<()> {
         let Server { plan, session, findings, position, .. } = &self.server;
         let (run, history): (_, History) = (RunDirectory::open(directory)?, session.history()?);
         write_events(&directory.join(ACKNOWLEDGED), &session.events[..*position])?;
@@ -114,7 +115,7 @@ impl Subject for ServerSubject {
             seed: plan.seed,
             network_mode: NETWORK_MODE.to_owned(),
             started: jiff::Timestamp::now(),
-            repeat: repeat.to_owned(),
+            repeat: repro_command.to_owned(),
             nodes: plan.suite.node_names(),
             interrupted: false,
             configuration: plan.settings(),

@@ -1,7 +1,7 @@
-//! The history that one crash state is checked against, and the clients that continue it.
+//! Holds the history up to a crash, and the clients that continue it after the server has restarted.
 //!
-//! New updates must not repeat the values of earlier ones. So the generators are brought up to date by replaying the
-//! history, in which a generated operation has a process that is its worker modulo the number of workers.
+//! New updates must not repeat earlier values, so the generators are fast-forwarded by replaying the history. An
+//! event's worker is its process ID modulo the number of workers. Notes are the harness's own events in a history.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -19,12 +19,12 @@ use workloads::{
     BrokenClient, Client, Completion, Connector, Generator, Invocation, OperationKind, Workload,
 };
 
-/// Processes from here on send operations that no generator has made.
+/// Process IDs from this one on belong to operations that no generator made, such as setup and final reads.
 const FIRST_EXTRA_PROCESS: u32 = 1 << 30;
-/// Marks a completion that generators observe, but that checkers get as an unknown outcome.
+/// The `error` that marks a completion which generators see as it is, but checkers see as indeterminate.
 const EXEMPT_ERROR: &str = "not checked, because a restart may read what a kill has left unsynced";
 
-pub(super) struct ClientLoad {
+pub(super) struct WorkloadClient {
     pub(super) workload: Arc<dyn Workload>,
     connector: Arc<dyn Connector>,
     generator: Box<dyn Generator>,
@@ -32,19 +32,18 @@ pub(super) struct ClientLoad {
 }
 
 pub(super) struct ClientSession {
-    /// The name of the only node.
     pub(super) node: String,
-    pub(super) loads: Vec<ClientLoad>,
+    pub(super) loads: Vec<WorkloadClient>,
     pub(super) clients: Clients,
     /// The events of clients, without notes.
     pub(super) events: Vec<Event>,
     /// How many events this session has added to those it resumed from.
     pub(super) added_events: Arc<AtomicU64>,
-    /// The first event of the final reads, unless updates have followed them.
+    /// The index in `events` at which the final reads begin. `None` if there are none, or updates have followed them.
     final_reads: Option<usize>,
-    /// The notes of those reads, each with the number of client events before it.
+    /// The notes of the final reads, each with the number of client events before it.
     final_notes: Vec<(usize, Event)>,
-    /// Each note, with the number of client events before it.
+    /// All other notes, each with the number of client events before it.
     notes: Vec<(usize, Event)>,
     /// The timeout of new connections and their operations.
     pub(super) timeout: Duration,
@@ -54,7 +53,7 @@ pub(super) struct ClientSession {
 
 impl ClientSession {
     pub(super) fn new(plan: Arc<Plan>, clients: Clients) -> ClientSession {
-        let load = |(index, workload): (usize, &Arc<dyn Workload>)| ClientLoad {
+        let load = |(index, workload): (usize, &Arc<dyn Workload>)| WorkloadClient {
             workload: Arc::clone(workload),
             connector: clients.connector(&**workload),
             generator: new_generator(&plan, index, &**workload),
@@ -75,7 +74,7 @@ impl ClientSession {
         }
     }
 
-    /// Continues after `events`. Operations that were in flight have an unknown outcome.
+    /// Resets the session to the history `events`. Operations that were in flight become indeterminate.
     pub(super) fn resume(&mut self, events: &[Event]) {
         for (index, load) in self.loads.iter_mut().enumerate() {
             load.generator = new_generator(&self.plan, index, &*load.workload);
@@ -98,7 +97,7 @@ impl ClientSession {
         self.notes.clear();
     }
 
-    /// Begins the final reads, in the place of any earlier ones.
+    /// Begins the phase of final reads. Earlier final reads then count as ordinary reads.
     pub(super) fn enter_final_reads(&mut self) {
         self.leave_final_reads();
         self.final_reads = Some(self.events.len());
@@ -123,7 +122,7 @@ impl ClientSession {
         self.add_note(note.to_event(0));
     }
 
-    /// Adds the event of a note. It does not count as a position of the recording.
+    /// Adds a note. Unlike a client event, it does not advance the position that the disk recorder stores.
     pub(super) fn add_note(&mut self, event: Event) {
         self.notes.push((self.events.len(), event));
     }
@@ -157,11 +156,11 @@ impl ClientSession {
         self.added_events.fetch_add(1, SeqCst);
     }
 
-    /// Exempts all operations from the event `first` on from checks, except for acknowledged updates.
+    /// Hides from checkers the results of all operations from index `first` on, except acknowledged updates.
     pub(super) fn exempt_reads(&mut self, first: usize) {
         for [request, reply] in self.events[first..].as_chunks_mut::<2>().0 {
             let key = request.key.as_deref().unwrap_or_default();
-            let is_update = |load: &ClientLoad| {
+            let is_update = |load: &WorkloadClient| {
                 key.split(':').next() == Some(load.workload.describe().keyspace)
                     && load.workload.classify(&request.f, key, &request.value)
                         == Some(OperationKind::Update)
@@ -178,7 +177,7 @@ impl ClientSession {
         self.loads.iter_mut().for_each(|it| it.client = None);
     }
 
-    /// Sends and records an operation of the workload `load`, which its generator has made if there is a `worker`.
+    /// Sends and records an operation of the workload with index `load`. Pass `worker` if a generator made it.
     pub(super) async fn send(
         &mut self,
         load: usize,
@@ -191,7 +190,7 @@ impl ClientSession {
         });
         let mut event = invoked(process as u32, &self.node, invocation);
         self.add(event.clone());
-        let ClientLoad { client, connector, .. } = &mut self.loads[load];
+        let WorkloadClient { client, connector, .. } = &mut self.loads[load];
         let connected = match client.take() {
             Some(client) => Ok(client),
             None => connector.connect(self.clients.nodes[&self.node], self.timeout).await,
@@ -213,17 +212,17 @@ impl ClientSession {
         Ok(completion)
     }
 
-    /// Returns the history as that of a run which ends with the latest final reads.
+    /// Returns the events and notes as the history of a normal run, which checkers accept.
     pub(super) fn history(&self) -> Result<History> {
         let mut events = vec![Phase { name: Phase::FAULTS.to_owned() }.to_event(0)];
         for index in 0..=self.events.len() {
             let next = self.events.get(index);
             let time = events.last().map_or(0, |it| it.time);
-            let notes = self.notes.iter().filter(|(at, _)| *at == index);
+            let notes = self.notes.iter().filter(|(position, _)| *position == index);
             events.extend(notes.map(|(_, note)| Event { time, ..note.clone() }));
-            let final_notes = self.final_notes.iter().filter(|(at, _)| *at == index);
+            let final_notes = self.final_notes.iter().filter(|(position, _)| *position == index);
             events.extend(final_notes.map(|(_, note)| note.clone()));
-            // Checkers take every replica read for a final one.
+            // Checkers treat every replica read as a final read, so drop the earlier ones.
             let is_final = self.final_reads.is_some_and(|first| index >= first);
             events.extend(next.filter(|it| is_final || it.f != Function::ReadReplica).map(|it| {
                 if it.error.as_deref() != Some(EXEMPT_ERROR) {

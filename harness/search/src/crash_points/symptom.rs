@@ -1,4 +1,5 @@
-//! Sums up the findings on a crash state in one line, by which the search groups its failures.
+//! Summarizes the checkers' findings on a server that restarted after a crash as a `Symptom`: a kind and one line of
+//! text. The crate `crash` groups failing crash states by their symptoms.
 
 use checker::notes::{Crash, CrashRecovery};
 use checker::{Assertions, Checker as _, Crashes, Finding, History, Recovery, Verdict};
@@ -27,8 +28,8 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
     })
 }
 
-/// Returns the symptom of a server that did not serve, exited or failed an assertion. If no
-/// checker reports that as a violation, the server has detected a corruption.
+/// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. If no checker reports that
+/// as a violation, the server has rightly refused corrupted files, and the kind is `Detected`.
 pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
     let violation = violations(findings).find(|it| is_server_finding(it));
     let error = history.notes_of::<CrashRecovery>().find_map(|it| it.error);

@@ -1,7 +1,6 @@
-//! Checks a server after a crash: start, read, write, restart and read again.
-//!
-//! The steps only add operations and notes to the history. As for a run, [`judge`] derives the findings from
-//! that and the plan, so a saved state gets the same verdict from its files.
+//! Checks a server on the files that a crash has left: start, read, write, restart and read again. `Steps` selects how
+//! much of that sequence runs. The steps only add operations and notes (the harness's own events) to the history. The
+//! normal checkers derive the findings from it, so a saved crash state gets the same verdict when it is rechecked.
 
 use std::time::{Duration, Instant};
 
@@ -22,14 +21,14 @@ use super::symptom::{self, SUMMARY_CHARS};
 
 /// How many updates of each workload must succeed after a recovery.
 const UPDATES_PER_WORKLOAD: usize = 2;
-/// A generator that makes no update in this many operations has none.
+/// The maximum number of operations drawn from a generator while looking for updates.
 const DRAWS_MAX: usize = 1_000;
 const LOG_LINES: usize = 20;
 
-/// Separates the results in a summary.
+/// Separates several failures in a one-line summary.
 const SEPARATOR: &str = Symptom::SEPARATOR;
 
-/// Ends a check early. Any other error is one of the harness.
+/// Why a check ended early because of the server. Any other error type means a failure of the harness.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum CheckStopped {
     #[error("{0}")]
@@ -60,19 +59,19 @@ impl Server {
         };
         let stop = result.err().map(anyhow::Error::downcast).transpose()?;
         let outcome = self.conclude(stop.as_ref(), prefix)?;
-        // Without its updates, a check need not give each checker enough to decide.
+        // A partial check may leave a checker too little to decide, so ignore its unknown verdicts.
         Ok(outcome.filter(|it| {
             !matches!(it.kind, SymptomKind::Undecided(_)) || matches!(steps, Steps::All)
         }))
     }
 
-    /// Records how the check has ended, and returns what the history then shows.
+    /// Notes in the history how the check ended, runs the checkers, and returns the symptom, if there is one.
     fn conclude(&mut self, stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
         match stop {
             None => self.session.note(&CrashRecovery { error: None }),
             Some(CheckStopped::WrongData | CheckStopped::MissingData) => {}
             Some(CheckStopped::Failed(why) | CheckStopped::TimedOut(why)) => {
-                // A long result must not hide the next.
+                // Truncate each failure separately, so that a long one does not hide the next.
                 let why =
                     why.split(SEPARATOR).map(|it| one_line(it, SUMMARY_CHARS)).join(SEPARATOR);
                 let error = Some(format!("{prefix}{why}"));
@@ -87,7 +86,7 @@ impl Server {
             if matches!(stop, Some(CheckStopped::MissingData)) {
                 wrong.kind = SymptomKind::Timeout;
             }
-            // The search does not confirm a shortened timeout beside wrong data.
+            // Omit a timeout: with wrong data, the check is not repeated with the full timeout to confirm it.
             if let Some(failure) =
                 failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out)
             {
@@ -119,7 +118,7 @@ impl Server {
     async fn verify_first_start(&mut self, steps: Steps) -> Result<()> {
         self.start().await?;
         if self.position <= 2 * self.setup_operations().len() {
-            // The crash may have interrupted the setup. If it has not, a second one may fail.
+            // The crash may have interrupted the setup, so repeat it. That may fail if it had completed.
             let _ = self.cluster.set_up_again().await;
             self.set_up_workloads().await?;
         }
@@ -217,17 +216,17 @@ impl Server {
 
     pub(super) async fn set_up_workloads(&mut self) -> Result<()> {
         for (load, invocation) in self.setup_operations() {
-            self.send_until_served(load, &invocation, Instant::now()).await?;
+            self.send_until_ok(load, &invocation, Instant::now()).await?;
         }
         Ok(())
     }
 
-    /// Returns how long the server may take to serve, or to deliver a message again.
+    /// Returns how long the server may take to become available, or to redeliver a message.
     pub(super) fn recovery_timeout(&self) -> Duration {
         self.timeout.unwrap_or(self.plan.suite.recovery_timeout())
     }
 
-    /// Pauses before another attempt, or fails with `stop` if the server has had its time since `start`.
+    /// Pauses before a retry, or fails with `stop` if the recovery timeout has passed since `start`.
     async fn wait_before_retry(&mut self, start: Instant, stop: CheckStopped) -> Result<()> {
         self.require_no_crash()?;
         if start.elapsed() > self.recovery_timeout() {
@@ -238,7 +237,7 @@ impl Server {
         Ok(())
     }
 
-    async fn send_until_served(
+    async fn send_until_ok(
         &mut self,
         load: usize,
         invocation: &Invocation,
@@ -256,7 +255,7 @@ impl Server {
         }
     }
 
-    /// Sends what the generator makes, until enough updates have succeeded.
+    /// Sends generated operations of the workload with index `load` until `UPDATES_PER_WORKLOAD` updates succeed.
     async fn send_updates(&mut self, load: usize) -> Result<()> {
         let (plan, mut start, mut updates) = (self.plan.clone(), Instant::now(), 0);
         let workers = (0..plan.clients.len()).filter(|it| plan.clients[*it].workload == load);

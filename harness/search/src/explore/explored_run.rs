@@ -1,6 +1,6 @@
-//! One run of an exploration, and what it adds to the state.
-//!
-//! Only the first run of each bug, and of each reason for no verdict, keeps its directory.
+//! Adds the result of one run of `schism explore` to the exploration's state: its coverage, and whether it was valid,
+//! showed a bug, or was undecided (had an unknown verdict or a harness error). To save space, only the first run of
+//! each bug, and of each reason for being undecided, keeps its directory.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -25,12 +25,12 @@ pub(super) const ERROR_PREFIX: &str = "error-";
 pub(super) struct ExploredRun {
     pub(super) plan: Plan,
     pub(super) choices: Choices,
-    /// Its run directory.
+    /// The run's temporary directory, which is deleted unless `keep_run` moves it.
     pub(super) scratch: PathBuf,
 }
 
 impl ExploredRun {
-    /// Adds a run with a verdict to `state`.
+    /// Adds a completed run to `state`. Only failures that the suite does not list as known count as bugs.
     pub(super) fn count(
         &self,
         outcome: &RunOutcome,
@@ -39,7 +39,7 @@ impl ExploredRun {
     ) -> Result<()> {
         let run = RunDirectory::open(&outcome.directory)?;
         let summary: Summary = read(&run.summary())?;
-        self.count_coverage(&run, &summary, state);
+        self.add_coverage(&run, &summary, state);
         state.results.scope.merge(&Scope::of(&summary, &outcome.findings));
         let unlisted = outcome.unlisted();
         let symptoms =
@@ -47,21 +47,21 @@ impl ExploredRun {
         let not_valid = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
         let reason = not_valid.min_by_key(|it| Undecided::is_expected(&it.checker));
         if !symptoms.is_empty() {
-            return self.count_bug(&symptoms, (outcome, summary.run), explorer, state);
+            return self.record_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
         let unexpected = unlisted.iter().filter(|it| !Undecided::is_expected(&it.checker));
-        if let Some(gap) = unexpected.flat_map(|it| &it.undecided).find(|it| it.may_be_a_bug()) {
-            let (name, why) = (gap.reason.name(), gap.to_string());
-            return self.count_undecided(name, why, Some(gap), explorer, state);
+        if let Some(cause) = unexpected.flat_map(|it| &it.undecided).find(|it| it.may_be_a_bug()) {
+            let (name, why) = (cause.reason.name(), cause.to_string());
+            return self.record_undecided(name, why, Some(cause), explorer, state);
         }
         if let Some(it) = reason {
             let why = format!("{}: {}", it.checker, it.summary_with_reasons());
-            return self.count_undecided(&it.checker, why, None, explorer, state);
+            return self.record_undecided(&it.checker, why, None, explorer, state);
         }
         match (outcome.conclusion(), outcome.verdict) {
             (Verdict::Valid, Verdict::Valid) => state.results.valid += 1,
             (Verdict::Valid, _) => state.results.known_runs += 1,
-            // The time limit ends the last runs, so it is no error.
+            // The exploration's time limit cancels the last runs, which is not an error.
             _ if explorer.executor.stopped().is_some() => {}
             _ => self.count_error(&anyhow!("it ended after a known failure"), explorer, state)?,
         }
@@ -76,7 +76,7 @@ impl ExploredRun {
         state: &mut ExplorationState,
     ) -> Result<()> {
         let error = format!("{error:#}");
-        // The message begins and ends with the scratch directory, which will be gone.
+        // Strip the scratch directory from both ends of the message, because it will be deleted.
         let after_path =
             error.split_once("its files are in").and_then(|(_, rest)| rest.split_once(": "));
         let cause = after_path.map_or(&*error, |(_, cause)| cause);
@@ -86,10 +86,10 @@ impl ExploredRun {
         let stable_words: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
         let name = format!("{ERROR_PREFIX}{:08x}", xxh3_64(stable_words.as_bytes()) >> 32);
         let why = format!("the run did not complete: {cause}");
-        self.count_undecided(&name, why, None, explorer, state)
+        self.record_undecided(&name, why, None, explorer, state)
     }
 
-    fn count_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
+    fn add_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
         let Choices { taken, offered, .. } = &self.choices;
         let reached = summary.marks.iter().filter(|(_, it)| it.hits > 0);
         let suite = &self.plan.suite;
@@ -105,7 +105,7 @@ impl ExploredRun {
         }
     }
 
-    fn count_bug(
+    fn record_bug(
         &self,
         symptoms: &[BugSymptom],
         (outcome, info): (&RunOutcome, RunInfo),
@@ -140,7 +140,7 @@ impl ExploredRun {
         Ok(())
     }
 
-    fn count_undecided(
+    fn record_undecided(
         &self,
         name: &str,
         why: String,
@@ -162,7 +162,7 @@ impl ExploredRun {
     }
 }
 
-/// Returns the name of the servers in fingerprints, which omit the default target.
+/// Returns the target's name for use in bug fingerprints. It is empty for the default target, the bundled store.
 pub(crate) fn target_of(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
     if name == DEFAULT_TARGET { String::new() } else { name }

@@ -1,4 +1,5 @@
-//! What follows the first run of a bug: its plan is repeated, and then shrunk.
+//! Follows up a bug that `schism explore` has found, in two steps. First the failing plan is replayed to measure how
+//! often the bug recurs. If it recurs in most replays, the plan is then shrunk.
 
 use std::time::{Duration, Instant};
 
@@ -12,29 +13,28 @@ use super::Explorer;
 use crate::shrink::{Shrink, TargetAnomaly, describe_faults, told};
 
 /// How often a plan is run to see whether it shows the bug.
-const TRIES: usize = 3;
+const REPLAYS: usize = 3;
 /// The time for shrinking one bug. `schism shrink` can be given more.
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
 /// The shrunk plan, in the directory of its bug.
 const SMALLEST_PLAN_FILE: &str = "smallest.yaml";
 
-/// The result of one step.
 pub(super) enum FollowUp {
-    Repeated(Replays),
+    Replayed(Replays),
     /// A summary of the shrunk plan: its operations and faults.
     Shrunk(String),
-    /// Why the plan stays as it is.
+    /// Why the plan was not shrunk.
     NotShrunk(String),
 }
 
 impl FollowUp {
-    /// Takes the next step for `bug`. Returns `None` if the exploration has ended meanwhile: the next invocation
-    /// repeats the step.
+    /// Replays `bug`, or shrinks it if it was replayed before. Returns `None` if the exploration was stopped meanwhile;
+    /// a resumed exploration then repeats the step.
     pub(super) fn next(bug: &Bug, explorer: &Explorer) -> Option<FollowUp> {
         let explorer = &explorer.with_options_of(bug);
         let step = match bug.replays {
             None => replay_bug(bug, explorer),
-            Some(replays) if is_frequent(replays) => shrink_bug(bug, explorer),
+            Some(replays) if usually_recurs(replays) => shrink_bug(bug, explorer),
             Some(_) => Ok(FollowUp::NotShrunk("it recurs too rarely".to_owned())),
         };
         match step {
@@ -49,24 +49,24 @@ impl FollowUp {
 
     pub(super) fn apply_to(self, bug: &mut Bug, explorer: &Explorer) {
         match self {
-            FollowUp::Repeated(replays) => bug.replays = Some(replays),
+            FollowUp::Replayed(replays) => bug.replays = Some(replays),
             FollowUp::Shrunk(summary) => bug.smallest = Some(summary),
             FollowUp::NotShrunk(why) => bug.smallest = Some(format!("{}{why}", Bug::NOT_SHRUNK)),
         }
-        bug.repeat = repeat_command(bug, explorer);
+        bug.repeat = repro_command(bug, explorer);
     }
 }
 
 /// Returns the command that shows `bug` again from the working directory of this invocation.
-pub(super) fn repeat_command(bug: &Bug, explorer: &Explorer) -> String {
-    // The file alone proves nothing: `schism shrink` writes it too, perhaps for another anomaly.
+pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
+    // The file's existence is not enough: `schism shrink` writes it too, perhaps for another anomaly.
     let directory = explorer.home.join(&bug.directory);
     let plan = if bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists() {
         SMALLEST_PLAN_FILE
     } else {
         "plan.yaml"
     };
-    let times = if bug.replays.is_none_or(is_frequent) { "" } else { " --times 10" };
+    let times = if bug.replays.is_none_or(usually_recurs) { "" } else { " --times 10" };
     explorer.with_options_of(bug).replay_command(&directory.join(plan)) + times
 }
 
@@ -74,23 +74,23 @@ fn signature(bug: &Bug) -> &Signature {
     &bug.first_run[0].symptom.signature
 }
 
-fn is_frequent(replays: Replays) -> bool {
+fn usually_recurs(replays: Replays) -> bool {
     replays.shown * 2 > replays.of
 }
 
 fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
-    // Replays side by side would slow the runs of the search, which have deadlines.
+    // Replay one at a time. Parallel replays would slow the exploration's other runs, which have deadlines.
     let replay = |_| explorer.run_executor().count_anomaly(&plan, signature(bug), 1, &scratch);
-    let shown = (0..TRIES).map(replay).sum::<Result<usize>>()?;
-    Ok(FollowUp::Repeated(Replays { shown, of: TRIES }))
+    let shown = (0..REPLAYS).map(replay).sum::<Result<usize>>()?;
+    Ok(FollowUp::Replayed(Replays { shown, of: REPLAYS }))
 }
 
 fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let shrink = Shrink {
-        tries: TRIES,
+        tries: REPLAYS,
         was_replayed: true,
         deadline: Instant::now() + SHRINK_BUDGET,
         out: run.path().join(SMALLEST_PLAN_FILE),

@@ -1,7 +1,7 @@
-//! Unites the explorations of equal suites that `schism merge` finds, into one that can be resumed.
+//! Merges the results of `schism explore` shards that ran the same suites into one exploration that can be resumed.
 //!
-//! A directory may hold shards, an earlier merge of them, and shards that continue that merge. The runs of each call
-//! (an invocation of `schism explore`) are counted once. No bug is dropped, whichever part has it.
+//! The inputs may overlap: shards, an earlier merge of them, and shards that continue that merge (their base). Each
+//! state lists the IDs of its calls (invocations of `schism explore`), so no run is counted twice. All bugs are kept.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,62 +17,62 @@ use results::explore::Bug;
 use super::shard::copy_run;
 use super::{ExplorationState, Explorer};
 
-/// The name of an exploration's directory in a result. Further ones in a merge get a number.
+/// The name of an exploration's subdirectory. If a merge has several explorations, later ones get a number.
 const DIRECTORY: &str = "explore";
 
-/// The explorations that were found, by their suites.
+/// The saved explorations to merge, grouped by the hash of their search space.
 #[derive(Default)]
-pub struct ExplorationShards(BTreeMap<String, Group>);
+pub struct ExplorationShards(BTreeMap<String, ShardGroup>);
 
 #[derive(Default)]
-struct Group {
-    /// The states by their calls. None has a base.
-    states: BTreeMap<BTreeSet<String>, Part>,
-    /// The directories in which their runs may be.
-    homes: BTreeSet<PathBuf>,
+struct ShardGroup {
+    /// The states, keyed by their call IDs. A shard's base is split off into an entry of its own.
+    states: BTreeMap<BTreeSet<String>, Input>,
+    /// The directories that may hold the saved runs of these states.
+    directories: BTreeSet<PathBuf>,
 }
 
-struct Part {
+struct Input {
     state: ExplorationState,
-    /// `None` for a base, whose files its shards have.
+    /// The directory of the state. `None` for a base, whose saved runs are in the directories of its shards.
     home: Option<PathBuf>,
 }
 
 impl ExplorationShards {
-    /// Reads the explorations in the `directory` of a result. Returns an error for each that cannot be read.
+    /// Reads the explorations in `directory` and its subdirectories. Returns an error for each unreadable one.
     pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
         let entries = fs::read_dir(directory).into_iter().flatten().flatten();
         let entries = entries.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
-        let homes = entries.map(|it| it.path()).sorted().chain([directory.to_owned()]);
-        let homes = homes.filter(|it| it.join(ExplorationState::FILE).exists());
-        homes.filter_map(|home| self.add_state(home).err()).collect()
+        let directories = entries.map(|it| it.path()).sorted().chain([directory.to_owned()]);
+        let directories = directories.filter(|it| it.join(ExplorationState::FILE).exists());
+        directories.filter_map(|home| self.add_state(home).err()).collect()
     }
 
     fn add_state(&mut self, home: PathBuf) -> Result<()> {
         let mut state = ExplorationState::read(&home)?;
-        // Without call IDs no record claims this state, so the cases of the records stay as they are.
+        // Without call IDs, this state cannot be matched to a batch record. Skip it; the records keep their test cases.
         if state.calls.is_empty() {
             return Ok(());
         }
         let is_intact = state.base.iter().map(Box::as_ref).chain([&state]).all(is_well_formed);
         ensure!(is_intact, "{} is corrupted", home.join(ExplorationState::FILE).display());
         let group = self.0.entry(state.space_id()).or_default();
-        group.homes.insert(home.clone());
+        group.directories.insert(home.clone());
         if let Some(base) = state.base.take() {
             state.corpus.subtract(&base.corpus);
-            group.states.entry(base.calls.clone()).or_insert(Part { state: *base, home: None });
+            group.states.entry(base.calls.clone()).or_insert(Input { state: *base, home: None });
         }
-        // Of two copies, one may have been taken while the call was running.
+        // Of two copies of a state, keep the longer-running one: the other was saved before the call ended.
         let existing = group.states.get(&state.calls).filter(|it| it.home.is_some());
         if existing.is_none_or(|it| it.state.results.duration_ms < state.results.duration_ms) {
-            group.states.insert(state.calls.clone(), Part { state, home: Some(home) });
+            group.states.insert(state.calls.clone(), Input { state, home: Some(home) });
         }
         Ok(())
     }
 
-    /// Writes each united exploration below `directory`. `command` is how the user calls `schism`.
+    /// Writes each merged exploration below `directory`. `command` is how the user calls `schism`.
     pub fn unite(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
-        let unite = |(number, group): (usize, Group)| {
+        let unite = |(number, group): (usize, ShardGroup)| {
             let name =
                 if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };
             ensure_unused(directory, &name)?;
@@ -96,7 +96,7 @@ impl ExplorationShards {
     }
 }
 
-/// Whether each bug has a symptom, and no run lies outside the exploration.
+/// Whether each bug has a symptom, and no path in `state` leads out of the exploration's directory.
 fn is_well_formed(state: &ExplorationState) -> bool {
     let is_inside =
         |path: &str| Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
@@ -110,20 +110,21 @@ fn is_well_formed(state: &ExplorationState) -> bool {
         && state.results.undecided.iter().all(|it| is_inside(&it.directory))
 }
 
-impl Group {
-    /// Returns the state of the whole, and copies the runs that it keeps to `home`.
+impl ShardGroup {
+    /// Returns the merged state, and copies the saved runs of its bugs and undecided results to `home`.
     fn unite(self, home: &Path) -> Result<ExplorationState> {
         let unmerged_calls: BTreeSet<String> =
             self.states.keys().filter(|it| it.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
-        // A shard may have gone on after an earlier merge, so such a merge counts only if it has other calls too.
-        parts.sort_by_key(|Part { state: ExplorationState { calls, .. }, .. }| {
+        // Take larger merges first. But a merge whose calls are all present as shards goes last, because those shards
+        // may have run on since.
+        parts.sort_by_key(|Input { state: ExplorationState { calls, .. }, .. }| {
             (calls.len() > 1 && calls.is_subset(&unmerged_calls), Reverse(calls.len()))
         });
         let seed = parts.iter().map(|it| it.state.results.seed).min().unwrap_or_default();
         let mut merged = ExplorationState::new(parts[0].state.space.clone(), seed, None);
         let mut reports = Vec::new();
-        for Part { state, home } in parts {
+        for Input { state, home } in parts {
             let is_new = state.calls.is_disjoint(&merged.calls);
             if state.results.seed == seed {
                 merged.numbers.add(&state.numbers);
@@ -144,7 +145,7 @@ impl Group {
             merged.results.bugs.push(bug);
         }
         for name in merged.results.undecided.iter().map(|it| &it.directory) {
-            let run = self.homes.iter().map(|it| it.join(name)).find(|it| it.is_dir());
+            let run = self.directories.iter().map(|it| it.join(name)).find(|it| it.is_dir());
             run.iter().try_for_each(|run| copy_run(run, &home.join(name)))?;
         }
         Ok(merged)

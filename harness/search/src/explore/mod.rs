@@ -1,16 +1,16 @@
-//! Explores: runs random plans until the time is up, and learns from the marks that they reach.
+//! `schism explore`: a coverage-guided fuzzer that runs random plans until the time is up, and collects distinct bugs.
 //!
 //! ```text
 //! state -draw-> ExploredRun -run-> RunOutcome -count-> state -save-> explore.json, page
 //!                                 a new bug -> FollowUp: repeat, shrink
 //! ```
 //!
-//! A second thread follows up one bug at a time, so that the search for others goes on.
+//! A second thread replays and shrinks one bug at a time, so that the search for others goes on.
 //!
-//! The built-in scenarios come first. Half of the later runs are generated afresh. The others keep three
-//! quarters of the choices of a run that reached a rare coverage mark (see `corpus`). Random faults often
-//! miss, so runs that are unknown only because of `faults` or `reaping` count as valid for the exit code. The
-//! exit code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
+//! The initial runs try the built-in fault scenarios. Half of the later runs are generated from scratch. The others
+//! keep three quarters of the choices of a run that reached a rare coverage mark (see `corpus`). Random faults often
+//! have no effect, so a run that only the checkers `faults` or `reaping` leave unknown counts as valid for the exit
+//! code. That code is 1 if any invocation found a bug, 255 after an interrupt or five incomplete runs in a row, and 2
 //! if a run was incomplete, at least half were unknown, or no fault ever took effect.
 
 mod corpus;
@@ -47,7 +47,7 @@ pub use state::{ExplorationState, lock};
 
 /// The share of idle CPU above which another run starts. No run checks latency, so little is enough.
 const IDLE_CPU_MIN: f64 = 0.15;
-/// After so many runs in a row that did not complete, no later one is likely to.
+/// The exploration gives up after this many runs in a row that the harness could not complete.
 const CONSECUTIVE_ERRORS_MAX: usize = 5;
 /// The time limit of the checkers in each run, so that a hard search does not hold up the others.
 const TIME_BUDGET: &str = "--time-budget=10s";
@@ -59,20 +59,20 @@ pub struct Explorer {
     pub home: PathBuf,
     /// Runs the plans, and enforces the time limit.
     pub executor: Executor,
-    /// The numbers of the runs to draw. `None`: all that follow those drawn before.
+    /// The run numbers to execute; each seeds one plan. `None`: continue after the numbers that were already used.
     pub seeds: Option<Seeds>,
     /// Whether to stop at the first new bug.
     pub fail_fast: bool,
     /// How the user calls `schism`.
     pub command: String,
-    /// Shows progress.
+    /// Prints a progress message.
     pub report: fn(&str),
 }
 
 impl Explorer {
     /// Explores until the time is up. `state` is saved after each run, and however this ends.
     pub fn execute(&self, state: &mut ExplorationState, generate: SuiteGenerator) -> Result<()> {
-        // An invocation that was killed has left its unfinished runs.
+        // An earlier invocation that was killed may have left unfinished runs there.
         let _ = fs::remove_dir_all(self.scratch());
         state.forget_errors();
         self.update_commands(state);
@@ -99,20 +99,20 @@ impl Explorer {
         state.save(&self.home).and(result)
     }
 
-    /// Rewrites the repeat and resume commands, because the exploration or the working directory may have changed.
+    /// Rewrites the commands that reproduce bugs and resume the exploration, because their paths may have changed.
     fn update_commands(&self, state: &mut ExplorationState) {
         state.results.resume = self.command_for("explore --resume", &self.home);
-        for bug in state.results.bugs.iter_mut().filter(|it| self.has_files_of(it)) {
-            bug.repeat = follow_up::repeat_command(bug, self);
+        for bug in state.results.bugs.iter_mut().filter(|it| self.has_saved_run(it)) {
+            bug.repeat = follow_up::repro_command(bug, self);
         }
     }
 
-    /// Of the shards of a round, only one has the files of an earlier bug.
-    fn has_files_of(&self, bug: &Bug) -> bool {
+    /// Whether the saved run of `bug` is here. When an exploration is split into shards, only one of them gets it.
+    fn has_saved_run(&self, bug: &Bug) -> bool {
         self.home.join(&bug.directory).is_dir()
     }
 
-    /// Returns this explorer with the options under which `bug` was found. On another network mode, it may not recur.
+    /// Returns a copy with the command-line options under which `bug` was found, since it may not recur under others.
     fn with_options_of(&self, bug: &Bug) -> Explorer {
         let mut explorer = self.clone();
         if let Some(options) = &bug.options {
@@ -138,14 +138,13 @@ impl Explorer {
     }
 
     /// Returns a command that the user can paste into a shell.
-    fn command_for(&self, words: &str, path: &Path) -> String {
+    fn command_for(&self, subcommand: &str, path: &Path) -> String {
         let path = results::shell_word(path);
         let options = self.executor.options.iter().map(String::as_str);
-        [&self.command, words, &path].into_iter().chain(options).join(" ")
+        [&self.command, subcommand, &path].into_iter().chain(options).join(" ")
     }
 }
 
-/// An exploration under way.
 struct ActiveExploration<'s> {
     explorer: &'s Explorer,
     generate: SuiteGenerator,
@@ -237,9 +236,9 @@ impl<'s> ActiveExploration<'s> {
         state.save(&explorer.home)
     }
 
-    /// Repeats and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
+    /// Replays and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
     fn follow_up(&self, initial_runs: &InitialRuns, ended_runs: &Receiver<()>) {
-        // The initial runs find the most bugs for their time, so they have the machine to themselves.
+        // Wait for the initial runs. They find the most bugs per second, so they get the machine to themselves.
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
         let initial_count =
             (0..initial_runs.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
@@ -247,14 +246,14 @@ impl<'s> ActiveExploration<'s> {
         while has_initial_runs_left() && ended_runs.recv().is_ok() {}
         while self.explorer.executor.stopped().is_none() {
             let bugs = self.state().results.bugs.clone();
-            let is_pending = |bug: &Bug| bug.smallest.is_none() && self.explorer.has_files_of(bug);
+            let is_pending = |bug: &Bug| bug.smallest.is_none() && self.explorer.has_saved_run(bug);
             let pending = bugs.iter().enumerate().filter(|(_, bug)| is_pending(bug));
-            // To repeat a bug is quick, and so comes before shrinking another.
+            // Replaying is quick, so replay every new bug before shrinking any.
             if let Some((index, bug)) = pending.min_by_key(|(_, bug)| bug.replays.is_some()) {
                 let Some(step) = FollowUp::next(bug, self.explorer) else { return };
                 let mut state = self.state();
                 step.apply_to(&mut state.results.bugs[index], self.explorer);
-                // A lasting error is reported by the next save.
+                // If the error persists, the main thread's next save reports it.
                 let _ = state.save(&self.explorer.home);
             } else if ended_runs.recv().is_err() {
                 return;

@@ -1,19 +1,18 @@
-//! Which runs of an exploration have been drawn.
-//!
-//! Numbers are dealt to the shards in turn, so the initial scenarios are divided too. Shards differ in speed, and the
-//! next round begins with the numbers that the slower ones have left.
+//! Tracks which run numbers an exploration has used. A run's number seeds its random plan, so none may be used twice.
+//! Numbers are assigned round-robin to the shards (parallel processes). Shards differ in speed, so the used numbers
+//! have holes, which are filled first when the merged exploration is resumed.
 
 use std::collections::BTreeSet;
 
 use batch::runs::Shard;
 use serde::{Deserialize, Serialize};
 
-/// The numbers of the runs that were drawn, finished or not.
+/// The numbers of the runs that were started, finished or not.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct RunNumbers {
-    /// All numbers up to this one were drawn.
+    /// All numbers up to and including this one are used.
     drawn: u64,
-    /// The higher numbers that were drawn.
+    /// The used numbers above `drawn`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ahead: BTreeSet<u64>,
 }

@@ -1,4 +1,5 @@
-//! Derives coverage marks from the shapes of log lines and file operations, for servers that declare none.
+//! Derives coverage marks for servers without instrumentation. Each distinct shape of a log line or file operation
+//! counts as a mark. A shape is the text without its variable parts, such as numbers, IDs and random file names.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -9,7 +10,7 @@ use logs::LogReader;
 use results::RunDirectory;
 use results::events::message_shape;
 
-/// These bound the time for a run with verbose logs, and the size of the corpus.
+/// The limits on bytes read per file and on shapes per run keep verbose logs from costing time and corpus space.
 const FILE_BYTES_MAX: u64 = 8 << 20;
 const SHAPES_MAX: usize = 500;
 

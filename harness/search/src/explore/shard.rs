@@ -1,12 +1,12 @@
-//! One of several processes that share an exploration through files alone.
+//! Splits an exploration into shards: processes, perhaps on different machines, that share nothing but files.
 //!
 //! ```text
 //! shards of round 1 -merge-> base -read-> shards of round 2 -merge-> …
 //! ```
 //!
-//! A shard only reads its base. It knows the base's bugs, recipes and run numbers, and counts its own runs from zero.
-//! The files of the base's bugs are dealt to the shards, so that each bug is followed up by one of them, and a merge
-//! needs only the last round.
+//! A round is one parallel execution of all shards, and their base is the merged state of the previous round. A shard
+//! copies the base's bugs, corpus and used run numbers, and counts its own runs from zero. The saved runs of the base's
+//! bugs are divided among the shards, so that only one shrinks each bug, and a merge needs only the last round.
 
 use std::path::Path;
 use std::{fs, io};
@@ -21,13 +21,13 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::ExplorationState;
 
 impl ExplorationState {
-    /// Returns the state of `shard`, which continues this exploration from `from` in the directory `home`.
+    /// Returns the initial state of `shard`. `self` is the base, saved in `from`; `home` is the shard's directory.
     pub fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<Self> {
         if let Some(own) = self.shard {
             bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
         }
         self.forget_errors();
-        // Each shard must give the same ID to a base that has none.
+        // If the base has no invocation ID, derive one from its file, so that all shards agree on it.
         if self.calls.is_empty() {
             self.calls.insert(hash(&fs::read(from.join(ExplorationState::FILE))?));
         }
@@ -45,7 +45,7 @@ impl ExplorationState {
         Ok(state)
     }
 
-    /// Registers a new call for the runs `numbers`, and returns what its record says of it.
+    /// Gives this invocation, which executes the runs `numbers`, a random ID. Returns its entry for the batch record.
     pub fn begin_call(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());

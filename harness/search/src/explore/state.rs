@@ -1,4 +1,4 @@
-//! All that an exploration knows, as its directory keeps it between two invocations.
+//! The state of `schism explore`, saved in `explore.json` so that an exploration can be resumed, sharded and merged.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -24,19 +24,19 @@ const FORMAT: u64 = 3;
 /// The content of `explore.json`.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ExplorationState {
-    /// The runs of this directory. The bugs include those of `base`.
+    /// The results of the runs in this directory. Only the list of bugs also includes those of `base`.
     pub results: Exploration,
     pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
-    /// The recipes by coverage mark, including those of `base`.
+    /// For each coverage mark, the choices of runs that reached it, including runs of `base`.
     pub(super) corpus: Corpus,
-    /// The IDs of the invocations whose runs `results` counts, by which a merge counts each once.
+    /// The IDs of the invocations whose runs `results` counts. A merge uses them to count no run twice.
     #[serde(default)]
     pub(super) calls: BTreeSet<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) shard: Option<Shard>,
-    /// The exploration that this shard and its siblings continue.
+    /// For a shard, the merged state from which all shards started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) base: Option<Box<ExplorationState>>,
 }
@@ -86,7 +86,7 @@ impl ExplorationState {
         serde_json::from_value(state).with_context(|| format!("{} is corrupted", file.display()))
     }
 
-    /// Forgets the errors of earlier invocations, because their cause may have been fixed.
+    /// Forgets incomplete runs and failed replays of earlier invocations, because their cause may have been fixed.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
         self.results.undecided.retain(|it| !it.directory.contains(ERROR_PREFIX));

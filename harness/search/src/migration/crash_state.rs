@@ -1,4 +1,4 @@
-//! Recovers the findings of crash states that earlier releases saved.
+//! Restores the findings of crash states (failing cases of `schism crash-points`) that earlier releases saved.
 
 use std::path::Path;
 
@@ -6,13 +6,13 @@ use checker::notes::CrashState;
 use checker::{Finding, History, Verdict};
 use crash::SavedCause;
 
-/// Whether `history` says how the recovery went, without which it cannot be checked again.
+/// Whether `history` records the outcome of the restart. Older histories do not, and so cannot be checked again.
 pub fn can_be_rechecked(history: &History) -> bool {
     history.has_note::<CrashState>()
 }
 
-/// Returns the findings of the crash state in `directory`. Only failing states are saved, but `schism report` used to
-/// overwrite their `saved` findings with valid ones.
+/// Returns `saved` if it has a violation, or else rebuilds the finding from the failure cause stored in `directory`.
+/// Only failing states are saved, but `schism report` of earlier releases overwrote their findings with valid ones.
 pub fn findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
     if saved.iter().any(|it| it.verdict() == Verdict::Invalid) {
         return saved;

@@ -1,4 +1,4 @@
-//! Migrates `explore.json`. Format 2 added shards, whose fields have defaults, and format 3 renamed faults.
+//! Upgrades `explore.json`, the saved state of `schism explore`. Format 2 added optional fields; 3 renamed faults.
 
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::explore::target_of;
 
-/// Migrates a state of format 1 or 2, and the one that it continues. `results` migrates its own part.
+/// Renames the faults in a state of format 1 or 2, and in its `base`. The crate `results` migrates its own fields.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
     rename_value(state.pointer_mut("/space/faults"), FAULTS);
     for suite in
@@ -33,7 +33,7 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
     state.get_mut("base").map_or(Ok(()), migrate)
 }
 
-/// Gives each bug without a signature its own, from what is left of its first run below `home`.
+/// Fills in `first_run`, the anomaly signatures, for bugs saved without it, from their run directories in `home`.
 pub(crate) fn add_signatures(bugs: &mut [Bug], home: &Path) {
     for bug in bugs.iter_mut().filter(|it| it.first_run.is_empty()) {
         add_signature(bug, &home.join(&bug.directory));

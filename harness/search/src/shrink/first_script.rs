@@ -1,4 +1,5 @@
-//! Finds a script that shows the anomaly, from which operations and faults can then be removed.
+//! The first step of shrinking: finds a script (a fixed list of timed operations and faults) that reproduces the
+//! anomaly. To make a race likelier, several copies of a script may run at once, each on its own keys.
 
 use std::cmp::Reverse;
 
@@ -10,21 +11,21 @@ use workloads::{Protocol, WorkloadSpec};
 use super::run_script::RunScript;
 use super::{COPIES, IDLE_LIMITS, Shrinker};
 
-/// Number of short scripts that are tried.
+/// The maximum number of scripts built from counterexamples that are tried.
 const COUNTEREXAMPLES_MAX: usize = 6;
-/// Each copy abandons its update at another moment, and few moments do harm.
+/// The number of copies if a client disconnects in mid-update: each does so at another moment, and few trigger a bug.
 const ABANDONING_COPIES: u32 = 100;
 
 impl Shrinker<'_> {
-    /// Returns the first script that shows the anomaly: the operations of a counterexample, those of its
-    /// key, or all.
+    /// Tries the operations of counterexamples, then all operations on the anomaly's key, then the whole history.
+    /// Returns the first script that reproduces the anomaly.
     pub(super) fn first_reproducing_script(
         &mut self,
         history: &History,
         anomalies: &[Anomaly],
     ) -> Option<RunScript> {
-        // The keys of a template name its commands, which cannot be copied and may depend on each other.
-        // An outage needs requests for as long as it lasts.
+        // These workloads cannot be scripted. A test template's keys name commands, which cannot be copied and may
+        // depend on each other. An HTTP workload detects an outage only if it sends requests throughout.
         let mut workloads =
             self.plan.suite.workloads.iter().map(|it| it.workload.without_command());
         if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
@@ -40,38 +41,39 @@ impl Shrinker<'_> {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
             (self.copies, self.is_reliable) = (1, true);
             let limit = IDLE_LIMITS[2];
-            let safest =
+            let least_racy =
                 counterexamples.iter().sorted_by_key(|it| Reverse(it.race_margin().min(limit)));
-            let mut short = safest.take(3).map(|it| it.with_idle_limit(limit));
+            let mut short = least_racy.take(3).map(|it| it.with_idle_limit(limit));
             if let Some(found) = short.find(|it| self.script_reproduces(it) == Some(true)) {
                 return Some(found);
             }
             self.is_reliable = false;
         }
         for script in counterexamples {
-            let may_need_more =
+            let abandons_updates =
                 !starts_processes && script.operations.iter().any(|it| it.is_abandoned);
-            for copies in [COPIES].into_iter().chain(may_need_more.then_some(ABANDONING_COPIES)) {
+            for copies in [COPIES].into_iter().chain(abandons_updates.then_some(ABANDONING_COPIES))
+            {
                 self.copies = copies;
                 if self.script_reproduces(&script) == Some(true) {
                     return Some(script);
                 }
             }
         }
-        // Minimizing thousands of operations under the whole of a long schedule would take hours.
+        // The fault schedule was long enough to be halved, so minimizing thousands of operations would take hours.
         if self.halved.is_some() {
             return None;
         }
-        // Many operations in one script need no copies.
+        // The remaining scripts have enough operations to hit a race without copies.
         self.copies = 1;
         let key = anomalies.first().and_then(|anomaly| anomaly.key.as_ref());
-        let mut of_key = script.clone();
-        of_key.operations.retain(|it| key.is_none_or(|key| it.key == *key));
-        [of_key, script].into_iter().find(|part| self.script_reproduces(part) == Some(true))
+        let mut same_key = script.clone();
+        same_key.operations.retain(|it| key.is_none_or(|key| it.key == *key));
+        [same_key, script].into_iter().find(|part| self.script_reproduces(part) == Some(true))
     }
 }
 
-/// Returns the counterexample alone and with the indeterminate updates before it, the likelier one first.
+/// Returns scripts of the counterexample with and without the indeterminate updates before it, the likelier first.
 fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
     let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);

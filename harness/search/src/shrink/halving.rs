@@ -1,4 +1,4 @@
-//! Halves the fault schedule of a long run.
+//! The first step in shrinking a long run: repeatedly keeps the half of its faults that still shows the anomaly.
 //!
 //! If each fault causes the anomaly with a small probability, no short plan shows it in most runs, and
 //! delta debugging keeps every fault. So a half is accepted when any of its runs shows the anomaly.
@@ -9,11 +9,11 @@ use plan::schedule::PlannedFault;
 use super::Shrinker;
 use super::run_script::with_faults;
 
-/// With fewer faults, scripts are quick enough to try first.
+/// Shorter schedules are not halved, because the normal shrinking of operations and faults is quick enough for them.
 const FAULTS_MIN: usize = 20;
 
 impl Shrinker<'_> {
-    /// Returns the shortest part of a long schedule that has shown the anomaly. Clients keep their generators.
+    /// Returns the plan with the shortest part of the schedule that showed the anomaly. Its workloads are unchanged.
     pub(super) fn halve(&mut self) -> Option<Plan> {
         let has_fixed_times = self.plan.faults.iter().all(|it| it.after_operations.is_none());
         if self.plan.faults.len() < FAULTS_MIN || !has_fixed_times || !self.plan.script.is_empty() {
@@ -31,13 +31,13 @@ impl Shrinker<'_> {
         (plan.faults.len() < self.plan.faults.len()).then_some(plan)
     }
 
-    /// Returns the halved plan if it is simpler than a script with `faults`.
+    /// Returns the result of `halve` if it has at most half as many faults as `faults`, those of another candidate.
     pub(super) fn halved_if_better(&self, faults: &[PlannedFault]) -> Option<&Plan> {
         self.halved.as_ref().filter(|it| it.faults.len() * 2 <= faults.len())
     }
 }
 
-/// Returns `plan` with a faults phase that begins and ends with `faults`.
+/// Returns `plan` with only `faults`, shifted to start after the warm-up, and a faults phase that ends with them.
 fn excerpt(plan: &Plan, faults: &[PlannedFault]) -> Plan {
     let mut plan = with_faults(plan.clone(), faults);
     let first = faults.iter().map(|it| it.at).min().unwrap_or_default();

@@ -1,28 +1,25 @@
 //! Shrinks a failure to the smallest plan and script that still show the same anomaly.
 //!
-//! A failing run has a thousand operations and a dozen faults, of which only a few matter. Its
-//! history is converted to a script ([`run_script`]). Then operations and faults are left out, as long
-//! as the same checker still finds the same anomaly in most of the runs:
+//! A failing run has a thousand operations and a dozen faults, of which only a few matter. Its history is converted to
+//! a script, a fixed list of timed operations and faults (`run_script`). Smaller candidates are then run, and accepted
+//! if the same checker still finds the same anomaly in most of their runs:
 //!
 //! ```text
 //! counterexample? | its key? | all of it?  ─► fewer operations ─► fewer faults ─► less waiting ─► fewer nodes
 //! ```
 //!
-//! Operations are removed before faults, because an anomaly that is certain with a partition may
-//! otherwise need a hundred operations and luck. And an anomaly of three operations that needs luck
-//! is found reliably if many copies of the script run at once, each on keys of its own
-//! ([`Plan::copies`]). So few anomalies need a hundred operations.
+//! Operations are removed before faults, because an anomaly that is certain with a partition may otherwise need a
+//! hundred operations and luck. A short script that depends on a race still fails reliably if many copies of it run at
+//! once, each on its own keys ([`Plan::copies`]).
 //!
 //! The whole plan is replayed before all that, so that there is a result if nothing smaller fails. No plan
 //! is saved unless one of its runs has shown the anomaly.
 //!
-//! A long schedule is first halved ([`halving`]), and a [`scenario`] is shrunk in its own way.
-//! If no script shows the anomaly, clients keep their generators, and only faults are left out.
-//! Each step is a real run, so the search has a time budget, and the best plan found within it is
-//! the result.
+//! A long fault schedule is first halved (`halving`), and a plan with a scenario loses steps instead (`scenario`). If
+//! no script shows the anomaly, clients keep generating random operations, and only faults are removed. Each candidate
+//! needs real runs, so the search has a time budget, and returns the best plan found within it.
 //!
-//! Source: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002
-//! (`ddmin`).
+//! Source: Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002 (`ddmin`).
 
 mod first_script;
 mod halving;
@@ -43,14 +40,14 @@ use checker::{Anomaly, Finding, History, Signature};
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::schedule::PlannedFault;
-use rates::Rate;
+use rates::ReproRate;
 use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
 use run_script::{RunScript, ScriptedOperation, with_faults};
 
 pub use self::rates::is_result;
 
-/// The longest idle times to try, shortest first.
+/// The limits to which a script's idle periods are shortened. They are tried in this order.
 const IDLE_LIMITS: [Duration; 4] = [
     Duration::from_millis(5),
     Duration::from_millis(50),
@@ -68,7 +65,7 @@ pub struct Shrink {
     pub tries: usize,
     /// Whether the caller has already seen replays of the whole plan fail.
     pub was_replayed: bool,
-    /// When to stop.
+    /// When the search stops and returns the best plan so far.
     pub deadline: Instant,
     /// File for the smallest plan so far, which is thus kept if the search is interrupted.
     pub out: PathBuf,
@@ -88,7 +85,7 @@ pub struct TargetAnomaly<'w> {
 }
 
 impl TargetAnomaly<'_> {
-    /// Returns the first of `all` that is wanted, if possible one of the `preferred` checker.
+    /// Returns the first of `all` that matches this filter, if possible one that the `preferred` checker reported.
     fn select<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
         let wanted = all.iter().filter(|own| {
             self.checker.is_none_or(|it| it == own.checker)
@@ -106,7 +103,7 @@ pub struct SmallestPlan {
     /// The anomaly that the plan shows.
     pub kind: Signature,
     /// How often its replays have shown the anomaly.
-    pub rate: Rate,
+    pub rate: ReproRate,
 }
 
 /// Error for a run that has no violation to shrink.
@@ -120,15 +117,15 @@ struct Shrinker<'s> {
     plan: Plan,
     kind: Signature,
     copies: u32,
-    /// Whether a single script showed the anomaly in every run. Smaller ones must then do so too, because
-    /// no copies make up for a race.
+    /// Whether a script without copies showed the anomaly in every run. Smaller candidates must then also fail in every
+    /// run, because there are no copies to make up for a lost race.
     is_reliable: bool,
     /// The result of halving a long fault schedule.
     halved: Option<Plan>,
     report: &'s dyn Fn(&str),
     /// Each candidate, with the number of its runs that showed the anomaly.
     tried: Vec<(Plan, usize)>,
-    /// The file of an earlier search, which may be better, until it has been copied.
+    /// The content that an earlier search left in the output file. `save` backs it up before overwriting the file.
     earlier_result: Cell<Option<Vec<u8>>>,
     failure: Option<anyhow::Error>,
 }
@@ -145,7 +142,7 @@ impl Shrink {
         plan.suite.pcap = false;
         let findings: Vec<Finding> = batch::read(&directory.findings())?;
         let history = run::checking::read_history(&directory.history())?;
-        // A new bug comes before the known ones.
+        // Anomalies that the suite does not list as known failures are sorted first.
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
         let kinds: Vec<_> = symptoms.into_iter().map(|it| it.signature).collect();
@@ -184,7 +181,7 @@ impl Shrink {
         } else {
             shrinker.minimize(&history, &anomalies)
         };
-        // The error of a failed run refers to its files.
+        // Keep the scratch directory after a harness error, because the message refers to files in it.
         if shrinker.failure.as_ref().is_none_or(anyhow::Error::is::<Cancelled>) {
             let _ = fs::remove_dir_all(&self.scratch);
         }
@@ -194,7 +191,7 @@ impl Shrink {
     }
 }
 
-/// Returns the anomalies of this kind, the `unlisted` ones and those with the fewest operations first.
+/// Returns the anomalies of `kind`: first those in `unlisted` (not known failures), then by counterexample size.
 fn matching_anomalies(
     findings: &[Finding],
     unlisted: &[Finding],
@@ -240,7 +237,7 @@ impl Shrinker<'_> {
         if let Some(plan) = self.halved_if_better(&script.faults) {
             return Some(plan.clone());
         }
-        // A reliable script is short already, and shorter gaps would race with its faults.
+        // A reliable script is short already, and with shorter idle periods its operations would race with its faults.
         let limits = if self.is_reliable { &[] } else { &IDLE_LIMITS[..] };
         let mut shorter = limits.iter().map(|&limit| script.with_idle_limit(limit));
         let script = shorter.find(|it| self.script_reproduces(it) == Some(true)).unwrap_or(script);
@@ -268,11 +265,10 @@ impl Shrinker<'_> {
         with(&faults)
     }
 
-    /// Called if no script showed the anomaly. Clients keep their generators, and only faults are
-    /// left out.
+    /// The fallback if no script showed the anomaly: clients generate operations as usual, and only faults are removed.
     fn minimize_with_generators(&mut self) -> Option<Plan> {
         let plan = self.plan.clone();
-        let Rate { shown, runs } = self.rate_of(&plan);
+        let ReproRate { shown, runs } = self.rate_of(&plan);
         if shown * 2 <= runs {
             self.reproduces(&plan).filter(|it| *it)?;
         }
@@ -294,8 +290,7 @@ impl Shrinker<'_> {
         minimal(faults, |faults| reproduces(self, faults))
     }
 
-    /// Removes nodes, the last first, because nodes are numbered. Each keyspace needs as many nodes
-    /// as it has replicas.
+    /// Removes nodes, the last first, because nodes are numbered. Each keyspace needs as many nodes as it has replicas.
     fn minimize_nodes(&mut self, mut plan: Plan) -> Plan {
         let keyspaces = plan.suite.cluster.keyspaces.values();
         let replicas = keyspaces.map(|keyspace| keyspace.n).max().unwrap_or(1);
@@ -320,7 +315,7 @@ fn is_valid(plan: &Plan) -> bool {
     Plan::parse("candidate", &serde_yaml::to_string(plan).unwrap_or_default()).is_ok()
 }
 
-/// Describes briefly what clients do in `plan`.
+/// Describes how many operations the clients of `plan` send, such as "3 operations on each of 20 keys".
 pub fn told(plan: &Plan) -> String {
     let operations = match plan.script.len() {
         0 => return "all operations".to_owned(),

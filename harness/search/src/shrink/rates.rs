@@ -1,4 +1,4 @@
-//! Runs candidates, and counts how often each has shown the anomaly.
+//! Runs the candidate plans of shrinking, counts how many runs of each reproduce the anomaly, and saves the best plan.
 
 use std::path::Path;
 use std::time::Instant;
@@ -13,12 +13,12 @@ use super::{Shrinker, describe_faults, told};
 
 /// How many runs of a plan have shown the anomaly.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rate {
+pub struct ReproRate {
     pub(super) shown: usize,
     pub(super) runs: usize,
 }
 
-impl fmt::Display for Rate {
+impl fmt::Display for ReproRate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} of {} replays", self.shown, self.runs)
     }
@@ -31,13 +31,13 @@ impl Shrinker<'_> {
         self.reproduces_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
     }
 
-    /// Measures `plan`, and saves it if it is the best so far.
+    /// Like `measure`, but also saves `plan` if it reproduces the anomaly and the halved schedule is not smaller.
     pub(super) fn reproduces_at_least(&mut self, plan: &Plan, runs: usize) -> Option<bool> {
-        let is_shown = self.measure(plan, runs)?;
-        if is_shown && self.halved_if_better(&plan.faults).is_none() {
+        let is_reproduced = self.measure(plan, runs)?;
+        if is_reproduced && self.halved_if_better(&plan.faults).is_none() {
             self.save(plan).map_err(|error| self.failure = Some(error)).ok()?;
         }
-        Some(is_shown)
+        Some(is_reproduced)
     }
 
     /// Returns whether at least `needed` runs of `plan` show the anomaly, or `None` if the search must end.
@@ -62,16 +62,16 @@ impl Shrinker<'_> {
         Some(shown >= needed)
     }
 
-    pub(super) fn rate_of(&self, plan: &Plan) -> Rate {
-        let mut rate = Rate::default();
+    pub(super) fn rate_of(&self, plan: &Plan) -> ReproRate {
+        let mut rate = ReproRate::default();
         for (_, shown) in self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan)) {
-            rate = Rate { shown: rate.shown + shown, runs: rate.runs + self.options.tries };
+            rate = ReproRate { shown: rate.shown + shown, runs: rate.runs + self.options.tries };
         }
         rate
     }
 
-    /// Returns the candidate that has shown the anomaly most often, if any has. Earlier ones are smaller,
-    /// and the whole plan is the last resort.
+    /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
+    /// The original plan is returned only if no other showed it.
     pub(super) fn most_frequent(&self) -> Option<Plan> {
         let shown = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
         shown.max_by_key(|(plan, shown)| (*plan != self.plan, *shown)).map(|(plan, _)| plan.clone())
@@ -96,7 +96,7 @@ impl Shrinker<'_> {
     }
 }
 
-/// The words in the first line of every result.
+/// The text in the first line of a saved plan that identifies it as a result of shrinking.
 const RESULT_MARK: &str = "of this plan showed:";
 
 /// Whether the file at `path` is the result of an earlier search.
@@ -105,7 +105,7 @@ pub fn is_result(path: &Path) -> bool {
     text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }
 
-/// Whether two plans run alike. The entries from which their faults were drawn do not matter.
+/// Whether two plans are equal, ignoring the suite entries from which their faults were generated.
 fn is_equivalent(one: &Plan, other: &Plan) -> bool {
     with_faults(one.clone(), &one.faults) == with_faults(other.clone(), &other.faults)
 }

@@ -1,7 +1,5 @@
-//! A run as a list of operations and faults, which can be shortened.
-//!
-//! It is taken from a history, with the times at which everything happened, so that the order is
-//! preserved when parts are left out:
+//! Converts a history to a script: a fixed list of operations and faults that shrinking can shorten and replay. Every
+//! entry keeps the time at which it happened, so that the order is preserved when other entries are removed:
 //!
 //! ```text
 //! history ─► RunScript ─fewer operations, fewer faults, less waiting─► RunScript ─► Plan
@@ -22,7 +20,6 @@ const LEAD_TIME: Duration = Duration::from_millis(50);
 /// Time after the last operation and fault, in which clients continue.
 const TRAIL_TIME: Duration = Duration::from_millis(100);
 
-/// The operations and faults of a run, or a part of them.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct RunScript {
     /// Operations, ordered by begin.
@@ -31,7 +28,6 @@ pub(super) struct RunScript {
     pub(super) faults: Vec<PlannedFault>,
 }
 
-/// One operation, with its client, node and times.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ScriptedOperation {
     workload: usize,
@@ -56,8 +52,7 @@ impl ScriptedOperation {
 }
 
 impl RunScript {
-    /// Returns all operations of clients in a run of `plan`, except for the final reads, which
-    /// every run has.
+    /// Returns all operations of clients in a run of `plan`, except for the final reads, which every run has.
     pub(super) fn of(plan: &Plan, history: &History) -> RunScript {
         let workload = |key: &str| {
             let prefix = key.split_once(':')?.0;
@@ -90,7 +85,7 @@ impl RunScript {
         }
     }
 
-    /// Returns the script of `wanted` alone, without the faults that began after them.
+    /// Returns a script with only the `wanted` operations, and without the faults that began after they had ended.
     pub(super) fn only(&self, wanted: &[Operation]) -> RunScript {
         let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|it| own.matches(it));
         let end = wanted.iter().map(|it| it.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
@@ -104,9 +99,9 @@ impl RunScript {
     /// Returns the least time between the start of an operation and the start or end of a fault. The
     /// smaller it is, the more often a replay gets them in another order.
     pub(super) fn race_margin(&self) -> Duration {
-        let edges = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
-        let distances =
-            edges.flat_map(|edge| self.operations.iter().map(move |it| it.began.abs_diff(edge)));
+        let fault_times = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
+        let distances = fault_times
+            .flat_map(|time| self.operations.iter().map(move |it| it.began.abs_diff(time)));
         distances.min().unwrap_or(Duration::MAX)
     }
 
@@ -115,13 +110,13 @@ impl RunScript {
     pub(super) fn with_idle_limit(&self, limit: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
         let operations = self.operations.iter().flat_map(|it| [it.began, it.ended]);
-        let moments: BTreeSet<Duration> =
+        let event_times: BTreeSet<Duration> =
             operations.chain(self.faults.iter().flat_map(ends)).collect();
         let is_busy = |from: Duration, to: Duration| {
             self.operations.iter().any(|it| it.began <= from && it.ended >= to)
         };
         let mut new_times = BTreeMap::<Duration, Duration>::new();
-        for at in moments {
+        for at in event_times {
             let new_time = match new_times.last_key_value() {
                 None => at.min(LEAD_TIME),
                 Some((&last, &moved)) if is_busy(last, at) => moved + at.saturating_sub(last),
@@ -141,8 +136,7 @@ impl RunScript {
         script
     }
 
-    /// Returns the plan that runs this script in `copies` copies at once. The cluster is that of the
-    /// plan `original`.
+    /// Returns the plan that runs this script in `copies` copies at once. The cluster is that of the plan `original`.
     pub(super) fn plan(&self, original: &Plan, copies: u32) -> Plan {
         let mut slots: Vec<(u32, &str, usize)> = Vec::new();
         let mut lines = Vec::new();
@@ -188,8 +182,7 @@ impl RunScript {
     }
 }
 
-/// Rounds down to milliseconds, which keeps plans readable. The order of operations is preserved by
-/// other means.
+/// Rounds down to milliseconds, which keeps plans readable. `ScriptLine::after` preserves the order of operations.
 fn round_to_millis(time: Duration) -> Duration {
     Duration::from_millis(time.as_millis() as u64)
 }

@@ -1,4 +1,6 @@
-//! Shrinks a plan with a scenario. Clients keep their load, because steps wait for their operations.
+//! Shrinks a plan whose fault is a scenario: a sequence of steps (faults and waits) that repeats in rounds. It first
+//! looks for an excerpt, a short plan with only that scenario, and then removes steps. The workloads stay as they are,
+//! because steps wait for client operations.
 //!
 //! ```text
 //! the failing round alone, repeated for a short time ─► fewer steps
@@ -13,20 +15,20 @@ use plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioSte
 use plan::schedule::PlannedFault;
 use serde_json::{Value, json};
 
-use super::rates::Rate;
+use super::rates::ReproRate;
 use super::run_script::with_faults;
 use super::{Shrinker, is_valid};
 
 /// The longest warm-up and recovery of an excerpt.
 const PHASE_MAX: Duration = Duration::from_secs(1);
-/// A race gets this time to recur. It costs little more than the start of a cluster.
+/// The duration of a short excerpt: enough for a race to recur, and little more than the start of a cluster takes.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
+/// The maximum number of batches, of `tries` runs each, in which one excerpt is replayed.
 const BATCHES_MAX: usize = 4;
 
-/// A round of a scenario, as a history records it.
 #[derive(Debug, PartialEq)]
 struct RecordedRound {
-    /// `None` if the history does not record it.
+    /// The number of the round, if the history records it.
     number: Option<usize>,
     lasting: Duration,
 }
@@ -46,7 +48,7 @@ impl Shrinker<'_> {
         let excerpt = excerpts.into_iter().find(|it| self.reproduces_half_the_time(it));
         let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
         for fault in 0..plan.faults.len() {
-            // Faults go first, because they tell the most about the cause.
+            // Try removing fault steps before other steps, because the faults that remain say the most about the cause.
             for drops_faults in [true, false] {
                 let mut index = 0;
                 while let Some(step) =
@@ -67,12 +69,12 @@ impl Shrinker<'_> {
         Some(plan)
     }
 
-    /// Replays an excerpt until it is fairly clear whether half of its runs fail. A rejection is costly, because the
-    /// next excerpt is longer.
+    /// Replays an excerpt in batches until it is fairly clear whether half of its runs fail, and saves it if they do. A
+    /// wrong rejection is costly, because the next excerpt is longer.
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
-            let Rate { shown, runs } = self.rate_of(plan);
+            let ReproRate { shown, runs } = self.rate_of(plan);
             if shown * 3 < runs.max(1) {
                 break;
             }
@@ -83,7 +85,7 @@ impl Shrinker<'_> {
         false
     }
 
-    /// Requires a majority twice. Among many candidates, one that rarely fails would otherwise win by luck.
+    /// Whether most runs fail in two batches. With one batch, some candidate that rarely fails would pass by luck.
     fn reproduces_twice(&mut self, plan: &Plan) -> bool {
         let majority = self.options.tries / 2 + 1;
         is_valid(plan)
@@ -103,10 +105,10 @@ fn excerpts(plan: &Plan, windows: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let Some((window, fault, act)) = last else { return Vec::new() };
     let round = failing_round(window, windows, found_at);
     // A replay may be slower than the original.
-    let once = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
-    let short = SHORT_EXCERPT.max(once);
+    let one_round = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
+    let short = SHORT_EXCERPT.max(one_round);
     let mut excerpts = Vec::new();
-    let first = if once * 3 < short { once } else { short };
+    let first = if one_round * 3 < short { one_round } else { short };
     for (lasting, number) in
         [(first, round.number), (short, round.number), (short, None), (short * 2, None)]
     {
@@ -140,7 +142,7 @@ fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], found_at: u64)
     }
 }
 
-/// Returns `plan` without a step of one of its scenarios, and without the step that stops it.
+/// Returns `plan` without step `index` of the scenario `plan.faults[fault]`, and without that step's `Stop`.
 fn without_step(plan: &Plan, fault: usize, index: usize) -> Plan {
     let mut plan = plan.clone();
     plan.faults[fault].act.edit::<Scenario>(|ScenarioAct { steps, name, .. }| {

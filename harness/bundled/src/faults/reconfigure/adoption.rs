@@ -1,7 +1,6 @@
-//! Finds out which nodes have adopted a new configuration, by the replica sets that they report.
-//!
-//! Each node is polled from the moment it restarts. By the time that the last one has caught up, another
-//! fault may have stopped the first.
+//! Collects the evidence for the fault `reconfigure`: which nodes run with the new configuration, judging by the
+//! replica sets that they report. Each node is polled from the moment it restarts, and not just once at the end,
+//! because by the time the last node has caught up, another fault may have stopped the first.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -15,16 +14,16 @@ use crate::keyspaces::has_adopted;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// What the evidence says of a node's configuration.
+/// The three values that the fault's evidence can show for a node's configuration.
 pub(super) const NEW_CONFIGURATION: &str = "the new one";
 const OTHER_CONFIGURATION: &str = "another one";
 const UNKNOWN: &str = "unknown: it does not answer";
 
-/// Asks nodes in background tasks until they have a configuration. Dropping it stops the tasks.
+/// Polls each node in a background task until it reports the configuration `next`. Dropping this stops the tasks.
 pub(super) struct Adoption {
     next: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
-    /// Each task returns the name of its node.
+    /// Each task returns the name of its node once that node has adopted the configuration.
     tasks: JoinSet<String>,
     adopted: BTreeSet<String>,
 }
@@ -45,8 +44,7 @@ impl Adoption {
         Adoption { next, nodes, tasks, adopted: BTreeSet::new() }
     }
 
-    /// Returns which configuration each node has. Those that have not shown the new one yet are asked
-    /// once more.
+    /// Returns which configuration each node has. Those that have not shown the new one yet are asked once more.
     pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
         let Adoption { next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));

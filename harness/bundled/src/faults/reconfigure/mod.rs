@@ -1,14 +1,12 @@
-//! Faults that change the configuration: all nodes are shut down, and started again with other
-//! quorums or weights.
+//! The fault `reconfigure`: shuts down all nodes, and restarts them with other quorums or ring weights.
 //!
 //! What a node may assume about its data depends on the configuration under which it was written:
 //! with a larger `n` or another share of the ring, a node is a replica of keys it has never seen. A
 //! correct store notices this and fetches these keys before it answers reads of them.
 //!
-//! Nodes join and leave by their weight: a node of weight 0 holds no keys. Changes add up, and the
-//! last configuration stays active after the faults phase. No change begins before the nodes have
-//! caught up with the previous one, because no store could keep keys whose old replicas are gone
-//! before the new ones have a copy.
+//! Nodes join and leave by their weight: a node of weight 0 holds no keys. Changes add up, and the last configuration
+//! stays active after the faults phase. No change begins before the nodes have caught up with the previous one, because
+//! no store could keep keys whose old replicas are gone before the new ones have a copy.
 
 mod adoption;
 
@@ -46,8 +44,7 @@ impl ReconfigureSpec {
         Reconfiguration { nodes: suite.node_names(), keyspaces, weights }
     }
 
-    /// Returns the configuration that this fault changes. If the suite gives fixed times, that is
-    /// the one the earlier changes lead to, otherwise the initial one.
+    /// Returns the configuration before this change: the initial one, with all changes that have an earlier fixed time.
     fn base(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
         let others = suite.faults.iter().filter_map(FaultSpec::options::<Reconfigure>);
         let others = others.filter(|spec| spec.at.is_some() && spec.at < self.at);
@@ -57,7 +54,7 @@ impl ReconfigureSpec {
     }
 }
 
-/// A change of the configuration.
+/// The nemesis that stops all nodes, rewrites their configuration files, and restarts them.
 pub struct Reconfigure {
     change: Reconfiguration,
     /// The members of the cluster when the fault began.
@@ -99,40 +96,39 @@ impl Fault for Reconfigure {
     fn validate(
         spec: &ReconfigureSpec,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
         let ReconfigureSpec { keyspaces, weights, .. } = spec;
         if keyspaces.is_empty() && weights.is_empty() {
-            return Err(ValidationError::at(at, "changes neither keyspaces nor weights")
+            return Err(ValidationError::at(path, "changes neither keyspaces nor weights")
                 .help("keyspaces: { accounts: { n: 3, r: 2, w: 2 } }, or weights: { n4: 0 }"));
         }
-        let at_keyspaces = [at, &["keyspaces".into()]].concat();
+        let keyspaces_path = [path, &["keyspaces".into()]].concat();
         for (name, change) in keyspaces {
-            let at = [&at_keyspaces[..], &[name.as_str().into()]].concat();
-            require_keyspace(suite, name, &at)?;
+            let path = [&keyspaces_path[..], &[name.as_str().into()]].concat();
+            require_keyspace(suite, name, &path)?;
             if *change == QuorumChange::default() {
-                return Err(ValidationError::at(&at, "changes none of n, r and w"));
+                return Err(ValidationError::at(&path, "changes none of n, r and w"));
             }
         }
-        let at_weights = [at, &["weights".into()]].concat();
-        validate_weights(suite, weights, &at_weights)?;
+        let weights_path = [path, &["weights".into()]].concat();
+        validate_weights(suite, weights, &weights_path)?;
 
-        let changes =
+        let has_member_changes =
             suite.cluster.scale.is_some() || suite.faults.iter().any(FaultSpec::changes_members);
-        if !weights.is_empty() && changes {
+        if !weights.is_empty() && has_member_changes {
             let message = "nodes ignore configured weights after an online membership change";
-            return Err(ValidationError::at(&at_weights, message).help("use `reweigh` instead"));
+            return Err(ValidationError::at(&weights_path, message).help("use `reweigh` instead"));
         }
         // An impossible earlier change is reported at its own entry.
         if let Ok(base) = spec.base(suite) {
             let next = base.after(&spec.change(suite));
-            next.map_err(|why| why.below(&at_keyspaces))?;
+            next.map_err(|why| why.below(&keyspaces_path))?;
         }
         Ok(())
     }
 
-    /// Returns nothing if another fault holds a node, or if this change would make a change planned
-    /// before impossible.
+    /// Plans no change if another fault holds a node, or if it would invalidate a change that is already planned.
     fn draw(
         spec: &ReconfigureSpec,
         context: &DrawContext<'_>,
@@ -165,9 +161,9 @@ impl Fault for Reconfigure {
     fn validate_act(
         act: &Reconfiguration,
         suite: &Suite,
-        at: &[PathSegment],
+        path: &[PathSegment],
     ) -> Result<(), ValidationError> {
-        let below = |name: &str| [at, &[name.into()]].concat();
+        let below = |name: &str| [path, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
             let message = "must name every node of the cluster";
             return Err(ValidationError::at(&below("nodes"), message));

@@ -1,4 +1,4 @@
-//! Draws faults as a chain: each begins during the one before it, or as that heals.
+//! Generates a chain of faults for `schism explore`: each begins during the previous one, or just as that one heals.
 //!
 //! ```text
 //! n1, the victim   ├── cut off ──────┤
@@ -6,8 +6,8 @@
 //! n2                                ├── cut off ──┤   now quorums depend on n1
 //! ```
 //!
-//! Replication hides one fault, and repairs its effects within a second. Faults at independent times seldom hit that
-//! second, or the node that is being repaired. In a chain, every other fault is an outage that makes replicas differ.
+//! Replication masks a single fault, and repairs its effects within a second. Independently timed faults seldom hit
+//! that second, or the node under repair. Every second fault is an outage: some nodes miss writes that others accept.
 
 use std::time::Duration;
 
@@ -20,9 +20,9 @@ use super::faults::{self, FaultCandidate};
 
 /// When the first fault begins, so that nodes have data by then.
 const FIRST_FAULT_AT: Duration = Duration::from_millis(500);
-/// How long an outage lasts: a node is marked down after a second.
+/// The possible durations of an outage: shorter and longer than the second after which a node is marked down.
 const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
-/// How long after an outage hints are under way, and a node has yet to catch up.
+/// The time after an outage at which hinted handoff is in progress and the node has not caught up yet.
 const REPAIR_DELAY: Duration = Duration::from_millis(150);
 
 /// Whether a chain can be drawn. Membership changes take longer than a whole chain.
@@ -32,13 +32,13 @@ pub fn is_possible(suite: &Suite, candidates: &[FaultCandidate]) -> bool {
         && candidates.iter().any(|it| it.spec.describe().is_outage)
 }
 
-/// Adds a chain that begins at `victim`, and ends the faults phase with it. *Requires* [`is_possible`].
+/// Adds a chain whose first fault hits `victim`. The faults phase ends with the chain. *Requires* [`is_possible`].
 pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choices: &mut Choices) {
     suite.phases.faults = FIRST_FAULT_AT;
     for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(slot, candidates, choices);
         let fault = fault.with_target_node(|| draw_nodes(slot, suite, victim, choices));
-        // Only keyspaces say which guarantees hold under two faults of one kind at once.
+        // Faults of one kind may overlap only if the target has keyspaces, whose quorums say what must still hold.
         let is_same_kind = |it: &&FaultSpec| {
             it.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
         };
@@ -47,7 +47,7 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
         let timed: Vec<_> = start_times(suite)
             .into_iter()
             .filter(|(_, at)| Some(*at) >= earliest)
-            .map(|(label, at)| (label, faults::with_pace(&fault, faults::once(at, lasting))))
+            .map(|(label, at)| (label, faults::with_timing(&fault, faults::once(at, lasting))))
             .filter(|(_, fault)| faults::is_schedulable(&faults::with_fault(suite, fault.clone())))
             .collect();
         if timed.is_empty() {
@@ -58,7 +58,7 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
     }
 }
 
-/// Draws a fault and its duration.
+/// Draws the fault at position `slot` of the chain, and its duration. Even positions get an outage.
 fn draw_fault<'o>(
     slot: usize,
     candidates: &'o [FaultCandidate],
@@ -75,17 +75,17 @@ fn draw_fault<'o>(
     (fault, fault.timing().lasting)
 }
 
-/// Returns all nodes in a ring that begins at the victim, or at one of its neighbours.
+/// Returns all nodes in the order in which the fault prefers them, starting at `victim` or one of its neighbours.
 fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> Vec<String> {
     let count = suite.cluster.nodes;
-    let steps = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];
-    let steps =
-        if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), steps) };
+    let offsets = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];
+    let offset =
+        if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), offsets) };
     let ring = suite.node_names().into_iter().cycle();
-    ring.skip_while(|node| node != victim).skip(steps).take(count).collect()
+    ring.skip_while(|node| node != victim).skip(offset).take(count).collect()
 }
 
-/// Returns the times at which the next fault may begin. At the last of them all nodes are free.
+/// Returns the possible start times of the next fault, with labels. At the last one, no other fault is active.
 fn start_times(suite: &Suite) -> Vec<(&'static str, Duration)> {
     let Some(last) = suite.faults.last().map(FaultSpec::timing) else {
         return vec![("first", FIRST_FAULT_AT)];

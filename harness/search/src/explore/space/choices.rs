@@ -1,7 +1,7 @@
-//! The named choices from which a run of an exploration is built.
+//! The source of randomness for generating a run of `schism explore`. It records each decision under a name.
 //!
-//! Code that draws a run asks for each choice by name, and offers only options that fit the choices before it. So a
-//! run can be varied without knowing what its choices mean: forget a few of them, and draw again with the rest.
+//! A generator asks for each choice by name, and passes only options that are valid after the earlier choices. So a run
+//! can be mutated without knowing what its choices mean: forget a few of them, and generate it again with the rest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -9,10 +9,10 @@ use std::fmt::Display;
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
-/// The option taken for each choice. A choice that a run makes several times is called `NAME#WHICH`.
+/// Maps each choice of a run to the label of the option taken. A repeated choice has a suffix: `fault#0`, `fault#1`.
 pub type Recipe = BTreeMap<String, String>;
 
-/// The share of its parent's choices that a variation draws anew.
+/// The share of the parent run's choices that a mutation draws again.
 const MUTATION_RATIO: f64 = 0.25;
 
 /// Makes the choices of one run.
@@ -21,19 +21,19 @@ pub struct Choices {
     inherited: Recipe,
     /// The choices made so far.
     pub taken: Recipe,
-    /// Every option that could have been taken, with the name of its choice.
+    /// Every option that could have been taken, as (name of the choice, label of the option).
     pub(crate) offered: BTreeSet<(String, String)>,
 }
 
 impl Choices {
-    /// Begins a run that is like `parent` in most choices, or one that is drawn anew.
+    /// Begins a run that inherits most choices of `parent`, or a fully random run if there is no parent.
     pub fn new(mut rng: ChaCha8Rng, parent: Option<&Recipe>) -> Choices {
         let mut inherited = parent.cloned().unwrap_or_default();
         inherited.retain(|_, _| !rng.random_bool(MUTATION_RATIO));
         Choices { rng, inherited, taken: Recipe::new(), offered: BTreeSet::new() }
     }
 
-    /// Begins a run with all choices of `recipe` that are offered. `NAME` there stands for each `NAME#WHICH`.
+    /// Begins a run that takes the options in `recipe` wherever possible. An entry `fault` also applies to `fault#N`.
     pub(crate) fn following(rng: ChaCha8Rng, recipe: Recipe) -> Choices {
         Choices { inherited: recipe, ..Choices::new(rng, None) }
     }
@@ -44,7 +44,7 @@ impl Choices {
         self.taken.clear();
     }
 
-    /// Takes one of the labelled options. One that is listed twice is twice as likely.
+    /// Picks the inherited option of the choice `name`, or a random one. Listing an option twice doubles its odds.
     ///
     /// *Requires* at least one option.
     pub fn labelled<L: Display, T>(
@@ -73,7 +73,7 @@ impl Choices {
         self.labelled(name, options.into_iter().map(|it| (it.to_string(), it)))
     }
 
-    /// Returns true in one of `runs` runs.
+    /// Returns true with a probability of 1/`runs`, unless the answer is inherited.
     pub fn one_in(&mut self, name: &str, runs: usize) -> bool {
         self.labelled(name, std::iter::repeat_n(("no", false), runs - 1).chain([("yes", true)]))
     }

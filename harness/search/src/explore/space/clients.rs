@@ -1,4 +1,4 @@
-//! Draws how the clients of a run behave: how many, how fast, on which keys.
+//! Randomizes the clients of a run of `schism explore`: their number, request rate, keys and placement on nodes.
 
 use std::time::Duration;
 
@@ -15,12 +15,12 @@ use super::Choices;
 
 /// Requests per second of a workload without a rate. Many more would leave no CPU for other runs.
 const DEFAULT_RATE: f64 = 400.0;
-/// The share of updates that clients abandon. Each stays indeterminate, so many more would weaken the checks.
+/// The share of updates whose client disconnects before the reply. They are indeterminate, so more would weaken checks.
 const ABANDON_RATIO: f64 = 0.05;
-/// Each abandoned request may cost the start of a client process.
+/// Limits the rate of abandoned requests, because each may require starting a new client process.
 const ABANDONED_PER_SECOND_MAX: f64 = 2.0;
 
-/// Refuses a suite with a workload that has no property that an exploration checks.
+/// Rejects a suite in which a workload has only availability properties, which explorations do not check.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in suite.workloads.iter().chain(&suite.explore_workloads) {
         let workload = load.workload.build();
@@ -39,37 +39,37 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
     Ok(())
 }
 
-/// Whether `suite` has several nodes, no way to tell a leader among them, and no keyspaces.
+/// Whether `suite` has several nodes, and its target reports neither a leader nor the placement of keys.
 pub(super) fn is_leaderless(suite: &Suite) -> bool {
     let lacks = |capability| !suite.cluster.supports(capability);
     suite.cluster.nodes > 1 && lacks(Capability::Leader) && lacks(Capability::Placement)
 }
 
-/// Varies all workloads of `suite`, so that their properties must still hold.
+/// Randomizes the parameters of all workloads of `suite`, in ways that keep their properties valid.
 pub fn vary(suite: &mut Suite, choices: &mut Choices) {
     let target = suite.cluster.target();
     let equivalents = target.info.protocol.as_ref().map_or(&[][..], |it| it.equivalents());
     if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {
-        let named =
+        let options =
             equivalents.iter().map(|it| (json!(it).as_str().unwrap_or_default().to_owned(), it));
-        *target = target.with_client(choices.labelled("client", named).clone());
+        *target = target.with_client(choices.labelled("client", options).clone());
     }
     let adds_deletes =
         is_leaderless(suite) && target.info.driver.supports(Datatype::Register, &Function::Delete);
     for load in &mut suite.workloads {
-        // A node without a client could stop serving unnoticed.
+        // Keep a client on each node, or a node could become unavailable unnoticed.
         let clients_min = if load.placement == Placement::PerNode {
             load.clients.min(suite.cluster.nodes as u32)
         } else {
             1
         };
         let has_keyspaces = target.supports(Capability::Placement);
-        vary_load(load, has_keyspaces, adds_deletes, suite.phases.warm_up, choices);
+        vary_workload(load, has_keyspaces, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }
 }
 
-/// Lets the clients of some runs hang up in mid-request, as they would in any fault that causes timeouts.
+/// In a quarter of the runs, makes clients disconnect in mid-request, as they would after a timeout.
 pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     let mut abandoning = suite.clone();
     for load in &mut abandoning.workloads {
@@ -81,7 +81,7 @@ pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     }
 }
 
-fn vary_load(
+fn vary_workload(
     load: &mut Load,
     has_keyspaces: bool,
     adds_deletes: bool,
@@ -99,7 +99,7 @@ fn vary_load(
     variation.adds_deletes = adds_deletes;
     load.workload.vary(&mut variation);
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
-    // Few clients soon all wait for a node that is cut off. But a search over 40 on one key would not end.
+    // A few clients are soon all blocked on a partitioned node. But 40 are too many for a linearizability search.
     let many_clients = (has_keyspaces && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
     let base_rate =

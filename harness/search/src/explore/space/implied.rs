@@ -1,8 +1,8 @@
-//! The faults that a server must survive because it survives those of its suite.
-//!
-//! A server that tolerates any partition also tolerates late packets and a peer that is silent because it is paused.
-//! One that may be killed at any time may be killed at a file operation. Nothing implies a loss of data. An entry that
-//! names its nodes implies nothing, but one that hits the leader does, because any node may lead.
+//! Derives further faults that `schism explore` may inject into a user's suite (`original`). Fault A implies fault B if
+//! a server that tolerates A must also tolerate B, so that a violation under B is still a real bug. Tolerating any
+//! partition implies tolerating delayed packets and paused peers. Tolerating a kill at any time implies tolerating one
+//! at a file operation. No other fault implies data loss. A fault on named nodes implies nothing, but one on the leader
+//! does, because any node may lead.
 
 use std::cmp::Reverse;
 
@@ -17,8 +17,8 @@ use serde_json::json;
 use super::faults::{self, FaultCandidate};
 use super::{Choices, SearchSpace, clients, parse_entry};
 
-/// Returns the faults of `original`, some replaced by one that they imply, and its admin commands.
-/// Adding them instead would take down more nodes at once than `original` does.
+/// Returns the faults of `original`, some replaced by one that they imply, and the target's admin commands. Adding
+/// implied faults instead of replacing would take down more nodes at once than `original` does.
 pub(super) fn draw_candidates(
     space: &SearchSpace,
     original: &Suite,
@@ -45,7 +45,7 @@ pub(super) fn draw_candidates(
                 && it.spec.timing().every.is_some()
                 && !space.lacks_fuse_for(suite, &it.spec)
                 && is_implied(&it.spec, &alone)
-                && faults::fits(suite, &it.spec)
+                && faults::can_add(suite, &it.spec)
         });
         if !implied.is_empty() && choices.one_in(&format!("a fault is replaced#{index}"), 3) {
             let labelled = implied.into_iter().map(|it| (it.label, it.spec));
@@ -64,15 +64,15 @@ pub(super) fn is_implied(fault: &FaultSpec, original: &Suite) -> bool {
     missing_faults(fault, original).is_empty()
 }
 
-/// Returns the entries that `original` lacks to imply `fault`, such as "`wipe`".
+/// Returns the faults that `original` would also need in order to imply `fault`, as text such as "`wipe`".
 pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String> {
     let components = original.faults.iter().flat_map(component_faults);
-    let own = components.filter(|it| may_hit_any_node(it, original)).collect_vec();
-    // Of each kind, the entry with the most victims covers the others.
+    let tolerated = components.filter(|it| may_hit_any_node(it, original)).collect_vec();
+    // Of each kind, keep the fault that hits the most nodes, because it implies the others.
     let needed =
         component_faults(fault).into_iter().sorted_by_key(|it| Reverse(blast_radius(it) as u8));
     let lacking = needed.unique_by(|it| implying_kinds(it)).filter_map(|part| {
-        // The target declares its actions as safe.
+        // The target declares its admin commands safe, so any suite with faults implies them.
         if part.kind() == "command" {
             return original.faults.is_empty().then(|| "any fault".to_owned());
         }
@@ -84,15 +84,15 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
                 && (it.kind() == "partition" || blast_radius(it) as u8 >= at_once as u8)
         };
         let kind = kinds[0];
-        (!own.iter().any(implies)).then(|| match json!(at_once).as_str() {
-            Some(word) if !at_once.is_one() => format!("`{kind}` with `at-once: {word}`"),
+        (!tolerated.iter().any(implies)).then(|| match json!(at_once).as_str() {
+            Some(amount) if !at_once.is_one() => format!("`{kind}` with `at-once: {amount}`"),
             _ => format!("`{kind}`"),
         })
     });
     lacking.unique().collect()
 }
 
-/// Returns the kinds of faults that each imply `fault`, first the one to suggest.
+/// Returns the kinds of faults that each imply `fault`. The first is the one that messages suggest.
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
     let is_power_loss =
         fault.options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::PowerLoss))
@@ -111,8 +111,8 @@ fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
     }
 }
 
-/// Returns the faults of a built-in scenario, or else `fault` itself. Those of the user's own scenario may be safe
-/// only in their order.
+/// Returns the faults in the steps of a built-in scenario, or else `fault` itself. A user's own scenario is not split,
+/// because its faults may be safe only in that order.
 fn component_faults(fault: &FaultSpec) -> Vec<&FaultSpec> {
     match fault.options::<Scenario>() {
         Some(it)
@@ -134,10 +134,10 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
         || selectors.iter().any(|it| it == "leader") && original.groups().len() == 1
 }
 
-/// Returns how much of the cluster `fault` hits at once. `at-once` alone refers to the selected nodes.
+/// Returns how much of the whole cluster `fault` hits at once. Its `at-once` option is relative to its `nodes`.
 fn blast_radius(fault: &FaultSpec) -> AtOnce {
     let CommonOptions { nodes, at_once, .. } = fault.common();
-    let selects = |word: &str| nodes.iter().any(|it| it == word);
+    let selects = |selector: &str| nodes.iter().any(|it| it == selector);
     if nodes.is_empty() || selects("all") || fault.adds_nodes_to_leader() {
         at_once
     } else if at_once == AtOnce::All && (selects("followers") || selects("others")) {

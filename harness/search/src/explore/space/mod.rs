@@ -1,4 +1,4 @@
-//! Draws the runs of an exploration.
+//! Generates ("draws") the random plans of `schism explore`, by varying a user's suite or building a new suite.
 //!
 //! ```text
 //! a suite          -> `faults`, `chain` or `scenarios` -> `clients`: other keys and rates -> Plan
@@ -6,8 +6,8 @@
 //! ```
 //!
 //! *Invariant*: a run is checked only for properties that its cluster guarantees under its faults, so that every
-//! violation is a bug. A suite of the user keeps its servers and keyspaces, and gets only faults that its own imply,
-//! because nothing else says what they guarantee.
+//! violation is a bug. A user's suite keeps its servers and keyspaces. It gets only faults that a server must tolerate
+//! if it tolerates the suite's own (see `implied`), because nothing else says what the server guarantees.
 
 pub mod chain;
 mod choices;
@@ -37,9 +37,9 @@ use serde::{Deserialize, Serialize};
 const FAULTS_PHASE_MAX: Duration = Duration::from_secs(15);
 /// The longest recovery phase of a varied suite. A run waits for its servers afterwards anyway.
 const RECOVERY_PHASE_MAX: Duration = Duration::from_secs(2);
-/// The shortest warm-up of an external cluster, in which each node must show that it serves clients.
+/// The shortest warm-up of an external cluster, during which each node must answer clients at least once.
 const WARM_UP_MIN: Duration = Duration::from_secs(3);
-/// How often a run is drawn until it has a fault that the user asked for. The rarest fits one cluster in twenty.
+/// The attempts to draw a run with a fault that the user asked for. Some faults suit only one cluster in twenty.
 const DRAWS_MAX: usize = 300;
 
 /// Draws a whole suite for the default target, if the user has named none to vary.
@@ -70,22 +70,22 @@ impl SearchSpace {
         self.bug.map_or_else(|| name.clone(), |bug| format!("{name} with the bug {bug}"))
     }
 
-    /// Refuses a number of nodes or a bug that does not fit a suite, and a fault that no run could have.
+    /// Rejects a node count or planted bug that is invalid for a suite, and a requested fault that no run could have.
     pub fn validate(&self, generate: SuiteGenerator) -> Result<()> {
         for suite in &self.suites {
             let name = &suite.suite;
             for &nodes in self.nodes_of(suite) {
-                let fits = validate(&self.without_faults(suite, nodes));
-                fits.map_err(|error| {
+                let validation = validate(&self.without_faults(suite, nodes));
+                validation.map_err(|error| {
                     anyhow!("cannot explore {name} with `nodes: {nodes}`: {error}")
                 })?;
             }
             for fault in
                 suite.faults.iter().filter(|_| self.faults.is_empty() && !self.nodes.is_empty())
             {
-                let fits = |&nodes| faults::fits(&self.without_faults(suite, nodes), fault);
+                let is_valid = |&nodes| faults::can_add(&self.without_faults(suite, nodes), fault);
                 let kind = fault.kind();
-                ensure!(self.nodes.iter().any(fits), "`{kind}` of {name} needs other --nodes");
+                ensure!(self.nodes.iter().any(is_valid), "`{kind}` of {name} needs other --nodes");
             }
             clients::validate(suite)?;
         }
@@ -101,14 +101,14 @@ impl SearchSpace {
         Ok(())
     }
 
-    /// Draws a run. A cluster that can have none of the faults is drawn again. *Requires* a valid space.
+    /// Draws a plan, retrying if its cluster supports none of the requested faults. *Requires* a valid space.
     pub fn draw(&self, generate: SuiteGenerator, choices: &mut Choices) -> Plan {
         let mut draws = 1..if self.faults.is_empty() { 1 } else { DRAWS_MAX };
         loop {
             let suite =
                 if self.suites.is_empty() { generate(self, choices) } else { self.vary(choices) };
             if !suite.faults.is_empty() || draws.next().is_none() {
-                // Faults that found no free node are no flaw of a random run.
+                // Random faults may compete for nodes, so do not report those that could not be scheduled.
                 return Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) };
             }
             choices.start_over();
@@ -120,7 +120,7 @@ impl SearchSpace {
         let mut suite =
             self.without_faults(original, *choices.one_of("nodes", self.nodes_of(original)));
         suite.phases.faults = original.phases.faults.clamp(FAULTS_PHASE_MAX / 5, FAULTS_PHASE_MAX);
-        // With `must-recover`, the phase is part of a deadline.
+        // With `must-recover`, the recovery phase counts towards the recovery deadline, so it must not be shortened.
         if !original.must_recover {
             suite.phases.recovery = original.phases.recovery.min(RECOVERY_PHASE_MAX);
         }
@@ -146,12 +146,12 @@ impl SearchSpace {
         } else {
             faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
         };
-        // A chain chooses the nodes and times of its faults.
+        // A chain sets the nodes and times of its faults, so it can use only faults that fix neither.
         let mut chainable = candidates.clone();
         chainable.retain(|it| {
             it.spec.targets_random_nodes()
                 && it.spec.timing().every.is_some()
-                && faults::fits(suite, &it.spec)
+                && faults::can_add(suite, &it.spec)
         });
         if chain::is_possible(suite, &chainable) && choices.one_in("faults form a chain", 4) {
             let victim = choices.one_of("victim", suite.node_names());
@@ -185,11 +185,11 @@ impl SearchSpace {
     }
 }
 
-/// Makes a node that never serves again a violation, unless the suite or one of its faults excuses that.
+/// Turns on `must-recover` if the suite stays valid with it, so that a node that stays unavailable is a violation.
 fn require_recovery(suite: &mut Suite) {
     let mut strict = Suite { must_recover: true, ..suite.clone() };
     if !suite.must_recover {
-        // The user has not chosen these times as deadlines, and a slow node is not a lost one.
+        // The user did not choose these times as deadlines, so double them to tolerate slow nodes.
         strict.phases.quiesce = suite.phases.quiesce * 2;
         strict.timeouts.recovery = suite.timeouts.recovery.map(|it| it * 2);
     }

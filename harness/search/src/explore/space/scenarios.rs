@@ -1,4 +1,6 @@
-//! Draws a built-in scenario as the only fault of a run.
+//! Uses a built-in scenario as the only fault of a run of `schism explore`, and plans the exploration's first runs. A
+//! scenario is a scripted sequence of faults and waits, repeated in rounds. A suite implies a scenario if tolerating
+//! the suite's faults means tolerating the scenario's. A recipe lists choices that are fixed in advance for a run.
 
 use std::time::Duration;
 
@@ -13,30 +15,30 @@ use serde_json::json;
 use super::faults::{self, FaultCandidate};
 use super::{Choices, Recipe, SearchSpace, clients, implied, parse_entry};
 
-/// The choice of the rare file operation before which a node crashes.
+/// The name of the choice of n, where a node crashes before its n-th rare file operation (such as a rename).
 const RARE_OPERATION: &str = "rare file operation";
 const RARE_OPERATIONS_MAX: u64 = 12;
-/// There is an initial run for each of the first rare operations. Replacing a file takes up to five, and
-/// frequent operations before them may add up to one.
+/// The initial runs crash before each of the first six rare operations. Replacing a file takes up to five, and the
+/// frequent operations before them may together count as one more.
 const INITIAL_DEPTH: u64 = 6;
-/// The key patterns of the first runs without a leader. There a later write hides the loss of an earlier one, and
-/// most defects need no exact order of events.
+/// The key distributions of the first runs on a leaderless target. They avoid a single hot key, where a later write
+/// hides the loss of an earlier one; most bugs of such targets need no exact order of events.
 const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "cold"];
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
 pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     let mut candidates = built_in(suite, nodes);
-    candidates.retain(|it| faults::fits(suite, &it.spec));
+    candidates.retain(|it| faults::can_add(suite, &it.spec));
     candidates
 }
 
 fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
-    // Other servers need seconds for an election or a restart.
+    // Servers that are not lightweight need seconds for an election or a restart.
     let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
     let candidates = LIBRARY.keys().map(|name| {
-        let keys =
+        let options =
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });
-        let spec = parse_entry(json!({ "scenario": keys }));
+        let spec = parse_entry(json!({ "scenario": options }));
         FaultCandidate { label: name.clone(), weight: 1, spec }
     });
     candidates.collect()
@@ -89,7 +91,7 @@ pub(super) fn add_adapted(
     let mut steps = LIBRARY[label].clone();
     limit_waits(&mut steps, lasting * 4 / 5);
     for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
-        // With the same point in every round, a run shows one failure, and a replay repeats it.
+        // Crash at the same operation in every round, so that a run shows one failure and a replay repeats it.
         let nth = json!(choices.one_of(RARE_OPERATION, 1..=RARE_OPERATIONS_MAX));
         if let ScenarioStep::Start(crash) = step {
             *crash = crash.with("nth", &nth).expect("a crash point has this key");
@@ -99,26 +101,26 @@ pub(super) fn add_adapted(
         && !steps.iter().any(ScenarioStep::needs_leader)
         && choices.one_in("aims at the leader", 2)
     {
-        // `first` is then the leader, and `second` a follower.
+        // After this step, the scenario's node `first` is the leader, and `second` is a follower.
         steps.insert(0, ScenarioStep::Await(Trigger::Leader));
     }
     let [lasting, overtime] = [lasting, lasting * 2].map(|it| format!("{}ms", it.as_millis()));
-    let keys = json!({
+    let options = json!({
         "name": label, "steps": steps, "repeat": true,
         "at": "0s", "lasting": lasting, "overtime": overtime,
     });
     pin_clients(suite);
     suite.phases.faults = Duration::ZERO;
-    *suite = faults::with_fault(suite, parse_entry(json!({ "scenario": keys })));
+    *suite = faults::with_fault(suite, parse_entry(json!({ "scenario": options })));
 }
 
-/// Long repeated faults in a suite suggest a server that reacts slowly.
+/// Estimates the time for a few failovers from the suite's longest repeated fault, which suggests how slow they are.
 fn time_for_failovers(original: &Suite) -> Duration {
     let repeated = original.faults.iter().map(FaultSpec::timing).filter(|it| it.every.is_some());
     repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
 }
 
-/// Limits waits to the operations that clients complete in `limit`, so that a round ends at any rate.
+/// Gives each step that waits for client operations the timeout `limit`, so that a round ends even at a low rate.
 fn limit_waits(steps: &mut [ScenarioStep], limit: Duration) {
     for step in steps {
         if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
@@ -147,7 +149,7 @@ fn pin_clients(suite: &mut Suite) {
 #[derive(Default)]
 pub(crate) struct InitialRuns {
     pub(crate) recipes: Vec<Recipe>,
-    /// Lines that say which scenarios these are, and why the others are not.
+    /// Messages for the user that list the scenarios to be run, and say why the others are skipped.
     pub(crate) notes: Vec<String>,
     /// The scenarios that the suites imply, and that only their hosts or this machine rule out.
     pub(crate) not_checked: Vec<String>,
@@ -180,14 +182,14 @@ impl InitialRuns {
                     None => supported.push(label),
                 }
             }
-            // Elections have the most races.
+            // Run scenarios with an election first, because elections have the most races.
             supported
                 .sort_by_key(|it| !LIBRARY[it].contains(&ScenarioStep::Await(Trigger::NewLeader)));
             for nth in 1..=INITIAL_DEPTH {
-                let is_due =
+                let needs_run =
                     |it: &&String| nth == 1 || LIBRARY[*it].iter().any(prefers_rare_operations);
-                let due = supported.iter().filter(is_due);
-                runs.recipes.extend(due.map(|name| recipe(&suite.suite, nodes, name, nth)));
+                let names = supported.iter().filter(needs_run);
+                runs.recipes.extend(names.map(|name| recipe(&suite.suite, nodes, name, nth)));
             }
             if !supported.is_empty() {
                 runs.notes.push(format!("first   {}", supported.join(", ")));
