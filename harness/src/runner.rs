@@ -1,4 +1,4 @@
-//! Runs suites from the tests of another crate, through `schism-test`, and returns their findings as types.
+//! Lets another crate's tests run suites and check histories. It wraps `schism-test`, and returns typed findings.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -80,22 +80,23 @@ pub struct RunResult {
 }
 
 impl RunResult {
-    /// Returns the findings without wording, counts and times, in version 1 of the form for snapshot tests.
+    /// Returns the findings without messages, counts and times, in version 1 of the snapshot format.
     pub fn normalized(&self) -> results::NormalizedFindings {
         results::NormalizedFindings::v1(&self.findings)
     }
 
-    /// Returns each anomaly with its counterexample, in version 2. These differ from one live run to the next.
+    /// Returns a snapshot (version 2) of each anomaly with its counterexample. It differs between live runs.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot::full(&self.findings)
     }
 
-    /// Returns the verdict and the kinds of anomalies, in version 2. This is the form for live runs.
+    /// Returns a snapshot (version 2) of only the verdict and the kinds of anomalies, which suits live runs.
     pub fn outline(&self) -> Snapshot {
         Snapshot::outline_with_known(&self.findings, self.known.as_ref())
     }
 
-    /// Panics with the report unless the run is valid apart from the suite's known failures, and shows the required ones.
+    /// Panics with the report unless the run is valid apart from the suite's `known-failures`, and every known failure
+    /// that the suite marks as required has occurred.
     #[track_caller]
     pub fn assert_passes(&self) {
         assert!(self.passes, "the run does not pass:\n{self}");

@@ -179,7 +179,8 @@ fn run_command_line() -> u8 {
         }
     };
     let command = arguments.command.unwrap_or_else(|| Command::Run(run::RunArguments::default()));
-    // A recording would keep a copy of `.env`, if a process in its guest read it.
+    // The secrets in `.env` are registered so that output masks them. Commands that may run inside a recorded virtual
+    // machine skip this, because the recording would keep a copy of every file that they read.
     match command {
         Command::Guest(_)
         | Command::Node(_)

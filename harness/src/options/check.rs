@@ -1,4 +1,4 @@
-//! The options of every command that checks a history.
+//! The options of every command that checks a history: the checkers' time budget, and verbosity.
 
 use std::time::Duration;
 
@@ -27,13 +27,12 @@ impl Default for CheckerOptions {
 }
 
 impl CheckerOptions {
-    /// Starts the time limit.
     pub(crate) fn start(self) -> TimeBudget {
         TimeBudget::start(self.time_budget)
     }
 
-    /// Returns the options for the command that repeats a run, or nothing for the defaults.
-    pub(crate) fn words(self) -> String {
+    /// Formats the time budget as a flag with a leading space, for a repro command. It is empty for the default.
+    pub(crate) fn flags(self) -> String {
         if self.time_budget == TIME_BUDGET {
             return String::new();
         }

@@ -1,4 +1,4 @@
-//! The sandbox in which `crash-points` and `replay` check crash states.
+//! Enters the namespaces in which `crash-points` and `replay` test recovery from the files that a crash has left.
 
 use cluster::network_mode::NetworkMode;
 use crash::UsageError;
@@ -9,12 +9,12 @@ use store_cli::Failure;
 
 use crate::output::Terminal;
 
-/// Returns the failure for an error of a search or of a crash state.
+/// Classifies an error from the crate `crash` as wrong usage or a harness failure, which decides the exit code.
 pub(crate) fn failure(error: anyhow::Error) -> Failure {
     if error.is::<UsageError>() { Failure::usage(error) } else { Failure::harness(error) }
 }
 
-/// Builds the target if there is one, and enters a sandbox.
+/// Moves this process into new namespaces. With a `plan`, it first builds the server that the plan tests.
 pub(crate) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
     match plan {
         Some(plan) => {

@@ -1,4 +1,5 @@
-//! The options of every command that makes many runs. A command sets its own defaults with `mut_arg`.
+//! `--seeds`, `--jobs` and `--time-limit`, which configure the `Executor`: the pool that runs each test in a child
+//! process. Each command sets its own defaults with clap's `mut_arg`.
 
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -49,26 +50,27 @@ impl ExecutorOptions {
         self.seeds.expect("the command sets a default")
     }
 
-    /// Returns an executor that kills the runs that it stops.
+    /// Returns an executor that kills unfinished runs at the time limit or on a signal.
     pub(crate) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
         let jobs = self.jobs.and_then(|jobs| jobs.0);
         Executor::new(jobs, self.time_limit, network_mode.words()).map_err(Failure::harness)
     }
 
-    /// Returns an executor whose stopped runs still check what they have recorded.
+    /// Returns an executor that gives cancelled runs time to check the history that they have recorded so far.
     pub(crate) fn graceful_executor(
         &self,
         network_mode: NetworkMode,
         checkers: CheckerOptions,
     ) -> Result<Executor, Failure> {
         let mut executor = self.executor(network_mode)?;
-        executor.options.extend(checkers.words().split_whitespace().map(str::to_owned));
+        executor.options.extend(checkers.flags().split_whitespace().map(str::to_owned));
         executor.grace = checkers.time_budget.saturating_add(SHUTDOWN_GRACE);
         Ok(executor)
     }
 }
 
-/// Returns the exit code for the `verdict` on the runs that ended. At the time limit it is unknown at best.
+/// Returns the exit code from the `verdict` of the finished runs and the executor's `result`. Reaching the time limit
+/// turns valid into unknown. Any other error is a harness failure.
 pub(crate) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
     match result {
         Ok(()) => Ok(exit_code(verdict)),

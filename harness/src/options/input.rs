@@ -1,4 +1,5 @@
-//! Loads the suites, plans and seeds that a command line names.
+//! Loads the suites and plans that a command line names, and suggests the right command for a file of the wrong kind. A
+//! suite is a test definition, in a file or embedded in this program. A plan is a suite with all random choices fixed.
 
 use std::path::Path;
 
@@ -21,7 +22,6 @@ pub(crate) fn suite_text(name: &str) -> Result<String> {
     }
 }
 
-/// Reads a plan from a file.
 pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
     let name = path.display().to_string();
     let not_a_plan = || Failure::usage(anyhow::anyhow!("{name} is a suite: `schism run {name}`"));
@@ -70,7 +70,7 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
     });
     // No context is added, because a `SuiteError` names the file and shows the line itself.
     if text.len() > yaml::BYTES_MAX / 8 {
-        // Trying a large file as a plan and as a benchmark too would delay its refusal.
+        // A large file is rejected at once, because parsing it again as a plan and as a benchmark would be slow.
         return parsed.map_err(Failure::usage);
     }
     parsed.map_err(|error| match Plan::parse(name, &text) {

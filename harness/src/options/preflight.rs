@@ -6,7 +6,7 @@ use plan::suite::Suite;
 use store_cli::{Failure, bail_usage};
 use vm::Tools;
 
-/// Refuses missing secrets, a network mode or captures for nodes that run on hosts, and a planted bug that this build lacks.
+/// Fails if a secret is unset, if this build lacks planted bugs, or if local-only options are used with remote hosts.
 pub(crate) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Failure> {
     require_secrets(suite).map_err(Failure::usage)?;
     store_cli::require_planted_bugs(suite.bug.is_some())?;
@@ -20,7 +20,7 @@ pub(crate) fn check(suite: &Suite, network_mode: NetworkMode) -> Result<(), Fail
     bail_usage!("--network-mode is for nodes on this machine, but {suite} has `cluster.hosts`")
 }
 
-/// Refuses to record `suite` before anything starts, if that cannot work.
+/// Fails if `--record` cannot run `suite` in QEMU: it has remote hosts or invalid settings, or a tool is missing.
 pub(crate) fn check_recordable(suite: &Suite) -> Result<(), Failure> {
     if !suite.cluster.hosts.is_empty() {
         let name = &suite.suite;

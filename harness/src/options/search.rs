@@ -1,4 +1,4 @@
-//! The options that `matrix` and `selftest` share. Each sets its defaults for `--seeds` and `--runs` with `mut_arg`.
+//! The options of `matrix` and `selftest`, which both repeat a suite until an expected violation appears.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -31,12 +31,12 @@ pub(crate) struct SearchOptions {
 }
 
 impl SearchOptions {
-    /// Returns the settings, and starts the time limit.
+    /// Creates the output directory, starts the time limit, and returns the settings of the search.
     pub(crate) fn start(&self, reporter: &mut Reporter) -> Result<SeedSearch, Failure> {
         Ok(SeedSearch {
             seeds: self.execution.seeds(),
             timeout: self.timeout,
-            runs: reporter.home(&self.runs)?,
+            runs: reporter.out_dir(&self.runs)?,
             executor: self.execution.executor(self.network_mode)?,
         })
     }

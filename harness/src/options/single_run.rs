@@ -1,4 +1,5 @@
-//! Turns the options of `run`, `replay` and `up` into a run's [`Pipeline`], and its verdict into an exit code.
+//! Executes and checks one run for `run`, `replay` and `up`, and turns its verdict into an exit code. The [`Pipeline`]
+//! does the work. `repro`, the repro command, is the command line that the reports show for reproducing the run.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ pub(crate) fn plan_text(plan: &Plan) -> Result<String, Failure> {
     plan::references::to_yaml(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
-/// Creates the directory of a run that starts now, with its plan.
+/// Creates a new run directory, and writes the plan into it.
 pub(crate) fn create_directory(
     plan: &Plan,
     runs: &Path,
@@ -35,39 +36,41 @@ pub(crate) fn create_directory(
     Ok(directory)
 }
 
-/// Runs the plan, on this machine or in a recording guest, and checks its history.
+/// Runs the plan and checks its history. With `is_recorded`, the cluster runs in QEMU for a later exact replay.
 pub(crate) fn execute(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: NetworkMode,
     is_recorded: bool,
-    repeat: &str,
+    repro: &str,
     checkers: CheckerOptions,
 ) -> Result<u8, Failure> {
-    print_header(plan, directory, repeat);
+    print_header(plan, directory, repro);
     if !is_recorded {
-        return with_pipeline(plan, directory, repeat, checkers, |it| it.execute(network_mode));
+        return with_pipeline(plan, directory, repro, checkers, |it| it.execute(network_mode));
     }
-    let ending =
+    let outcome =
         recording::record(plan, directory, network_mode, &Terminal).map_err(Failure::harness)?;
-    // The reports show the command that replays the run exactly.
+    // For a recorded run, the repro command is the exact replay.
     let path = shell_word(directory.path());
-    let repeat = format!("{} replay --exact {path}{}", command_name(), checkers.words());
-    check_run(plan, directory, &ending, &repeat, checkers, None)
+    let repro = format!("{} replay --exact {path}{}", command_name(), checkers.flags());
+    check_run(plan, directory, &outcome, &repro, checkers, None)
 }
 
-/// Checks the history of a run that has ended, writes the reports, and returns the exit code.
+/// Checks the history of a finished run, writes the reports, and returns the exit code. `outcome` says whether the
+/// cluster ran to completion, failed or was interrupted.
 pub(crate) fn check_run(
     plan: &Plan,
     directory: &RunDirectory,
-    ending: &Ending,
-    repeat: &str,
+    outcome: &Ending,
+    repro: &str,
     checkers: CheckerOptions,
     progress: Option<Arc<ProgressDisplay>>,
 ) -> Result<u8, Failure> {
-    with_pipeline(plan, directory, repeat, checkers, |it| it.check(ending, progress))
+    with_pipeline(plan, directory, repro, checkers, |it| it.check(outcome, progress))
 }
 
+/// Builds the pipeline and passes it to `work`. `repeat` is the repro command.
 fn with_pipeline(
     plan: &Plan,
     directory: &RunDirectory,
@@ -89,8 +92,8 @@ fn with_pipeline(
     work(&pipeline).map(exit_code).map_err(Failure::harness)
 }
 
-/// Returns the exit code of a run. Its status is better than its verdict after only known failures, and if the
-/// user's command under `up` is its only result and has passed.
+/// Adjusts the verdict's exit `code` by the run's `status`. It becomes 0 if all failures are known ones, or if the run
+/// only had a user's command (`schism up`) and that succeeded. It becomes 2 if the run is undecided or interrupted.
 pub(crate) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
     match status {
         Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),

@@ -1,4 +1,4 @@
-//! `--set`, which gives the variables of a suite other values.
+//! `--set NAME=VALUE`, which overrides the default of a variable in a suite.
 
 use clap::Args;
 use itertools::Itertools as _;
@@ -19,8 +19,8 @@ impl VariableOptions {
         self.set.iter().cloned().collect()
     }
 
-    /// Returns the options for the command that repeats a run.
-    pub(crate) fn words(&self) -> String {
+    /// Formats the `--set` flags, each with a leading space, for the command that reproduces a run.
+    pub(crate) fn flags(&self) -> String {
         self.set
             .iter()
             .map(|(name, it)| format!(" --set {}", shell_word(assignment(name, it))))

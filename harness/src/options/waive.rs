@@ -1,4 +1,5 @@
-//! The option that waives a gap.
+//! `--waive`. A *gap* is something that a test could not decide, such as a fault that never took effect. It makes the
+//! verdict unknown, unless the user accepts it with a *waiver* that gives a reason.
 
 use checker::{Gap, Ruling, Undecided, Waiver, WaiverSyntax};
 use clap::Args;
@@ -13,8 +14,8 @@ pub(crate) struct WaiveOption {
 }
 
 impl WaiveOption {
-    /// Returns the options for the command that repeats a run, each after a space.
-    pub(crate) fn words(&self) -> String {
+    /// Formats the `--waive` flags, each with a leading space, for the command that reproduces a run.
+    pub(crate) fn flags(&self) -> String {
         let option = |Waiver { gap, nodes, reason, .. }: &Waiver| {
             let nodes =
                 if nodes.is_empty() { String::new() } else { format!("@{}", nodes.join(",")) };
@@ -24,7 +25,7 @@ impl WaiveOption {
     }
 }
 
-/// Refuses a command whose `gaps` are known before it runs, unless `waivers` accept them.
+/// Fails early if some of the `gaps` that are known in advance are not waived, because the test could never pass.
 pub(crate) fn refuse_known_gaps(
     gaps: impl IntoIterator<Item = Undecided>,
     waivers: &[Waiver],

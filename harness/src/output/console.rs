@@ -1,4 +1,5 @@
-//! Writes to standard output and standard error.
+//! Writes to standard output and standard error. Text for humans moves to standard error when standard output carries
+//! JSON. It can also be buffered, so that a command whose `--snapshot` matches stays quiet.
 
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -12,29 +13,28 @@ use results::{Style, printable};
 use run::progress::status_line;
 use store_cli::Failure;
 
-/// Whether standard output is for JSON alone.
-static IS_RESERVED: AtomicBool = AtomicBool::new(false);
+static IS_STDOUT_FOR_JSON: AtomicBool = AtomicBool::new(false);
 
 /// Sends all further text to standard error, except that of [`print_data`].
 pub(crate) fn reserve_standard_output() {
-    IS_RESERVED.store(true, Relaxed);
+    IS_STDOUT_FOR_JSON.store(true, Relaxed);
 }
 
-/// The text that waits for a snapshot's comparison. `None` if text is printed at once.
-static HELD: Mutex<Option<Vec<String>>> = Mutex::new(None);
+/// The output of [`print_text`] while it is buffered. `None` if text is printed at once.
+static BUFFERED_TEXT: Mutex<Option<Vec<String>>> = Mutex::new(None);
 
-fn held() -> MutexGuard<'static, Option<Vec<String>>> {
-    HELD.lock().unwrap_or_else(PoisonError::into_inner)
+fn buffered_text() -> MutexGuard<'static, Option<Vec<String>>> {
+    BUFFERED_TEXT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Holds back what [`print_text`] gets, until [`release_text`].
+/// Buffers the output of [`print_text`] until [`release_text`].
 pub(crate) fn hold_text() {
-    *held() = Some(Vec::new());
+    *buffered_text() = Some(Vec::new());
 }
 
-/// Prints the text that was held back if it is `needed`, and holds no more.
-pub(crate) fn release_text(needed: bool) -> Result<(), Failure> {
-    let texts = held().take().filter(|_| needed);
+/// Stops buffering, and prints or discards the buffered text.
+pub(crate) fn release_text(should_print: bool) -> Result<(), Failure> {
+    let texts = buffered_text().take().filter(|_| should_print);
     texts.iter().flatten().try_for_each(|it| print_text(it))
 }
 
@@ -50,10 +50,9 @@ fn supports_colours() -> bool {
     io::stdout().is_terminal() && AutoStream::choice(&io::stdout()) != ColorChoice::Never
 }
 
-/// Returns the style for standard output: on a terminal as wide as it is, and coloured if it takes
-/// colours; otherwise plain.
+/// Returns the style for standard output: the terminal's width and colours, or plain text if it is not a terminal.
 pub(crate) fn style() -> Style {
-    if !io::stdout().is_terminal() || IS_RESERVED.load(Relaxed) {
+    if !io::stdout().is_terminal() || IS_STDOUT_FOR_JSON.load(Relaxed) {
         return Style::PLAIN;
     }
     let columns = terminal_size::terminal_size().map(|(width, _)| usize::from(width.0));
@@ -63,11 +62,11 @@ pub(crate) fn style() -> Style {
 
 /// Prints text as [`print_data`] does, or to standard error if standard output is reserved.
 pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
-    if let Some(texts) = &mut *held() {
+    if let Some(texts) = &mut *buffered_text() {
         texts.push(text.to_owned());
         return Ok(());
     }
-    if IS_RESERVED.load(Relaxed) {
+    if IS_STDOUT_FOR_JSON.load(Relaxed) {
         print_error(text);
         return Ok(());
     }
@@ -79,12 +78,12 @@ pub(crate) fn print_with_report(text: &str, report: &Path) -> Result<(), Failure
     print_text(&format!("{text}Report  {}", report.display()))
 }
 
-/// Prints text or JSON to standard output, with escapes for what a terminal or a CI runner would execute.
+/// Prints to standard output, and escapes terminal control sequences and CI workflow commands.
 pub(crate) fn print_data(text: &str) -> Result<(), Failure> {
     print_verbatim(&printable::for_log(text, supports_colours()))
 }
 
-/// Prints YAML or a script, whose meaning escapes would change. A closed pipe, as with `| head`, is not an error.
+/// Prints without escaping, which would corrupt YAML or a script. A closed pipe, as with `| head`, is not an error.
 pub(crate) fn print_verbatim(text: &str) -> Result<(), Failure> {
     status_line::clear();
     match writeln!(io::stdout().lock(), "{text}") {

@@ -5,7 +5,6 @@ use plan::suite::SuiteError;
 use run::pipeline::without_repeated_causes;
 use store_cli::Failure;
 
-/// Returns the message that `failure` prints.
 pub(crate) fn failure_text(failure: &Failure) -> String {
     match failure.error.downcast_ref::<SuiteError>() {
         // A `SuiteError` renders itself with a header and the line of the error.
@@ -14,7 +13,6 @@ pub(crate) fn failure_text(failure: &Failure) -> String {
     }
 }
 
-/// Returns the exit code of a verdict.
 pub(crate) fn exit_code(verdict: Verdict) -> u8 {
     match verdict {
         Verdict::Valid => 0,

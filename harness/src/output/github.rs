@@ -24,7 +24,6 @@ fn is_active() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !is_child()
 }
 
-/// Reports the result of a command.
 pub(crate) fn publish_result(report: &Report) {
     if is_active() {
         annotate(report.annotations());
@@ -32,7 +31,7 @@ pub(crate) fn publish_result(report: &Report) {
     }
 }
 
-/// Reports a result with one run, whose own `markdown` says more.
+/// Reports a command with a single run. The job summary gets that run's detailed `markdown` instead of a table.
 pub(crate) fn publish_run(report: &Report, markdown: &str) {
     if is_active() {
         let failed = report.runs.iter().filter(|run| !run.status.is_success());
@@ -61,8 +60,8 @@ pub(crate) fn publish_failure(failure: &Failure) {
     add_to_summary(&annotation.markdown(), "schism failed.");
 }
 
-/// Returns the file of the suite `source`, unless that is embedded. On GitHub the path starts at the root of the
-/// repository, as annotations need it, and a file outside of the repository is none.
+/// Returns the path of the suite `source` for annotations, which on GitHub is relative to the repository's root.
+/// Returns `None` for an embedded suite, and for a file outside the repository.
 pub(crate) fn suite_file(source: &str) -> Option<String> {
     if EmbeddedSuite::named(source).is_some() || !Path::new(source).is_file() {
         return None;
@@ -91,7 +90,7 @@ fn add_to_summary(report: &str, headline: &str) {
 
 fn append_first_that_fits(path: &Path, texts: &[String]) -> io::Result<()> {
     let mut file = OpenOptions::new().create(true).append(true).open(path)?;
-    // Other commands of the step may run at the same time. Without locks, the size is still nearly right.
+    // Other commands may append concurrently. If locking fails, the size check is only approximate.
     let _ = file.lock();
     let room = SUMMARY_BYTES_MAX.saturating_sub(file.metadata()?.len());
     let text = texts.iter().find(|text| text.len() as u64 <= room);

@@ -9,7 +9,6 @@ use plan::registry;
 
 use super::console::style;
 
-/// Width of the column of names in lists of faults.
 pub(crate) const FAULT_NAME_WIDTH: usize = 17;
 
 /// All visible commands, the most used first.
@@ -24,7 +23,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
     ("Set up tools", &["adapter", "schema", "completions", "man"]),
 ];
 
-/// Replaces the list of commands in the help of `root`, because clap has only one heading for them.
+/// Lists the subcommands under the headings of `GROUPS` in the help, because clap supports only one heading.
 pub(crate) fn grouped(root: Command) -> Command {
     let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
     let mut list = String::new();
@@ -53,11 +52,11 @@ pub(crate) fn fault_summary() -> String {
     format!("Faults that a suite can inject (`schism faults` describes their parameters):\n{lines}")
 }
 
-/// Says where the first page of the manual is.
+/// Returns the path of the installed `README.md`, or else a hint on where to find it.
 pub(crate) fn manual_location() -> String {
     let program = std::env::current_exe().unwrap_or_default();
     let beside = program.parent().unwrap_or(&program);
-    // The places of an archive, of a wheel, and of the source that it was built from.
+    // The manual is beside the program in a release archive, in `share/doc` in a Python wheel, or in the source tree.
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
     let root = roots.iter().find(|it| it.join("docs/guides/tutorial.md").is_file());

@@ -1,4 +1,4 @@
-//! How this process was invoked, for printed commands that users can copy.
+//! Reconstructs this process's command line, so that reports can show a command that reproduces a result.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -9,36 +9,35 @@ use results::shell_word;
 
 use super::profile::IS_OPTIMIZED;
 
-/// Returns the command that repeats this one, quoted for a shell. It lacks `--results`, which can be used only once.
+/// Returns this command line, quoted for a shell. It omits `--results`, because that directory cannot be reused.
 pub(crate) fn command_line() -> String {
     command_line_with(&[])
 }
 
-/// Returns [`command_line`] with further `options`, which precede a `--`.
+/// Returns [`command_line`] with `options` inserted before any `--`. Secrets in `--set` values become references.
 pub(crate) fn command_line_with(options: &[String]) -> String {
-    let mut words = std::env::args_os().skip(1).collect_vec();
-    let end = words.iter().take_while(|it| *it != "--").count();
-    for at in 0..end {
-        let word = words[at].to_string_lossy().into_owned();
-        let rest =
-            word.strip_prefix("--set=").or((at > 0 && words[at - 1] == "--set").then_some(&word));
-        if let Some((rest, (name, value))) = rest.and_then(|it| Some((it, it.split_once('=')?))) {
-            words[at] = word.replacen(rest, &assignment(name, value), 1).into();
+    let mut args = std::env::args_os().skip(1).collect_vec();
+    let end = args.iter().take_while(|it| *it != "--").count();
+    for i in 0..end {
+        let arg = args[i].to_string_lossy().into_owned();
+        let pair = arg.strip_prefix("--set=").or((i > 0 && args[i - 1] == "--set").then_some(&arg));
+        if let Some((pair, (name, value))) = pair.and_then(|it| Some((it, it.split_once('=')?))) {
+            args[i] = arg.replacen(pair, &assignment(name, value), 1).into();
         }
     }
-    words.splice(end..end, options.iter().map(OsString::from));
-    let words = without_results(words);
-    format!("{} {}", command_name(), quote(words.into_iter())).trim_end().to_owned()
+    args.splice(end..end, options.iter().map(OsString::from));
+    let args = without_results(args);
+    format!("{} {}", command_name(), quote(args.into_iter())).trim_end().to_owned()
 }
 
-/// Registers the secrets of `./.env` and of this process's arguments.
+/// Registers the secrets in `./.env` and in this process's arguments, so that all output masks them.
 pub(crate) fn register_secrets() {
     secrets::add_env_file(".env".as_ref());
-    let words = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
-    secrets::add_arguments(&words.collect_vec());
+    let args = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
+    secrets::add_arguments(&args.collect_vec());
 }
 
-/// Returns `NAME=VALUE` with references in place of secrets, which a printed command would show as asterisks.
+/// Returns `NAME=VALUE` with each secret replaced by a reference to it. A masked secret would break the command.
 pub(crate) fn assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }
@@ -48,22 +47,21 @@ pub(crate) fn arguments() -> String {
     quote(std::env::args_os().skip(1))
 }
 
-/// Joins `words` for a shell.
-pub(crate) fn quote(words: impl Iterator<Item = OsString>) -> String {
-    let mut words = words.map(|word| {
-        let word = word.to_string_lossy();
+/// Quotes each argument for a shell, and joins them with spaces.
+pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
+    let mut args = args.map(|arg| {
+        let arg = arg.to_string_lossy();
         // A comma needs no quotes, and lists are easier to read without them.
-        let is_plain = word.split(',').all(|it| shlex::try_quote(it).is_ok_and(|same| same == it));
+        let is_plain = arg.split(',').all(|it| shlex::try_quote(it).is_ok_and(|same| same == it));
         if is_plain {
-            word.to_string()
+            arg.to_string()
         } else {
-            shlex::try_quote(&word).unwrap_or_default().into_owned()
+            shlex::try_quote(&arg).unwrap_or_default().into_owned()
         }
     });
-    words.join(" ")
+    args.join(" ")
 }
 
-/// Returns the default directory for runs.
 pub(crate) fn default_runs() -> PathBuf {
     PathBuf::from("runs")
 }

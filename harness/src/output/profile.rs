@@ -1,10 +1,9 @@
-//! Tells users when a binary built by plain `cargo run` is too slow for what they ask of it.
+//! Warns once if this binary was built without optimizations, and is too slow for a benchmark or a large history.
 
 use std::sync::Once;
 
 use super::console::print_error;
 
-/// Whether this binary was compiled with optimizations.
 pub(crate) const IS_OPTIMIZED: bool = !matches!(env!("SCHISM_OPT_LEVEL").as_bytes(), b"0");
 
 /// Warns that latencies and throughput say little, unless this binary is optimized.

@@ -1,4 +1,4 @@
-//! Keeps secrets out of results.
+//! Keeps secrets such as passwords out of a `--results` directory, which CI usually uploads as an artifact.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use store_cli::Failure;
 
 use super::console::print_error;
 
-/// Masks the logs in `results`, and moves other files with secrets to a directory below `runs`.
+/// Masks secrets in the logs. Moves other files with secrets to a directory below `runs`, unless `include_secrets`.
 pub(crate) fn protect_results(
     results: &Path,
     runs: &Path,
@@ -34,13 +34,13 @@ pub(crate) fn protect_results(
         .map_err(Failure::harness)
 }
 
-/// Returns an unused path outside of `results`.
+/// Returns a new path for the files with secrets, outside `results` so that they are not uploaded.
 fn private_directory(results: &Path, runs: &Path) -> Result<PathBuf> {
     let results = fs::canonicalize(results)?;
     let is_uploaded =
         fs::canonicalize(runs).or_else(|_| std::path::absolute(runs))?.starts_with(&results);
     let parent =
         if is_uploaded { results.with_added_extension("withheld") } else { runs.join("withheld") };
-    // Process ids repeat in namespaces, so the name needs more than the second.
+    // The name has nanoseconds to be unique. A process id would not do, because ids repeat across PID namespaces.
     Ok(parent.join(jiff::Timestamp::now().strftime("%Y%m%dT%H%M%S%.9fZ").to_string()))
 }

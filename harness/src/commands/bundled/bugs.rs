@@ -1,4 +1,4 @@
-//! `schism bugs`: lists the bugs that can be planted in the store, and the suites that find them.
+//! `schism bugs`: lists the deliberate ("planted") bugs that the bundled store can enable to test the checkers.
 
 use clap::Args;
 use plan::suite::EmbeddedSuite;
@@ -19,7 +19,6 @@ Each bug has an embedded suite of the same name that finds it:
   schism run NAME --control    run it without the bug: valid
 To plant a bug in a suite of your own, write `bug: NAME`.";
 
-/// Prints every bug, or one with its suite.
 pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(true)?;
     let is_requested = |bug: &&bundled::Bug| arguments.bug.is_none_or(|it| it == **bug);

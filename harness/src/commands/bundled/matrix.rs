@@ -1,4 +1,5 @@
-//! `schism matrix`: compares runs of each configuration under each fault with what theory predicts.
+//! `schism matrix`: runs a table of store configurations (rows) under faults (columns). Each cell is a suite, with
+//! predictions of which consistency properties hold. The command fails if the runs contradict a prediction.
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -50,16 +51,15 @@ pub(crate) struct MatrixArguments {
     search: SearchOptions,
 }
 
-/// Runs the selected cells, and prints the table.
 pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
     if arguments.print {
-        let (matrix, numbers) = select(arguments)?;
-        return print_suites(numbers.iter().map(|&number| &matrix.cells[number]));
+        let (matrix, indexes) = select(arguments)?;
+        return print_suites(indexes.iter().map(|&index| &matrix.cells[index]));
     }
     arguments.search.result.report("matrix", |reporter| test_cells(arguments, reporter))
 }
 
-/// Returns the table, and the numbers of the selected cells.
+/// Returns the table, and the indexes of the cells that `--row` and `--column` select.
 fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     let matrix = read_table(arguments).map_err(Failure::usage)?;
     let MatrixArguments { row: rows, column: columns, .. } = arguments;
@@ -67,22 +67,22 @@ fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     require_known(columns, &matrix.faults, "column")?;
     let selects = |names: &[String], name: &String| names.is_empty() || names.contains(name);
     let is_selected = |it: &Cell| selects(rows, &it.configuration) && selects(columns, &it.fault);
-    let numbers = (0..matrix.cells.len()).filter(|&it| is_selected(&matrix.cells[it])).collect();
-    Ok((matrix, numbers))
+    let indexes = (0..matrix.cells.len()).filter(|&it| is_selected(&matrix.cells[it])).collect();
+    Ok((matrix, indexes))
 }
 
 fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let (matrix, mut numbers) = select(arguments)?;
+    let (matrix, mut indexes) = select(arguments)?;
     let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
-    numbers.retain(|&number| !matrix.cells[number].predictions.is_empty());
-    if numbers.is_empty() {
+    indexes.retain(|&index| !matrix.cells[index].predictions.is_empty());
+    if indexes.is_empty() {
         return Err(Failure::usage(anyhow!(
             "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
         )));
     }
     let started = Instant::now();
     let search = arguments.search.start(reporter)?;
-    let (tallies, result) = run_cells(&search, &matrix, &numbers, print_error);
+    let (tallies, result) = run_cells(&search, &matrix, &indexes, print_error);
     for tally in tallies.values() {
         let cell = tally.cell;
         reporter.add(Run {
@@ -97,7 +97,7 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     reporter.add_table(&name, &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(tallies.values().map(CellTally::agreement));
-    let kept = if verdict == Verdict::Valid || tallies.is_empty() {
+    let location = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
     } else {
         format!("; runs that differ from the prediction are in {}", search.runs.display())
@@ -105,7 +105,7 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let runs: u64 = tallies.values().map(CellTally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
     let (cells, took) = (tallies.len(), started.elapsed());
-    print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{kept}"));
+    print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{location}"));
     conclude(verdict, result)
 }
 
@@ -132,10 +132,10 @@ fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Resu
 
 /// Prints the suites of `cells` as separate YAML documents.
 fn print_suites<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
-    for (number, cell) in cells.enumerate() {
+    for (index, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);
         let text = text.context("failed to write a suite").map_err(Failure::harness)?;
-        print_verbatim(&format!("{}{}", if number == 0 { "" } else { "---\n" }, text.trim_end()))?;
+        print_verbatim(&format!("{}{}", if index == 0 { "" } else { "---\n" }, text.trim_end()))?;
     }
     Ok(0)
 }

@@ -1,4 +1,4 @@
-//! `schism scale`: watches a cluster of the bundled store, and adds and removes nodes by a policy.
+//! `schism scale`: an autoscaler that adds and removes nodes of the bundled store, following a policy file.
 
 use std::path::PathBuf;
 
@@ -55,7 +55,6 @@ pub(crate) struct ScaleArguments {
     access: AccessArguments,
 }
 
-/// Runs the controller until a signal arrives.
 pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let policy = PolicyFile::read(&arguments.policy).map_err(Failure::usage)?;
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));

@@ -1,4 +1,5 @@
-//! `schism selftest`: checks that planted bugs are found, and that runs without them are valid.
+//! `schism selftest`: tests the harness itself. Each deliberate ("planted") bug of the bundled store must be detected,
+//! and the same suite without the bug (the control run) must be valid.
 
 use std::time::Instant;
 
@@ -36,7 +37,6 @@ pub(crate) struct SelftestArguments {
     search: SearchOptions,
 }
 
-/// Runs the selected bugs with their control runs, and prints the table.
 pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
     arguments.search.result.report("selftest", |reporter| test_bugs(arguments, reporter))
 }

@@ -1,4 +1,4 @@
-//! Lends the console of this program to the commands of the store.
+//! Implements [`Host`], through which the crate `store-cli` prints output without depending on the harness.
 
 use std::io::Read;
 

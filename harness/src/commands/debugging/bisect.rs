@@ -1,4 +1,5 @@
-//! `schism bisect`: finds the first of several builds in which a suite or plan is invalid.
+//! `schism bisect`: binary search for the first build of a server on which a suite or plan has a violation. It first
+//! confirms that `--good` is valid and `--bad` is invalid. Builds with an unknown verdict are skipped.
 
 use std::path::PathBuf;
 
@@ -63,7 +64,6 @@ pub(crate) struct BisectArguments {
     result: ResultOptions,
 }
 
-/// Finds and prints the first bad build.
 pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
     arguments.result.report("bisect", |reporter| find_build(arguments, reporter))
 }
@@ -93,17 +93,17 @@ fn search(
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
     let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
-    let home = reporter.home(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
-    let kept_runs =
-        (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(home);
+    let dir =
+        reporter.out_dir(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
+    let kept_runs = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(dir);
     let test_build = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
-        let home =
+        let dir =
             kept_runs.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
         let build =
-            subject.with_build(builds[index], home.join("build.yaml")).map_err(Failure::usage)?;
+            subject.with_build(builds[index], dir.join("build.yaml")).map_err(Failure::usage)?;
         let result =
-            BuildResult::of(&build, seeds, *times, &executor, &home).map_err(Failure::harness)?;
+            BuildResult::of(&build, seeds, *times, &executor, &dir).map_err(Failure::harness)?;
         print_error(&format!("{}: {result}", builds[index].display()));
         Ok(result)
     };
@@ -135,8 +135,8 @@ fn search(
         let names = itertools::join(candidates.iter().map(|it| it.display()), "\n  ");
         format!("{head}\n  {names}")
     };
-    let gap = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));
-    let verdict = Verdict::of(false, gap.as_slice());
+    let ambiguity = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));
+    let verdict = Verdict::of(false, ambiguity.as_slice());
     let scope = executor.scope();
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);

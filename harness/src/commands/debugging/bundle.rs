@@ -1,4 +1,5 @@
-//! `schism bundle`: packs a run or a crash state into an archive that someone else can read and replay.
+//! `schism bundle`: packs a run, or a crash state (the files left by a simulated crash), into an archive that someone
+//! else can read and replay. Files that contain secrets are left out by default.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -37,10 +38,10 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
     let includes: Result<Vec<_>> = arguments.include.iter().map(|it| resolve_include(it)).collect();
     let reproduction = Reproduction::open(&arguments.run, UnpackLocation::Temporarily)?;
     let name = reproduction.bundle_name()?;
-    let screen = reproduction.screen()?;
+    let secret_scanner = reproduction.screen()?;
     let mut bundle = reproduction.files(&includes.map_err(Failure::usage)?, arguments.recording)?;
     if !arguments.include_secrets {
-        bundle.withhold_secrets(&screen).map_err(Failure::usage)?;
+        bundle.withhold_secrets(&secret_scanner).map_err(Failure::usage)?;
     }
     let out = arguments.out.clone().unwrap_or_else(|| format!("{name}.tar.gz").into());
     write(&bundle, &name, &out).map_err(Failure::usage)?;
@@ -55,7 +56,7 @@ fn resolve_include(path: &Path) -> Result<PathBuf> {
 fn write(bundle: &Bundle, name: &str, out: &Path) -> Result<()> {
     let file = File::create_new(out)
         .with_context(|| format!("failed to create {} (see --out)", out.display()))?;
-    // An error of standard output is reported with the last line.
+    // Print errors are ignored here. If standard output is broken, the command's last line fails too.
     let list =
         |path: &Path, bytes: u64| drop(print_text(&format!("{bytes:>10}  {}", path.display())));
     let written = bundle.write(name, &file, &list).inspect_err(|_| drop(fs::remove_file(out)));

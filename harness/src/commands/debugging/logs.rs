@@ -1,4 +1,4 @@
-//! `schism logs`: prints the logs of all nodes, merged with the other events of a run.
+//! `schism logs`: prints the logs of all nodes in time order, merged with the run's faults and operations.
 
 use std::io::{self, BufWriter, Write};
 use std::num::NonZeroUsize;
@@ -60,7 +60,7 @@ pub(crate) struct LogsArguments {
     trace: bool,
 }
 
-/// Parses a time, and returns nanoseconds.
+/// Parses seconds (`12.5`) or a duration (`500ms`), which may be negative, into nanoseconds.
 fn parse_time(text: &str) -> Result<i64, String> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
@@ -71,7 +71,7 @@ fn parse_time(text: &str) -> Result<i64, String> {
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
     let run = RunDirectory::open(&results::artifact::complete_copy(&arguments.run))
         .map_err(Failure::usage)?;
-    // Operations are masked with the secrets that the run had.
+    // As a side effect, this registers the run's secrets, so that they are masked in the printed operations.
     results::artifact::Screen::new(run.path()).map_err(Failure::usage)?;
     // A cluster that did not start has logs, but no history.
     let history = match read_history(&run.history()) {

@@ -1,4 +1,5 @@
-//! `schism report`: checks a finished run or a crash state again, and rewrites its reports.
+//! `schism report`: checks a finished run again and rewrites its reports. It also accepts a bundle (an archived run)
+//! and a crash state (the files left by a simulated crash). `Reproduction` stands for any of these inputs.
 
 use std::path::PathBuf;
 
@@ -41,11 +42,11 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
         }
         let reproduction =
             Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
-        // The new reports must mask what the old ones did.
-        let screen = reproduction.screen()?;
+        // Registers the run's secrets, so that the new reports mask them too.
+        let scanner = reproduction.screen()?;
         let verdict = match reproduction.findings_without_history() {
             Some(findings) => report_findings(&reproduction, &findings, reporter),
-            None => report_history(&reproduction, &screen, arguments, reporter),
+            None => report_history(&reproduction, &scanner, arguments, reporter),
         };
         verdict.map(exit_code)
     });
@@ -54,12 +55,12 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
 
 fn report_history(
     reproduction: &Reproduction,
-    screen: &results::artifact::Screen,
+    scanner: &results::artifact::Screen,
     arguments: &ReportArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
     let directory = reproduction.directory()?;
-    if let Some(name) = screen.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
+    if let Some(name) = scanner.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
         bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
              which leaves the reports as they are"
@@ -90,7 +91,7 @@ fn report_history(
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
     print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
-    // The user's command under `up` may be the only result.
+    // A `schism up` session without a workload is decided by the user's test command, whose result is in the status.
     Ok(match reporter.add_run(directory.path(), &source) {
         Some(Status::Passed) => Verdict::Valid,
         Some(Status::Invalid) => Verdict::Invalid,
@@ -98,7 +99,7 @@ fn report_history(
     })
 }
 
-/// Writes the JUnit file. The other reports need a history.
+/// Reports saved findings whose history is missing. Only the JUnit file can be written without a history.
 fn report_findings(
     reproduction: &Reproduction,
     findings: &[Finding],

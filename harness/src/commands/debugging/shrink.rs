@@ -1,4 +1,5 @@
-//! `schism shrink`: reduces the plan of an invalid run to the least that still shows the anomaly.
+//! `schism shrink`: minimizes a failing test case. It removes operations and faults from the plan of an invalid run for
+//! as long as the same anomaly still appears, and saves the smallest such plan.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -47,14 +48,12 @@ pub(crate) struct ShrinkArguments {
     result: ResultOptions,
 }
 
-/// Parses the time for the search: a duration, or a number of seconds. A week is the longest.
 fn parse_time_limit(text: &str) -> Result<Duration, String> {
     const LIMIT_MAX: Duration = Duration::from_hours(7 * 24);
     let limit = duration_or_seconds(text)?;
     if limit > LIMIT_MAX { Err("at most a week, 604800s".to_owned()) } else { Ok(limit) }
 }
 
-/// Shrinks the plan of a run, and writes the result.
 pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
     arguments.result.report("shrink", |reporter| search(arguments, reporter))
 }
@@ -90,6 +89,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let SmallestPlan { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
+    // `told` briefly describes the clients' operations.
     let size = told(&plan);
     let faults = describe_faults(&plan);
     print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
@@ -102,10 +102,10 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
         print_text(&format!("        in {}", bundle.display()))?;
     }
     if arguments.result.results.is_some() {
-        let copy = reporter.home(&default_runs())?.join("smallest.yaml");
+        let copy = reporter.out_dir(&default_runs())?.join("smallest.yaml");
         batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
-    // The case is the search, which has succeeded.
+    // The reported test case is the shrinking itself, so it is valid although the plan fails.
     let case =
         reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::of(false, &[]));
     reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });

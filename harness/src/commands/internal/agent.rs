@@ -1,4 +1,4 @@
-//! `schism agent`: runs a node on a host, for a run on another machine.
+//! `schism agent`: runs on a remote host, and manages one node there for the harness on another machine.
 
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ pub(crate) struct AgentArguments {
     ssh_connection: String,
 }
 
-/// Serves a run on standard input and output, until it leaves.
+/// Answers the harness's requests on standard input and output, until the harness disconnects.
 pub(crate) fn agent(arguments: &AgentArguments) -> Result<u8, Failure> {
     let AgentArguments { home, ssh_connection } = arguments;
     if !std::fs::read_dir(home).is_ok_and(|mut entries| entries.next().is_none()) {

@@ -1,4 +1,4 @@
-//! `schism contain`: starts a server in a sandbox of its own, for a run that is in one already.
+//! `schism contain`: starts a server in its own sandbox, nested inside the sandbox of the run that calls it.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ pub(crate) struct ContainArguments {
     words: Vec<OsString>,
 }
 
-/// Runs the subcommand. Returns only after an error.
+/// Starts the server's command line, `words`. Returns only after an error.
 pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
     if std::env::var_os(RUN_VARIABLE).is_none() {
         bail_usage!("this command is internal: runs use it to start servers");

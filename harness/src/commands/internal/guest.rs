@@ -1,4 +1,4 @@
-//! `schism guest`: runs a cluster inside the virtual machine of a recording.
+//! `schism guest`: runs a plan's cluster inside the QEMU virtual machine that `--record` starts for exact replay.
 
 use batch::recording::run_in_guest;
 use clap::Args;
@@ -14,7 +14,6 @@ pub(crate) struct GuestArguments {
     relays: bool,
 }
 
-/// Runs the cluster, in the guest.
 pub(crate) fn guest(arguments: &GuestArguments) -> Result<u8, Failure> {
     let directory = vm::guest::enter().map_err(Failure::usage)?;
     let plan = read_plan(&directory.plan())?;

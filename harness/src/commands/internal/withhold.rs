@@ -1,4 +1,5 @@
-//! `schism withhold`: keeps secrets out of the results of a command that was killed before it could.
+//! `schism withhold`: masks secrets in a results directory, and moves files that cannot be masked out of it. Commands
+//! normally do this when they end. CI calls this one before an upload, in case the command was killed first.
 
 use std::path::PathBuf;
 

@@ -15,14 +15,14 @@ use store_cli::Failure;
 use super::client::{CLUSTER_VARIABLE, ControlClient};
 use super::sockets::DIRECTORY_VARIABLE;
 
-pub(super) fn command_or_shell(words: &[OsString]) -> Command {
+pub(super) fn command_or_shell(argv: &[OsString]) -> Command {
     let shell = || env::var_os("SHELL").filter(|it| !it.is_empty()).unwrap_or_else(|| "sh".into());
-    let mut command = Command::new(words.first().cloned().unwrap_or_else(shell));
-    command.args(words.iter().skip(1));
+    let mut command = Command::new(argv.first().cloned().unwrap_or_else(shell));
+    command.args(argv.iter().skip(1));
     command
 }
 
-/// Runs `command` until it exits or `connection` closes.
+/// Runs `command` with the cluster's addresses in its environment, until it exits or the control `connection` closes.
 pub(super) fn run_attached(
     command: &mut Command,
     client: &ControlClient,
@@ -40,7 +40,7 @@ fn set_node_variables(command: &mut Command, attachment: &Attachment) {
     let Attachment { nodes, serving, run_directory, .. } = attachment;
     for (name, address) in nodes {
         let name = name.to_ascii_uppercase().replace(|it: char| !it.is_ascii_alphanumeric(), "_");
-        // A Compose service may have a name such as `cluster`.
+        // Nodes are named after Compose services, and must not overwrite reserved variables such as `SCHISM_CLUSTER`.
         if !["CLUSTER", "SOCKETS", "RUN", "LOG"].contains(&name.as_str()) {
             command.env(format!("SCHISM_{name}"), address.to_string());
         }
@@ -53,13 +53,13 @@ fn set_node_variables(command: &mut Command, attachment: &Attachment) {
     command.env("SCHISM_RUN_DIRECTORY", run_directory);
 }
 
-/// Returns a `PATH` on which `schism` is this program, unless it is already.
+/// Returns `PATH` with this executable's directory in front, or `None` if `PATH` already finds this executable.
 fn path_with_this_program() -> Option<OsString> {
-    let own = env::current_exe().ok()?;
-    let found = find_program(own.file_name()?).and_then(|it| it.canonicalize().ok());
-    if found.as_ref() == Some(&own) {
+    let exe = env::current_exe().ok()?;
+    let found = find_program(exe.file_name()?).and_then(|it| it.canonicalize().ok());
+    if found.as_ref() == Some(&exe) {
         return None;
     }
     let path = env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
-    env::join_paths(std::iter::once(own.parent()?.to_owned()).chain(env::split_paths(&path))).ok()
+    env::join_paths(std::iter::once(exe.parent()?.to_owned()).chain(env::split_paths(&path))).ok()
 }

@@ -1,4 +1,4 @@
-//! Finds a running cluster, and calls it through its control socket.
+//! Finds a cluster that `schism up` has started, and sends it requests as JSON lines over its Unix control socket.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixStream;
@@ -13,7 +13,7 @@ use store_cli::Failure;
 use super::sockets::{SocketDirectory, parse_name};
 
 pub(super) const CLUSTER_VARIABLE: &str = "SCHISM_CLUSTER";
-/// The exit code of a call that was right, but has timed out or failed.
+/// The exit code for a well-formed request that has timed out or failed.
 const CALL_FAILED: u8 = 1;
 
 #[derive(Debug, Args)]
@@ -54,7 +54,7 @@ impl ControlClient {
         self.receive(&self.send(request)?)
     }
 
-    /// Returns the connection on which the reply will arrive, once the cluster is ready.
+    /// Sends `request`, and returns the connection for the reply, which arrives only once the cluster is ready.
     pub(super) fn send(&self, request: &ControlRequest) -> Result<UnixStream, Failure> {
         let request = serde_json::to_string(request).map_err(Failure::harness)?;
         let sent = self.sockets.connect(&self.name).and_then(|mut stream| {
@@ -75,7 +75,7 @@ impl ControlClient {
         })
     }
 
-    /// Receives the reply to [`ControlRequest::Attach`].
+    /// Receives the reply to [`ControlRequest::Attach`]: the addresses and network with which to reach the nodes.
     pub(super) fn receive_attachment(
         &self,
         connection: &UnixStream,

@@ -1,4 +1,4 @@
-//! `schism ctl`: makes one call to a running cluster.
+//! `schism ctl`: sends one request, such as injecting or healing a fault, to a cluster that `schism up` has started.
 
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
@@ -79,8 +79,8 @@ fn call(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
         ("status", _) => bail_usage!("`status` takes no arguments"),
         ("show", [key]) => ControlRequest::Show { key: key.clone() },
         ("show", _) => bail_usage!("`show` takes one key"),
-        (call, words) => ControlRequest::Step(StepRequest {
-            step: steps::parse(call, words, &node_names(&client)?).map_err(Failure::usage)?,
+        (call, operands) => ControlRequest::Step(StepRequest {
+            step: steps::parse(call, operands, &node_names(&client)?).map_err(Failure::usage)?,
             timeout: arguments.timeout,
             waits: !arguments.no_wait,
         }),
@@ -93,7 +93,7 @@ fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {
     Ok(attachment.nodes.into_iter().map(|(name, _)| name).collect())
 }
 
-/// Shows the elapsed time while `work` takes long.
+/// Runs `work`, while another thread shows the elapsed time. Dropping `_running` stops that thread.
 fn with_progress(
     work: &dyn Fn() -> Result<ControlAnswer, Failure>,
 ) -> Result<ControlAnswer, Failure> {

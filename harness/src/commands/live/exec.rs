@@ -1,4 +1,4 @@
-//! `schism exec`: runs a command in the network of a running cluster.
+//! `schism exec`: runs a command in the network of a cluster that `schism up` has started.
 
 use std::ffi::OsString;
 

@@ -1,4 +1,4 @@
-//! The directory in which each running cluster of a user has its control socket, under the cluster's name.
+//! The per-user directory in which each `schism up` cluster has a Unix control socket, named after the cluster.
 //!
 //! Only its owner can enter it. A socket that refuses connections is stale, and the next listing removes it.
 
@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 use nix::libc::{O_DIRECTORY, O_NOFOLLOW};
 use nix::unistd::geteuid;
 
-/// Names the directory. Commands in a cluster get it, because they may change `TMPDIR`.
+/// Overrides the directory. It is set for commands that run in a cluster, because they may change `TMPDIR`.
 pub(super) const DIRECTORY_VARIABLE: &str = "SCHISM_SOCKETS";
 const NAME_BYTES_MAX: usize = 64;
 
@@ -61,13 +61,13 @@ impl SocketDirectory {
         UnixStream::connect(self.address(name))
     }
 
-    /// Returns the names of the running clusters, and removes the sockets of others.
+    /// Returns the names of the running clusters, and removes stale sockets.
     pub(super) fn running(&self) -> Result<Vec<String>> {
         let _lock = self.lock()?;
         self.remove_stale()
     }
 
-    /// Excludes other processes, because a new socket also refuses connections until it listens.
+    /// Locks the directory. Otherwise another process could remove a new socket as stale between `bind` and `listen`.
     fn lock(&self) -> io::Result<File> {
         let lock = File::open(self.address("."))?;
         lock.lock().map(|()| lock)
@@ -92,7 +92,7 @@ impl SocketDirectory {
         Ok(running)
     }
 
-    /// Returns a path that fits into the 108 bytes of a socket address, however long the directory's is.
+    /// Returns a short path to `name` via the directory's descriptor, because a socket path has at most 108 bytes.
     fn address(&self, name: &str) -> String {
         format!("/proc/self/fd/{}/{name}", self.handle.as_raw_fd())
     }

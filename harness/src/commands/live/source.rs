@@ -1,4 +1,5 @@
-//! Turns the arguments of `schism up` into a suite without a fault schedule.
+//! Builds the suite for `schism up` from its `SOURCE` arguments: a suite file, a Compose file, or the names of targets
+//! (kinds of servers, such as etcd). Scheduled faults are removed, because the user injects faults by hand.
 
 use std::path::Path;
 
@@ -51,7 +52,7 @@ fn parse(name: &str, text: &str) -> Result<Suite> {
 fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> {
     let keys = yaml::parse::<Value>(text).unwrap_or_default();
     let mut text = text.to_owned();
-    // Editing the text keeps the line numbers of errors.
+    // The defaults are added to the text, not to the parsed value, so that errors keep their line numbers.
     for (key, value) in
         DEFAULTS.iter().filter(|(key, _)| keys.is_object() && keys.get(*key).is_none())
     {
@@ -64,7 +65,7 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
     Ok(Suite::parse_cluster(name, &text, values)?)
 }
 
-/// Takes the size, timeouts and workloads from the target's first embedded suite.
+/// Returns a suite for one target, with the node count, timeouts and workloads of its first embedded suite.
 fn target_suite(name: &str) -> Result<Suite> {
     let embedded = TARGET_SUITES.iter().find(|it| it.name.starts_with(name));
     let Some(embedded) = embedded.filter(|_| registry::built_in(name).is_some()) else {
@@ -76,7 +77,8 @@ fn target_suite(name: &str) -> Result<Suite> {
     Ok(suite)
 }
 
-/// Gives each target a role of its name, and as many nodes as it has alone. The workloads are those of the first.
+/// Returns one cluster of several targets. Each becomes a role (a named group of nodes) with its usual node count. Only
+/// the first target's workloads run.
 fn combined_suite(names: &[String]) -> Result<Suite> {
     if let Some(name) = names.iter().find(|it| !is_target(it)) {
         bail!(
@@ -89,10 +91,10 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
     suite.cluster.nodes = 0;
     for (index, name) in names.iter().enumerate() {
         yaml_target::for_role(name).map_err(anyhow::Error::msg)?;
-        let alone = target_suite(name)?;
+        let standalone = target_suite(name)?;
         let first = suite.cluster.nodes + 1;
-        suite.cluster.nodes += alone.cluster.nodes;
-        suite.timeouts = suite.timeouts.longest(alone.timeouts);
+        suite.cluster.nodes += standalone.cluster.nodes;
+        suite.timeouts = suite.timeouts.longest(standalone.timeouts);
         let nodes: Vec<_> = (first..=suite.cluster.nodes).map(|it| format!("n{it}")).collect();
         let role = match names[..index].iter().filter(|it| *it == name).count() {
             0 => name.clone(),
@@ -129,9 +131,9 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
     parse(source, &compose::cluster_text(&survey)?)
 }
 
-/// Moves the workloads to keyspaces of their own. A checker would blame the store for a user's write to `cart:1`.
+/// Prefixes each workload's keyspace, so that a user's manual write to a key such as `cart:1` causes no false anomaly.
 ///
-/// Custom clients and checkers may depend on the name, as do clients that derive tables or streams from it.
+/// This skips custom clients and checkers, and clients that derive table or stream names from the keyspace.
 pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
     use Protocol::{
         Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Resp,
@@ -143,6 +145,7 @@ pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
     ) {
         return Ok(());
     }
+    // A `load` is one workload with its clients and rate.
     for load in &mut suite.workloads {
         let old = load.workload.keyspace().to_owned();
         let is_custom = !load.workload.checker_commands().is_empty()

@@ -1,4 +1,5 @@
-//! Translates the words of `schism ctl` into a step of a scenario. The cluster validates that step.
+//! Translates the arguments of `schism ctl` into a scenario step: the JSON form of one entry in a suite's scripted
+//! fault sequence, such as `{"start": {"kill": {"nodes": ["n1"]}}}`. The running cluster validates the step.
 
 use anyhow::{Context, Result, bail, ensure};
 use itertools::Itertools as _;
@@ -7,9 +8,9 @@ use plan::registry;
 use run::nemesis::control::ALL_FAULTS;
 use serde_json::{Value, json};
 
-/// Returns the step for a `call` to a cluster of these `nodes`.
-pub(super) fn parse(call: &str, words: &[String], nodes: &[String]) -> Result<Value> {
-    Ok(match (call, words) {
+/// Returns the step for `schism ctl CALL ARGS…`. `nodes` are the names of all nodes in the cluster.
+pub(super) fn parse(call: &str, args: &[String], nodes: &[String]) -> Result<Value> {
+    Ok(match (call, args) {
         ("heal", []) => json!({ "stop": ALL_FAULTS }),
         ("heal", [pattern]) => json!({ "stop": pattern }),
         ("heal", _) => bail!("`heal` takes one label, kind or node"),
@@ -19,21 +20,21 @@ pub(super) fn parse(call: &str, words: &[String], nodes: &[String]) -> Result<Va
         ),
         ("await", [event, rest @ ..]) => json!({ "await": parse_event(event, rest)? }),
         ("await", []) => bail!("`await` needs an event, such as new-leader or convergence"),
-        ("pause-clients" | "resume-clients", _) => json!({ call: selectors(words) }),
-        (kind, _) => json!({ "start": { kind: parse_fault(kind, words, nodes)? } }),
+        ("pause-clients" | "resume-clients", _) => json!({ call: selectors(args) }),
+        (kind, _) => json!({ "start": { kind: parse_fault(kind, args, nodes)? } }),
     })
 }
 
-fn parse_event(event: &str, words: &[String]) -> Result<Value> {
-    if let (Some((name @ ("leader" | "new-leader"), role)), []) = (event.split_once(':'), words) {
+fn parse_event(event: &str, args: &[String]) -> Result<Value> {
+    if let (Some((name @ ("leader" | "new-leader"), role)), []) = (event.split_once(':'), args) {
         return Ok(json!({ format!("{name}-of"): role }));
     }
-    let (mut keys, options) = match (event, words) {
+    let (mut fields, options) = match (event, args) {
         ("exit" | "log" | "file" | "operations", []) => {
             bail!("`await {event}` needs an argument; see `schism ctl --help`")
         }
         (_, []) => return parse_yaml(event),
-        ("exit", _) => return Ok(json!({ event: selectors(words) })),
+        ("exit", _) => return Ok(json!({ event: selectors(args) })),
         ("log", [pattern, rest @ ..]) => (json!({ "pattern": pattern }), rest),
         ("file", [pattern, rest @ ..]) => (json!({ "pattern": parse_yaml(pattern)? }), rest),
         ("operations", [count, rest @ ..]) => (json!({ "count": parse_yaml(count)? }), rest),
@@ -42,23 +43,22 @@ fn parse_event(event: &str, words: &[String]) -> Result<Value> {
         }
         _ => bail!("`await {event}` takes no arguments"),
     };
-    options.iter().try_for_each(|option| set_option(&mut keys, option))?;
-    Ok(json!({ event: keys }))
+    options.iter().try_for_each(|option| set_option(&mut fields, option))?;
+    Ok(json!({ event: fields }))
 }
 
-fn parse_fault(kind: &str, words: &[String], nodes: &[String]) -> Result<Value> {
+fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
     let fault = registry::fault(kind).with_context(|| {
         format!(
             "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
         )
     })?;
-    let (options, groups): (Vec<_>, Vec<_>) =
-        words.iter().cloned().partition(|it| it.contains('='));
+    let (options, groups): (Vec<_>, Vec<_>) = args.iter().cloned().partition(|it| it.contains('='));
     let selected = selectors(&groups);
-    let mut keys = json!({});
+    let mut fields = json!({});
     let takes_groups = fault.has_option("groups") && !options.iter().any(|it| it == "clients=true");
     if groups.len() > 1 && takes_groups {
-        keys["groups"] = json!(groups.chunks(1).map(selectors).collect_vec());
+        fields["groups"] = json!(groups.chunks(1).map(selectors).collect_vec());
     } else if selected.len() > 1 && takes_groups {
         ensure!(
             selected.iter().all(|it| matches!(Selector::parse(it), Selector::Node(_))),
@@ -66,23 +66,23 @@ fn parse_fault(kind: &str, words: &[String], nodes: &[String]) -> Result<Value> 
         );
         let rest = nodes.iter().filter(|it| !selected.contains(&it.as_str())).collect_vec();
         ensure!(!rest.is_empty(), "this group has all nodes; separate groups with a space");
-        keys["groups"] = json!([selected, rest]);
+        fields["groups"] = json!([selected, rest]);
     } else if !selected.is_empty() {
-        keys["nodes"] = json!(selected);
-        // In a suite, a fault chooses one of its nodes. Here it affects all that the user names.
-        if fault.chooses_one_node() && (selected.len() > 1 || is_plural(selected[0])) {
-            keys["at-once"] = json!("all");
+        fields["nodes"] = json!(selected);
+        // In a suite, such a fault picks one of the listed nodes. Here it must affect every node that the user names.
+        if fault.chooses_one_node() && (selected.len() > 1 || selects_many(selected[0])) {
+            fields["at-once"] = json!("all");
         }
     }
-    options.iter().try_for_each(|option| set_option(&mut keys, option))?;
-    Ok(keys)
+    options.iter().try_for_each(|option| set_option(&mut fields, option))?;
+    Ok(fields)
 }
 
-fn selectors(words: &[String]) -> Vec<&str> {
-    words.iter().flat_map(|it| it.split(',')).collect()
+fn selectors(args: &[String]) -> Vec<&str> {
+    args.iter().flat_map(|it| it.split(',')).collect()
 }
 
-fn is_plural(selector: &str) -> bool {
+fn selects_many(selector: &str) -> bool {
     matches!(
         Selector::parse(selector),
         Selector::All
@@ -92,16 +92,16 @@ fn is_plural(selector: &str) -> bool {
 }
 
 /// Applies `KEY=VALUE`, where the key may be a path such as `how.delay`, and the value is YAML.
-fn set_option(keys: &mut Value, option: &str) -> Result<()> {
+fn set_option(fields: &mut Value, option: &str) -> Result<()> {
     const DEPTH_MAX: usize = 8;
     let (path, value) =
         option.split_once('=').with_context(|| format!("`{option}` is not KEY=VALUE"))?;
-    let mut place = keys;
+    let mut field = fields;
     for key in path.splitn(DEPTH_MAX, '.') {
-        ensure!(place.is_object() || place.is_null(), "`{path}` conflicts with another argument");
-        place = &mut place[key];
+        ensure!(field.is_object() || field.is_null(), "`{path}` conflicts with another argument");
+        field = &mut field[key];
     }
-    *place = parse_yaml(value)?;
+    *field = parse_yaml(value)?;
     Ok(())
 }
 

@@ -1,4 +1,5 @@
-//! `schism up`: starts a cluster, runs a command in its network, and checks the run when that command exits.
+//! `schism up`: starts a cluster, runs the user's command or shell in its network, and checks the run when that command
+//! exits. In this *session*, the user injects faults with `schism ctl`. They are saved as a replayable suite.
 //!
 //! The process forks. The child is the harness of an ordinary run. The parent keeps the terminal, and is a client of
 //! the control socket like `schism exec`, except that it ends the session.
@@ -98,7 +99,7 @@ enum FaultPreparation {
 /// A session that is about to start.
 struct PendingSession<'a> {
     arguments: &'a UpArguments,
-    /// The basis of the saved suite. It has its workloads even if the session runs none.
+    /// The suite to which the session's faults are added when it is saved. It keeps its workloads even if none runs.
     suite: Suite,
     plan: Plan,
     directory: RunDirectory,
@@ -123,9 +124,9 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         let client = ControlClient { sockets, name };
         session.run_command(&client, &harness);
         let code = harness.wait().map_err(Failure::harness)?;
-        // This removes the socket. If it fails, the next listing does.
+        // Listing the clusters removes this one's stale socket. After an error, a later listing does.
         let _ = client.sockets.running();
-        // The harness has written the result.
+        // The child process has already written the result, so the parent must not write another.
         std::process::exit(code)
     })
 }
@@ -176,7 +177,7 @@ impl UpArguments {
 }
 
 impl PendingSession<'_> {
-    /// Runs the user's command once the cluster is ready, and ends the session. The harness reports its own failures.
+    /// In the parent: runs the user's command once the cluster is ready, and then tells the child to end the session.
     fn run_command(&self, client: &ControlClient, harness: &Background) {
         let Ok(connection) = client.send(&ControlRequest::Attach) else { return };
         if matches!(harness.await_readable(connection.as_fd()), Ok(false)) {
@@ -191,7 +192,7 @@ impl PendingSession<'_> {
             run_attached(&mut command, client, &attachment, &connection)
         });
         if result.as_ref().is_ok_and(|it| it.is_cancelled) {
-            // The exit code says nothing about the cluster. If this fails, the harness has ended.
+            // The command was cancelled, so its exit code is meaningless. `interrupt` fails only if the child is gone.
             let _ = harness.interrupt();
             return;
         }
@@ -238,17 +239,17 @@ impl PendingSession<'_> {
         let network_mode = setup::enter_prepared(plan, arguments.network_mode, &Terminal)
             .map_err(Failure::harness)?;
         let progress = ProgressDisplay::counting(None);
-        let ending = run_cluster(plan, directory, network_mode, &progress, Some(&session));
+        let outcome = run_cluster(plan, directory, network_mode, &progress, Some(&session));
         let SessionOutcome { recording, exit_code: command_code } =
             std::mem::take(&mut *session.outcome());
-        let plan = self.save(&recording).map_err(|error| match &ending.error {
-            // A full disk may be the cause of both.
+        let plan = self.save(&recording).map_err(|error| match &outcome.error {
+            // The run's own error is shown too, because a full disk may have caused both errors.
             Some(cause) => Failure::harness(error.context(cause.clone())),
             None => Failure::harness(error),
         })?;
-        let repeat = self.repeat_command(command_code);
+        let repro = self.repro_command(command_code);
         let result =
-            check_run(&plan, directory, &ending, &repeat, arguments.checkers, Some(progress));
+            check_run(&plan, directory, &outcome, &repro, arguments.checkers, Some(progress));
         let status = reporter.add_run(directory.path(), &arguments.sources.join(" "));
         let verdict_code = with_known_failures(result?, status);
         if status == Some(Status::Invalid) && !plan.suite.workloads.is_empty() {
@@ -258,12 +259,12 @@ impl PendingSession<'_> {
             ));
         }
         let Some(failed) = command_code.filter(|it| *it != 0) else { return Ok(verdict_code) };
-        // The failed command is a case of the result. Its own code says more, unless there is a violation too.
+        // The user's command has failed. schism exits with that command's code, unless the history is invalid too.
         reporter.exit_code = (verdict_code != exit_code(Verdict::Invalid)).then_some(failed);
         Ok(exit_code(Verdict::Invalid))
     }
 
-    /// Writes the suite that repeats the steps, and the plan of what has run. Returns that plan.
+    /// Saves the session's `schism ctl` calls as a suite and as a plan, and returns the plan.
     fn save(&self, recording: &LiveRecording) -> Result<Plan> {
         let suite = store_options::to_yaml_without_ignored(&recording.to_suite(&self.suite))?;
         results::write_atomically(&self.directory.path().join(SAVED_SUITE), suite.as_bytes())?;
@@ -272,8 +273,9 @@ impl PendingSession<'_> {
         Ok(plan)
     }
 
-    /// Returns the session's own command line if the user's command decides the result, because no suite has it.
-    fn repeat_command(&self, command_code: Option<u8>) -> String {
+    /// Returns the command that reproduces the session: this `schism up` command line if the user's command decided the
+    /// result (a suite cannot hold that command), and otherwise a run of the saved suite or plan.
+    fn repro_command(&self, command_code: Option<u8>) -> String {
         let has_failed = command_code.is_some_and(|it| it != 0);
         if !self.arguments.command.is_empty()
             && (has_failed || self.plan.suite.workloads.is_empty())
@@ -288,7 +290,7 @@ impl PendingSession<'_> {
             format!("run {} --seed {}", shell_word(run.join(SAVED_SUITE)), self.plan.seed)
         };
         let UpArguments { runs, network_mode, checkers, .. } = self.arguments;
-        let options = runs_option(runs) + network_mode.words() + &checkers.words();
+        let options = runs_option(runs) + network_mode.words() + &checkers.flags();
         format!("{} {call}{options}", command_name())
     }
 }

@@ -1,4 +1,6 @@
-//! `schism compare`: says what differs between two sides, each a run, several runs, or a suite that is run now.
+//! `schism compare`: reports significant differences in violations and performance between two *sides*, before and
+//! after. Each side is a directory of finished runs, or a suite or benchmark that is run now. A *gap* is a reason why
+//! the comparison cannot be decided, such as different workloads. A *waiver* accepts a gap.
 
 use std::path::{Path, PathBuf};
 
@@ -62,7 +64,6 @@ pub(crate) struct CompareArguments {
     waive: WaiveOption,
 }
 
-/// Compares two sides, and prints what differs.
 pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
     arguments.result.report("compare", |reporter| compare_sides(arguments, reporter))
 }
@@ -72,7 +73,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
     if let Some(suite) = &arguments.suite {
         let (subject, _) = load(suite)?;
-        let runs = reporter.home(&arguments.runs)?;
+        let runs = reporter.out_dir(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
         let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
         return run_alternately(subjects, runs, arguments, reporter);
@@ -85,7 +86,7 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
         }
         [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
             refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
-            run_alternately([one, other], reporter.home(&arguments.runs)?, arguments, reporter)
+            run_alternately([one, other], reporter.out_dir(&arguments.runs)?, arguments, reporter)
         }
         [Some(_), Some(_)] => {
             bail_usage!("only one side is a benchmark, with the key `bench`")
@@ -101,8 +102,8 @@ fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
     [&after.suite().waive[..], &arguments.waive.waivers].concat()
 }
 
-/// Prints what differs between two directories. Runs that were made now have a `scope`, and `interruption` says
-/// why some are missing.
+/// Compares two directories of runs, and prints and records the result. If this command has made the runs, `scope`
+/// lists what they checked and left unchecked, and `interruption` says why they stopped early.
 fn report(
     [before, after]: [&Path; 2],
     (mut scope, interruption): (Scope, Option<Undecided>),
@@ -114,7 +115,7 @@ fn report(
     comparison.gaps.extend(interruption);
     let mut ruling = comparison.ruling(waivers);
     ruling.not_checked.append(&mut scope.not_checked);
-    // The ruling has them.
+    // `ruling` already lists the waived gaps, which must not be printed twice.
     scope.waived.clear();
     let scope_text = scope.text(style());
     let case =
@@ -133,7 +134,7 @@ fn report(
         .map(|()| ruling.verdict())
 }
 
-/// Loads a suite or a benchmark, with its load.
+/// Loads a suite or benchmark, with the conditions (such as its workload) that must match for a fair comparison.
 fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
     let Some(text) = suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
         let suite = load_suite(name)?;
@@ -146,7 +147,6 @@ fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
     Ok((RunSubject::new(name, SubjectFile::Benchmark(benchmark.suite, file)), conditions))
 }
 
-/// Runs both sides alternately below `runs`, and compares them.
 fn run_alternately(
     [before, after]: [RunSubject; 2],
     runs: PathBuf,

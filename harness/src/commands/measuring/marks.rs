@@ -1,4 +1,4 @@
-//! `schism marks`: adds up the coverage marks of all runs below a directory.
+//! `schism marks`: sums the coverage marks (counters of notable code paths in a server) of all runs below a directory.
 
 use std::path::{Path, PathBuf};
 
@@ -49,7 +49,7 @@ fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
     Ok(())
 }
 
-/// Adds the marks of a run or an exploration. Returns whether `directory` is one.
+/// Adds the marks in `directory`, if it holds a run or the result of `schism explore`. Returns whether it does.
 fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
     let summary = RunDirectory::open(directory)?.summary();
     if directory.join(ExplorationState::FILE).is_file() {

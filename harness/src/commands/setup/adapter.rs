@@ -1,4 +1,5 @@
-//! `schism adapter check`: tests a client of one's own against a running server, before a suite uses it.
+//! `schism adapter check`: tests that a user's client program follows schism's JSON-lines client protocol. It sends a
+//! few register operations through the client to a running server.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -48,10 +49,8 @@ struct AdapterCheckArguments {
     command: Vec<String>,
 }
 
-/// The timeout of each operation.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Runs the subcommand.
 pub(crate) fn adapter(arguments: &AdapterArguments) -> Result<u8, Failure> {
     let AdapterCommand::Check(arguments) = &arguments.command;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

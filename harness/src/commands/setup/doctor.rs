@@ -1,4 +1,4 @@
-//! `schism doctor`: checks what this machine allows, and prints remedies for what fails.
+//! `schism doctor`: probes the kernel features and tools that schism needs, and prints a fix for each missing one.
 
 use std::os::fd::AsRawFd;
 
@@ -13,8 +13,8 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
     let probes = probe();
     let mut optional = vec![try_reset()];
     optional.extend(vm::Tools::probe());
-    let (parts, conclusion) = probes.split_at(probes.len() - 1);
-    for probe in &[parts, &optional, conclusion].concat() {
+    let (required, conclusion) = probes.split_at(probes.len() - 1);
+    for probe in &[required, &optional, conclusion].concat() {
         match &probe.outcome {
             Outcome::Ok(detail) => print_text(&format!("ok      {:<24} {detail}", probe.name))?,
             Outcome::Failed { why, remedy } => {
@@ -27,7 +27,7 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
     Ok(if is_healthy(&probes) { 0 } else { HARNESS_FAILED })
 }
 
-/// Tries the system call with which the fault `reset` reaches the sockets of a server.
+/// Probes `pidfd_getfd`, which the fault `reset` uses to duplicate a server's sockets and reset their connections.
 fn try_reset() -> Probe {
     let duplicate = pidfd_open(getpid(), PidfdFlags::empty())
         .and_then(|process| pidfd_getfd(&process, process.as_raw_fd(), PidfdGetfdFlags::empty()));

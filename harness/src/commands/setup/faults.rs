@@ -1,4 +1,5 @@
-//! `schism faults`: lists the faults that a suite can inject, with their parameters and evidence.
+//! `schism faults`: lists the faults that a suite can inject, with their parameters and their *evidence*: the
+//! observation which proves that a fault took effect. It also generates the reference page on faults.
 
 use std::sync::LazyLock;
 
@@ -11,7 +12,6 @@ use store_cli::{Failure, bail_usage};
 use crate::output::help::FAULT_NAME_WIDTH;
 use crate::output::{print_text, style};
 
-/// The beginning of the page `docs/reference/faults.md`.
 const PREFACE: &str = "\
 # Faults
 
@@ -22,7 +22,7 @@ and must leave [evidence](evidence.md#the-faults-reached-the-server) of its effe
 explains the mechanisms, and you can [write a fault in Rust](../guides/library.md#write-a-fault).
 ";
 
-/// The parameters that every fault has, which follow the list.
+/// Describes the parameters that all faults share. It is printed after the list.
 const COMMON_PARAMETERS: &str = "\
 Every fault needs a duration (`lasting: 1s`), and one key that says when it begins:
   every: 2s              repeatedly; this is the mean time from the end of one to the beginning of
@@ -57,7 +57,6 @@ fn requirements(entry: &CatalogueEntry) -> Option<String> {
     (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
 }
 
-/// Prints every fault, or one.
 pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
     if arguments.markdown {
         print_text(markdown().trim_end())?;
@@ -99,7 +98,6 @@ fn paragraph(head: &str, text: &str) -> String {
     style().wrap(&format!("{head:<FAULT_NAME_WIDTH$}"), text)
 }
 
-/// Returns the page `docs/reference/faults.md`.
 fn markdown() -> String {
     let faults_without = |key: &str| {
         let faults = catalogue().filter(|entry| entry.parameters.iter().all(|it| it.name != key));
@@ -113,7 +111,7 @@ fn markdown() -> String {
     catalogue().fold(preface, |page, entry| page + &section(entry))
 }
 
-/// Whether the page on suites describes this parameter, because it means the same as for `kill`.
+/// Whether `parameter` selects nodes just as it does for `kill`. The page on suites documents such parameters once.
 fn is_common(parameter: &FaultParameter) -> bool {
     let mut common = catalogue().filter(|it| it.kind == "kill").flat_map(|it| it.parameters);
     ["nodes", "at-once"].contains(&parameter.name) && common.any(|it| it.means == parameter.means)
@@ -122,9 +120,9 @@ fn is_common(parameter: &FaultParameter) -> bool {
 fn section(entry: &CatalogueEntry) -> String {
     let CatalogueEntry { what, parameters, evidence, example, .. } = entry;
     let kind = entry.kind;
-    let first =
+    let earlier =
         catalogue().find(|it| it.evidence == *evidence).map(|it| it.kind).filter(|it| *it != kind);
-    let evidence = first.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
+    let evidence = earlier.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
     let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
     let row = |it: &FaultParameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
     let rows: String = parameters.iter().filter(|it| !is_common(it)).map(row).collect();

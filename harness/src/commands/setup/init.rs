@@ -1,4 +1,5 @@
-//! `schism init`: writes a project that tests an example server, for users to adapt.
+//! `schism init`: writes a starter project with a suite, a client, an example server and a CI workflow. With options,
+//! it writes the tutorial's buggy server, a suite for a Docker Compose file, or a pytest fixture instead.
 
 use std::fs::{self, File};
 use std::io::Write as _;
@@ -26,14 +27,14 @@ const WORKFLOW: &str =
     include_str!("../../../../ci/examples/own-server/.github/workflows/schism.yml");
 const WORKFLOW_PATH: &str = ".github/workflows/schism.yml";
 
-/// A line of the example server, and its replacement with the tutorial's bug.
+/// `--tutorial` replaces this line of the example server with `STALE_READ`, to plant a stale-read bug.
 const CORRECT_READ: &str = "    return forward(request)\n";
 const STALE_READ: &str = r#"    reply = forward(request)
     if reply == "UNAVAILABLE" and request.startswith("GET"):
         return execute(request)  # keeps reads available
     return reply
 "#;
-/// The lines whose absence is the tutorial's second bug.
+/// `--tutorial` removes these lines from the example server, to plant a missing-fsync bug.
 const LOG_SYNC: &str = "    log.flush()\n    os.fsync(log)\n";
 
 /// Arguments of `schism init`
@@ -120,7 +121,6 @@ impl Language {
     }
 }
 
-/// Writes the project, and prints the next steps.
 pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     let (directory, client) =
         (&arguments.directory, arguments.client.unwrap_or_default().template());
@@ -190,14 +190,14 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// Keeps the cluster of `suite`. With one workload, the tutorial's runs and reports stay short.
+/// Keeps the cluster section of `suite`, and replaces the rest with the tutorial's single workload.
 fn tutorial_suite(suite: &str) -> String {
     let (cluster, _) = suite.split_once("# With `per-node`").expect("it precedes the workloads");
     let lines = cluster.split_inclusive('\n').filter(|it| !it.contains("must-elect-within"));
     lines.chain([template!("tutorial.yaml")]).collect()
 }
 
-/// Warns of what this machine cannot inject, and turns power losses into kills if it has no FUSE.
+/// Warns if this machine lacks network namespaces. Without FUSE, replaces the suite's power losses with kills.
 fn fit_to_machine(suite: String) -> String {
     if let Ok(Some(why)) = sandbox::doctor::obstacle() {
         print_error(&format!(
@@ -218,7 +218,8 @@ fn fit_to_machine(suite: String) -> String {
     suite.replace("- power-loss:", kill).replace(scenario, &format!("# {scenario}"))
 }
 
-/// Returns the next steps.
+/// Writes a suite for the Compose `file`, and returns instructions for the user. `survey` holds the guessed role of
+/// each service, and `subject` says what the suite tests.
 fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>) -> Result<String> {
     let client = language.unwrap_or_default().template();
     let mut survey =
@@ -235,7 +236,7 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
     for warning in survey.warnings(&subject) {
         print_error(&format!("warning: {warning}"));
     }
-    // The suite runs in its own directory.
+    // Paths in the suite are relative to the suite's directory.
     for path in survey.options.overrides.iter_mut().chain([&mut survey.options.file]) {
         *path = relative_to(directory, path)?;
     }
@@ -283,7 +284,6 @@ fn relative_to(directory: &Path, file: &str) -> Result<String> {
     Ok(relative.unwrap_or(file).display().to_string())
 }
 
-/// Returns the start of a command that runs in `directory`.
 fn cd_prefix(directory: &Path) -> String {
     if directory == Path::new(".") {
         String::new()

@@ -31,7 +31,6 @@ pub(crate) struct ManArguments {
     directory: PathBuf,
 }
 
-/// Prints the completion script for a shell.
 pub(crate) fn completions(
     arguments: &CompletionsArguments,
     mut command: Command,
@@ -42,7 +41,7 @@ pub(crate) fn completions(
     Ok(0)
 }
 
-/// Keeps the lines of the tables and examples below the options, which `clap_mangen` fills like a paragraph.
+/// Turns off line filling (`.nf`) for the text after the options, where it would destroy tables and examples.
 fn keep_tables(directory: &Path) -> io::Result<()> {
     for page in fs::read_dir(directory)? {
         let path = page?.path();
@@ -59,7 +58,6 @@ fn keep_tables(directory: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Writes the man pages.
 pub(crate) fn man(arguments: &ManArguments, command: Command) -> Result<u8, Failure> {
     let directory = &arguments.directory;
     let written = fs::create_dir_all(directory)

@@ -12,7 +12,6 @@ Example:
 Editors with yaml-language-server use it for a suite beside that file whose first line is:
   # yaml-language-server: $schema=suite.schema.json";
 
-/// Prints the schema.
 pub(crate) fn schema() -> Result<u8, Failure> {
     print_text(&format!("{:#}", plan::schema::schema())).map(|()| 0)
 }

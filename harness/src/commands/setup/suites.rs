@@ -1,4 +1,4 @@
-//! `schism suites`: lists the embedded suites, or prints one.
+//! `schism suites`: lists the suites that are compiled into this program, or prints one as YAML.
 
 use clap::Args;
 use itertools::Itertools as _;

@@ -1,4 +1,5 @@
-//! `schism targets`: lists the servers that schism can start, says which are installed, or prints one.
+//! `schism targets`: lists the targets (the servers that schism knows how to start) and whether they are installed, or
+//! prints the definition of one. A target is written in Rust, or is a built-in YAML file (`ready_made`).
 
 use itertools::Itertools as _;
 use plan::registry;
@@ -25,7 +26,6 @@ pub(crate) struct TargetsArguments {
     support: bool,
 }
 
-/// Returns the name of the target that a suite tests.
 fn target_of(suite: &EmbeddedSuite) -> Option<String> {
     Some(Suite::parse(suite.name, suite.text).ok()?.cluster.target_name())
 }
@@ -75,7 +75,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
     Ok(0)
 }
 
-/// Returns the table of `--support`, from the three registries.
+/// Returns the Markdown table of `--support`: a column for each target, and a row for each workload and fault.
 fn support_table() -> String {
     let mut names = registry::target_names();
     let custom_target = serde_yaml::from_str(

@@ -16,7 +16,6 @@ pub(crate) struct WorkloadsArguments {
     name: Option<String>,
 }
 
-/// Prints every workload, or one with its options.
 pub(crate) fn workloads(arguments: &WorkloadsArguments) -> Result<u8, Failure> {
     let all = registry::all();
     let summary = |entry: &Entry| style().wrap(&format!("{:<19} ", entry.name()), entry.summary());

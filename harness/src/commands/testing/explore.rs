@@ -1,4 +1,5 @@
-//! `schism explore` and `swarm`: search for bugs with random runs.
+//! `schism explore`: coverage-guided fuzzing with random clusters, workloads and faults. An *exploration* keeps its
+//! state in a locked directory (`home`), so that it can be resumed, or split into shards for parallel CI jobs.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -22,7 +23,7 @@ use crate::output::failure::exit_code;
 use crate::output::invocation::command_name;
 use crate::output::result::{Reporter, ResultOptions};
 
-/// A drawn cluster may have a spare node besides these.
+/// The range of `--nodes`. It stays below `NODES_MAX`, because a generated cluster may get one spare node.
 const NODE_COUNTS: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
 
 const DEFAULT_RUNS: &str = "runs/explore";
@@ -88,7 +89,6 @@ pub(crate) struct ExploreArguments {
     result: ResultOptions,
 }
 
-/// Explores until the time is up, and prints what was found.
 pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
     arguments.result.report("explore", |reporter| search(arguments, reporter))
 }
@@ -136,7 +136,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
     Ok(exit_code(results.conclusion()))
 }
 
-/// Also accepts `delay`, as `sweep` names its `impair`.
+/// Parses `--fault`. It accepts `delay` as an alias of `impair`, because `schism sweep` uses that name.
 fn fault_parser() -> impl TypedValueParser<Value = String> {
     let values = faults::kinds()
         .into_iter()
@@ -145,7 +145,7 @@ fn fault_parser() -> impl TypedValueParser<Value = String> {
     PossibleValuesParser::new(values).map(|it| if it == "delay" { "impair".to_owned() } else { it })
 }
 
-fn stored_kind(name: &str) -> String {
+fn canonical_fault_name(name: &str) -> String {
     plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
 }
 
@@ -162,12 +162,12 @@ fn create_exploration(
     let space = SearchSpace {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
-        faults: arguments.fault.iter().map(|it| stored_kind(it)).collect(),
+        faults: arguments.fault.iter().map(|it| canonical_fault_name(it)).collect(),
         bug: arguments.bug,
         lacks_fuse: !sandbox::disk::has_fuse(),
     };
     space.validate(draw_suite).map_err(Failure::usage)?;
-    let home = reporter.home(&arguments.runs)?;
+    let home = reporter.out_dir(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
     Ok((home, lock, ExplorationState::new(space, seed(arguments.seed)?, arguments.shard)))
 }
@@ -180,7 +180,7 @@ fn begin_shard(
     reporter: &mut Reporter,
 ) -> Result<(PathBuf, File, ExplorationState), Failure> {
     let (base, state) = load(base).map_err(Failure::usage)?;
-    let home = reporter.home(&arguments.runs)?;
+    let home = reporter.out_dir(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
     let state = state.into_shard(shard, &base, &home).map_err(Failure::usage)?;
     Ok((home, lock, state))
@@ -207,10 +207,10 @@ fn load(home: &Path) -> anyhow::Result<(PathBuf, ExplorationState)> {
     Ok((home, state))
 }
 
-/// Returns the exploration at `path`, which may also be the result that holds it.
+/// Returns the exploration's directory: `path`, or `path/explore` if `path` is a `--results` directory.
 fn locate(path: &Path) -> anyhow::Result<PathBuf> {
     let inner = path.join("explore");
     let home = if inner.join(ExplorationState::FILE).exists() { &inner } else { path };
-    // The link `latest` may name another exploration before this one ends.
+    // Symlinks are resolved now, because `latest` may point to another exploration before this one ends.
     home.canonicalize().with_context(|| format!("failed to open {}", home.display()))
 }

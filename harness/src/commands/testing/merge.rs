@@ -1,6 +1,7 @@
-//! `schism merge`: joins the results of shards and of different commands, and writes the reports of the whole.
+//! `schism merge`: combines the `--results` directories of several commands or shards (parallel CI jobs) into one set
+//! of reports. Each directory has a *record*, `batch.json`. Sharded results of `schism explore` are merged too.
 //!
-//! A part that cannot be read does not stop the others from being reported, because they may hold a violation.
+//! An unreadable record does not stop the merge, because the other records may hold a violation.
 
 use std::path::{Path, PathBuf};
 
@@ -41,7 +42,6 @@ pub(crate) struct MergeArguments {
     result: ResultOptions,
 }
 
-/// Joins all records in the directories, and prints the result.
 pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let mut merged = BatchRecord { merged: true, ..BatchRecord::default() };
     let mut explorations = ExplorationShards::default();
@@ -70,8 +70,8 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
             merged.unread.push(format!("Not united: {}.", without_repeated_causes(&error)));
         }
     }
-    for home in merged.explorations.iter().map(|it| &it.home) {
-        protect_results(home, &default_runs(), options.include_secrets)?;
+    for directory in merged.explorations.iter().map(|it| &it.home) {
+        protect_results(directory, &default_runs(), options.include_secrets)?;
     }
     merged.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {
@@ -87,7 +87,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     options.output().conclude(&merged, &report, Some(&directory), code).map(|()| code)
 }
 
-/// Returns the records in and below `directory`. If there is none, that is the one error.
+/// Returns the record files in and below `directory`, or a single error if there are none.
 fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
     let found = records(directory).and_then(|files| {
         let (shown, name) = (directory.display(), BatchRecord::FILE);

@@ -1,4 +1,6 @@
-//! The text of a first suite: its client, workload and faults.
+//! Generates the YAML of a starter suite for a Docker Compose file: its client, workload and faults. The `Survey` holds
+//! the guessed role of each service. The `Subject` is what to test: a web application, a known database, the file's own
+//! test services, or unknown servers.
 
 use std::fmt::Write as _;
 
@@ -11,14 +13,14 @@ use workloads::Protocol;
 
 use super::cluster_text;
 
-const TEMPLATE_LOAD: &str =
+const OWN_TESTS_YAML: &str =
     "{ workload: { test-template: { seconds: 60 } }, clients: 3, rate: 5, arrivals: closed-loop }";
-const REGISTER_LOAD: &str = "{ workload: { register: {} }, clients: 6, rate: 100, timeout: 2s }";
+const REGISTER_YAML: &str = "{ workload: { register: {} }, clients: 6, rate: 100, timeout: 2s }";
 const PHASES: &str = "phases: { warm-up: 2s, faults: 30s, recovery: 10s, quiesce: 60s }";
-/// How long each fault of an application lasts. The next one is due a second later.
+/// How long each fault lasts when a web application is tested. The next fault is scheduled a second after its end.
 const FAULT_SECONDS: usize = 3;
 
-/// Returns the suite. `own_client` has the lines of the target for servers that no built-in client fits.
+/// Returns the suite's YAML. `own_client` is the YAML for the user's client, which only unknown servers need.
 pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Result<String> {
     let mut text = cluster_text(survey)?;
     let nodes = survey.project.nodes();
@@ -31,7 +33,7 @@ pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Res
             write_random_faults(&mut text, &nodes, &database.nodes, &killable)?;
         }
         Subject::OwnTests => {
-            writeln!(text, "workloads:\n  - {TEMPLATE_LOAD}\n{PHASES}")?;
+            writeln!(text, "workloads:\n  - {OWN_TESTS_YAML}\n{PHASES}")?;
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
         Subject::UnknownServers { port } => {
@@ -39,7 +41,7 @@ pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Res
             if port.is_none() {
                 text += "    port: 7000 # change this to the port on which the servers listen\n";
             }
-            writeln!(text, "workloads:\n  - {REGISTER_LOAD}\n{PHASES}")?;
+            writeln!(text, "workloads:\n  - {REGISTER_YAML}\n{PHASES}")?;
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
     }
@@ -95,12 +97,12 @@ faults: # each waits until the application has recovered from the previous one",
 fn write_client(text: &mut String, database: &Database) -> Result<()> {
     let client = built_in(database.target).and_then(|it| it.description().client);
     match client.with_context(|| format!("there is no client for {}", database.target))? {
-        Protocol::Command(mut words) => {
-            words.extend(database.has_replicas.then(|| "--replicas".to_owned()));
+        Protocol::Command(mut argv) => {
+            argv.extend(database.has_replicas.then(|| "--replicas".to_owned()));
             // Only replica sets have linearizable reads.
             let is_standalone = database.target == "mongodb" && database.nodes.len() == 1;
-            words.extend(is_standalone.then(|| "--read-concern=local".to_owned()));
-            writeln!(text, "    client: {{ command: {} }}", flow(&json!(words)))?;
+            argv.extend(is_standalone.then(|| "--read-concern=local".to_owned()));
+            writeln!(text, "    client: {{ command: {} }}", flow(&json!(argv)))?;
         }
         named => writeln!(text, "    client: {}", json!(named).as_str().unwrap_or_default())?,
     }
@@ -139,7 +141,7 @@ fn write_workload(text: &mut String, database: &Database) -> Result<()> {
     let timeouts = match database.target {
         // A script that joins the cluster starts each broker twice.
         "rabbitmq" => "startup: 3m, setup: 3m",
-        // No election follows the restart, which has the whole timeout `startup`.
+        // Without failover, no election follows a restart, and the timeout `startup` already covers the restart.
         "postgres" if !database.has_failover => "startup: 2m, setup: 2m, recovery: 40s",
         _ => "startup: 2m, setup: 2m",
     };
@@ -153,7 +155,7 @@ timeouts: {{ {timeouts}, command: 20s }}"
     Ok(())
 }
 
-/// Only `peers` are known to exchange packets, without which a partition has no effect.
+/// Writes recurring faults. Partitions and pauses target only `peers`, the nodes that are known to talk to each other.
 fn write_random_faults(
     text: &mut String,
     nodes: &[String],

@@ -1,4 +1,5 @@
-//! Writes the first suite for a Compose file, for `schism init --compose` and `schism run compose.yaml`.
+//! Generates a starter suite from a Docker Compose file, for `schism init --compose` and `schism run compose.yaml`. A
+//! `Survey` is the parsed file with a guessed role for each service. Its `refusals` explain services that cannot run.
 
 mod draft;
 
@@ -17,19 +18,19 @@ use crate::output::print_error;
 
 /// Whether `text` is a Compose file.
 pub(crate) fn is_in(text: &str) -> bool {
-    // Only Compose can parse its tags, such as `!reset`.
+    // This scans lines instead of parsing YAML, because Compose files may have custom tags such as `!reset`.
     let has_key = |key: &str| {
         text.lines().any(|line| {
             line.split_once(':')
                 .is_some_and(|(head, _)| head.trim_end().trim_matches(['"', '\'']) == key)
         })
     };
-    let is_saved =
+    let is_json_config =
         || serde_json::from_str::<Value>(text).is_ok_and(|it| it["services"].is_object());
-    !has_key("suite") && (has_key("services") || has_key("include") || is_saved())
+    !has_key("suite") && (has_key("services") || has_key("include") || is_json_config())
 }
 
-/// Returns the suite for a file that has a workload of its own.
+/// Returns the suite for a Compose file in which some service tests the others. Fails for any other Compose file.
 pub(crate) fn default_suite(file: &str) -> Result<Suite> {
     let (survey, init) = (survey(file)?, format!("schism init --compose {}", shell_word(file)));
     if let Some(refusal) = survey.refusals.first() {
@@ -48,7 +49,7 @@ pub(crate) fn default_suite(file: &str) -> Result<Suite> {
     Ok(Suite::parse(file, &draft(&survey, &Subject::OwnTests, "")?)?)
 }
 
-/// Reads only `file`, as `docker compose --file` does.
+/// Surveys `file` without the override file beside it, as `docker compose --file` does.
 pub(crate) fn survey(file: &str) -> Result<Survey> {
     if let Some(other) = neighbouring_override(file) {
         print_error(&format!(

@@ -1,4 +1,4 @@
-//! Lists the files that a reproduction needs on another machine.
+//! Collects the files of a saved failure into a *bundle*: an archive with which another machine can replay it.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,7 @@ use vm::Recording;
 use super::{Reproduction, ReproductionKind, missing_state};
 
 impl Reproduction {
-    /// Returns the name of its bundle: `SUITE-SEED`, and for a crash state `SUITE-SEED-cause-N`.
+    /// Returns the bundle's name: `SUITE-SEED`, or `SUITE-SEED-cause-N` for a crash state.
     pub(crate) fn bundle_name(&self) -> Result<String, Failure> {
         let (suite, seed) = self.suite_and_seed()?;
         let name = format!("{}-{seed}", suite.replace('/', "-"));
@@ -18,7 +18,7 @@ impl Reproduction {
         Ok(format!("{name}-{}", state.directory.file_name().unwrap_or_default().display()))
     }
 
-    /// Learns the secrets that its test had.
+    /// Registers the original run's secrets so that output masks them, and returns a scanner that finds them in files.
     pub(crate) fn screen(&self) -> Result<Screen, Failure> {
         if let ReproductionKind::CrashState(Some(state)) = &self.kind {
             secrets::add_env_file(&state.working_directory.join(".env"));
@@ -27,7 +27,7 @@ impl Reproduction {
         Screen::new(&self.path).map_err(Failure::usage)
     }
 
-    /// Collects its files, and the absolute paths `includes`. A recording is large, and needs `with_recording`.
+    /// Collects the bundle's files and the absolute paths `includes`. A QEMU recording needs `with_recording`.
     pub(crate) fn files(
         &self,
         includes: &[PathBuf],

@@ -1,6 +1,5 @@
-//! What `replay`, `report`, `check`, `shrink` and `bundle` take: a plan, a crash state or a recording.
-//!
-//! Each may be a directory, an unpacked bundle or an archive.
+//! A `Reproduction` is the input of `replay`, `report`, `check`, `shrink` and `bundle`: a saved plan, crash state or
+//! QEMU recording. It may be a directory, or a *bundle*: an archive from `schism bundle`, packed or unpacked.
 
 mod files;
 mod open;
@@ -26,7 +25,7 @@ pub(crate) struct Reproduction {
     pub(crate) kind: ReproductionKind,
     /// A plan file, or the directory of a run or crash state.
     pub(crate) path: PathBuf,
-    /// The top of its unpacked bundle.
+    /// The root directory of the unpacked bundle, if it came from one.
     bundle: Option<PathBuf>,
     /// Removes an unpacked archive when dropped.
     _temporary: Option<TempDir>,
@@ -35,7 +34,7 @@ pub(crate) struct Reproduction {
 pub(crate) enum ReproductionKind {
     /// A plan, alone or with its run. A replay repeats its faults.
     Plan,
-    /// The files that a crash has left. A replay starts the program on a copy. `None` if its bundle lacks them.
+    /// The data files that a simulated crash has left. It is `None` for an old bundle that lacks them.
     CrashState(Option<Box<SavedState>>),
     /// A run that can also be replayed instruction by instruction.
     Recording,
@@ -62,7 +61,7 @@ impl Drop for DirectoryGuard {
 }
 
 impl Reproduction {
-    /// Returns the directory with the results. A plan alone has none.
+    /// Returns the run directory. Fails for a bare plan file.
     pub(crate) fn directory(&self) -> Result<RunDirectory, Failure> {
         if self.path.is_file() {
             let path = shell_word(&self.path);
@@ -79,13 +78,13 @@ impl Reproduction {
     }
 
     pub(crate) fn plan(&self) -> Result<Plan, Failure> {
-        // A plan is valid only where the directories that it names exist.
+        // Parsing checks that the plan's relative paths exist, so it must happen in the right working directory.
         let _entered = self.enter()?;
         let file = self.plan_file();
         read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
     }
 
-    /// Returns the plan for checking its history. Relative paths may also start where the run did.
+    /// Returns the plan for checking the history. If loading fails, retries in the original working directory.
     pub(crate) fn recorded_plan(&self) -> Result<Plan, Failure> {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
@@ -110,7 +109,7 @@ impl Reproduction {
         format!("{} replay {argument}", command_name())
     }
 
-    /// Adds `findings` that have no run directory to the command's result, and returns their verdict.
+    /// Adds `findings` as a test case to the command's result, and returns their verdict.
     pub(crate) fn add_case(
         &self,
         findings: &[Finding],
@@ -126,7 +125,6 @@ impl Reproduction {
         Ok(verdict)
     }
 
-    /// Returns the name of the suite, and the seed.
     pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
         if let ReproductionKind::CrashState(Some(state)) = &self.kind {
             let _entered = self.enter()?;
@@ -158,7 +156,8 @@ impl Reproduction {
         }
     }
 
-    /// Returns the directory in which its commands run, unless that is the current one.
+    /// Returns the working directory for a replay: the bundle's root, or the directory in which a crash state was made,
+    /// unless the state was moved. `None` means the current directory.
     pub(crate) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
             (None, ReproductionKind::CrashState(Some(state)))
@@ -170,7 +169,7 @@ impl Reproduction {
         }
     }
 
-    /// Returns a path from the command line in a form that also holds in its working directory.
+    /// Makes a path from the command line absolute, if `enter` would change the working directory.
     pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
         match self.working_directory() {
             Some(_) => std::path::absolute(path).map_err(Failure::usage),
@@ -178,7 +177,7 @@ impl Reproduction {
         }
     }
 
-    /// Changes to its working directory. Paths from the command line must be resolved before.
+    /// Changes to `working_directory` until the guard is dropped. Call `resolve` on relative paths first.
     pub(crate) fn enter(&self) -> Result<Option<DirectoryGuard>, Failure> {
         self.working_directory().map(DirectoryGuard::new).transpose()
     }

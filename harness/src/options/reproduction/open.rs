@@ -1,4 +1,5 @@
-//! Finds out what a path names, and unpacks archives.
+//! Opens a path as a `Reproduction`. It detects whether the path is a plan, a run directory, a QEMU recording or a
+//! crash state (the files left by a simulated crash), and unpacks bundles (archives from `schism bundle`).
 
 use std::path::Path;
 use std::{env, fs};
@@ -14,11 +15,10 @@ use vm::Recording;
 use super::{Reproduction, ReproductionKind};
 use crate::output::print_error;
 
-/// Where an archive is unpacked.
 #[derive(Clone, Copy)]
 pub(crate) enum UnpackLocation<'a> {
     Temporarily,
-    /// Into `bundles/` of this directory for runs, because the results refer to its files.
+    /// Unpacks into `bundles/` below this directory and keeps the files, because the new reports refer to them.
     Below(&'a Path),
 }
 
@@ -52,6 +52,7 @@ impl Reproduction {
                 secrets::add_document(&serde_yaml::to_value(commands)?);
             }
             ReproductionKind::CrashState(Some(Box::new(state)))
+        // Older bundles have a crash state's report, marked by this network mode, but not its files.
         } else if results::load_info(&run).is_ok_and(|it| it.network_mode == NETWORK_MODE) {
             ReproductionKind::CrashState(None)
         } else if Recording::is_in(run.path()) {
@@ -60,7 +61,7 @@ impl Reproduction {
             refuse_collection(&run)?;
             ReproductionKind::Plan
         };
-        // The link `latest` may name another run soon.
+        // Symlinks are resolved now, because `latest` may soon point to another run.
         let path = run.path().canonicalize()?;
         Ok(Reproduction { kind, path, bundle: Bundle::root_of(&run), _temporary: None })
     }
@@ -72,22 +73,22 @@ impl Reproduction {
         };
         fs::create_dir_all(&parent)
             .with_context(|| format!("failed to create {}", parent.display()))?;
-        let mut home = TempDir::with_prefix_in("bundle-", parent)?;
-        let root = Bundle::unpack(path, home.path())?;
+        let mut temp_dir = TempDir::with_prefix_in("bundle-", parent)?;
+        let root = Bundle::unpack(path, temp_dir.path())?;
         if !Reproduction::is_at(&root) {
             bail!("it is no bundle of schism");
         }
         let opened = Reproduction::open_directory(&root)?;
         if let UnpackLocation::Below(_) = unpack {
-            home.disable_cleanup(true);
+            temp_dir.disable_cleanup(true);
             print_error(&format!("bundle  {}", root.display()));
         }
-        Ok(Reproduction { _temporary: Some(home), ..opened })
+        Ok(Reproduction { _temporary: Some(temp_dir), ..opened })
     }
 
     fn open_plan(path: &Path) -> Result<Reproduction> {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-        // The plan of a crash state would crash the server at some other point.
+        // The plan file of a crash state opens that state, because running the plan would crash at another point.
         if let Some(parent) = path.parent().filter(|it| Reproduction::is_at(it))
             && let state @ Reproduction { kind: ReproductionKind::CrashState(_), .. } =
                 Reproduction::open_directory(parent)?
@@ -99,7 +100,7 @@ impl Reproduction {
     }
 }
 
-/// Fails for the directory of a search or batch, and names one of its results.
+/// Fails if `run` is a directory of many runs, and suggests one of them.
 fn refuse_collection(run: &RunDirectory) -> Result<()> {
     if Reproduction::is_at(run.path()) || run.history().exists() {
         return Ok(());

@@ -1,4 +1,5 @@
-//! Derives the findings of a reproduction again, without starting the program under test.
+//! Checks a saved run or crash state again, without starting the program under test. *Checker commands* are external
+//! programs that a plan names. They run only on request, because the plan may come from an untrusted source.
 
 use checker::{Budget, Checker, Finding, History, Verdict};
 use plan::Plan;
@@ -12,7 +13,8 @@ use super::{Reproduction, ReproductionKind};
 use crate::output::print_error;
 
 impl Reproduction {
-    /// Returns the saved violation of a crash state of commands, or of a run whose history was withheld.
+    /// Returns the saved findings if they have a violation and the history is absent for a good reason: crash tests of
+    /// shell commands record none, and a history with secrets may have been removed.
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|it| it.history().exists());
         let may_lack_it = matches!(self.kind, ReproductionKind::CrashState(_))
@@ -22,7 +24,7 @@ impl Reproduction {
             .then(|| self.saved_result())
     }
 
-    /// Checks its `history`. Checker commands are executed only with `run_checkers`.
+    /// Runs the plan's checkers on `history`. Checker commands are executed only with `run_checkers`.
     pub(crate) fn recheck(
         &self,
         plan: &Plan,
@@ -45,7 +47,7 @@ impl Reproduction {
         Ok(findings)
     }
 
-    /// Returns a checker command whose result is unknown unless it is executed.
+    /// Returns the plan's first checker command, unless saved findings can replace its result.
     pub(crate) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         checking::commands(plan)
             .into_iter()
@@ -55,15 +57,15 @@ impl Reproduction {
 
     /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
     pub(crate) fn keep_violations(&self, findings: &mut Vec<Finding>) {
-        let was_confirmed = findings.iter().any(is_violation);
+        let is_invalid = findings.iter().any(is_violation);
         for saved in self.saved_findings().into_iter().filter(is_violation) {
             if findings.iter().any(|it| is_same_check(it, &saved) && is_violation(it)) {
                 continue;
             }
             match findings.iter_mut().find(|it| is_same_check(it, &saved)) {
                 Some(finding) => finding.clone_from(&saved),
-                // The run stays invalid, and its violation may be reported by a checker of another name.
-                None if was_confirmed => continue,
+                // The run is invalid anyway, and this may be the same violation under a renamed checker.
+                None if is_invalid => continue,
                 None => findings.push(saved.clone()),
             }
             let checker = results::printable::one_line(&saved.checker, 200);
@@ -73,7 +75,8 @@ impl Reproduction {
         }
     }
 
-    /// The commands of a guest or a crash test may have read files that are gone, so their saved findings count.
+    /// Returns a finding for each checker command without executing it. Recordings and crash states use the saved
+    /// finding, because the command's input files may be gone. Otherwise the finding is unknown.
     fn command_findings(&self, plan: &Plan, history: &History) -> Vec<Finding> {
         let mut saved = match self.kind {
             ReproductionKind::Plan => Vec::new(),
@@ -95,8 +98,8 @@ impl Reproduction {
     /// Returns the findings of the original check, if there was one.
     pub(crate) fn saved_findings(&self) -> Vec<Finding> {
         // A plan may lie in its run directory or bundle.
-        let home = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
-        let run = RunDirectory::open(Bundle::recorded_in(home).as_deref().unwrap_or(home));
+        let dir = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
+        let run = RunDirectory::open(Bundle::recorded_in(dir).as_deref().unwrap_or(dir));
         let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
         let findings = findings.unwrap_or_default();
         match self.kind {

@@ -1,4 +1,4 @@
-//! The findings of a command, collected for `--snapshot`.
+//! Collects the findings (checker results) of a command, which `--snapshot` then compares with a golden file.
 
 use checker::Finding;
 use clap::ValueEnum;
@@ -15,6 +15,7 @@ pub(crate) enum SnapshotForm {
 #[derive(Default)]
 pub(crate) struct CollectedFindings {
     pub(crate) findings: Vec<Finding>,
+    /// How the findings match the suite's `known-failures` (its expected violations).
     known: Option<KnownOutcome>,
     pub(crate) is_incomplete: bool,
 }
@@ -29,7 +30,7 @@ impl CollectedFindings {
         }
     }
 
-    /// Known failures have reported their own gaps.
+    /// Lists what the findings left unchecked. It skips the suite's known failures, which are reported separately.
     pub(crate) fn not_checked(&self) -> Vec<String> {
         match &self.known {
             Some(known) => Snapshot::not_checked(&known.unlisted(&self.findings)),

@@ -1,4 +1,4 @@
-//! The result of every command with a verdict.
+//! Writes the result of a command as a list of test *cases*, such as one for each run or history.
 //!
 //! ```text
 //! command -add-> Reporter -> BatchRecord -> batch.json, junit.xml, report.md
@@ -7,7 +7,7 @@
 //!
 //! A command flattens [`ResultOptions`] into its arguments, and does its work inside [`ResultOptions::report`].
 //!
-//! *Invariant*: the result is never better than the exit code of that work, whichever cases it has added.
+//! *Invariant*: if that work returns a failing exit code, the result fails too, even if all its cases have passed.
 
 mod collected;
 mod options;

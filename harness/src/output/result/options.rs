@@ -1,4 +1,4 @@
-//! The options that every command with a verdict takes.
+//! `--results` and `--output`, which every command with a verdict takes, and the wrapper that writes its result.
 
 use std::path::{Path, PathBuf};
 
@@ -33,7 +33,7 @@ impl ResultOptions {
         if self.json { ResultFormat::Json } else { self.output.unwrap_or_default() }
     }
 
-    /// Returns the options for a command whose `--json` prints another format.
+    /// Returns these options with `--json` cleared, for `schism check`, which prints its own JSON format.
     pub(crate) fn without_json_flag(&self) -> ResultOptions {
         ResultOptions { json: false, ..self.clone() }
     }
@@ -47,7 +47,7 @@ impl ResultOptions {
         self.report_with_runs(command, &default_runs(), work)
     }
 
-    /// Like `report`, but keeps withheld files below `runs`.
+    /// Does what `report` does. Result files that contain secrets are moved to a private directory below `runs`.
     pub(crate) fn report_with_runs(
         &self,
         command: &str,
@@ -55,7 +55,7 @@ impl ResultOptions {
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let report = || {
-            // The command that has started this process reports for it.
+            // In a child process of a batch, the parent reports the result.
             let is_silent = is_child() && *self == ResultOptions::default();
             let mut reporter = Reporter::start(command, self, is_silent)?;
             // The work may change the working directory.
@@ -73,13 +73,13 @@ impl ResultOptions {
     }
 }
 
-/// Records a command line that could not be parsed, if it names `--results`, so that a merge does not overlook it.
+/// Records a command line that did not parse in its `--results` directory, so that `schism merge` sees the error.
 pub(crate) fn record_wrong_usage(message: &str) {
-    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
-    let mut words = words.take_while(|it| it != "--").skip_while(|it| !it.starts_with("--results"));
-    let directory = match words.next().as_deref() {
-        Some("--results") => words.next().filter(|it| !it.starts_with('-')),
-        word => word.and_then(|it| it.strip_prefix("--results=")).map(str::to_owned),
+    let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
+    let mut args = args.take_while(|it| it != "--").skip_while(|it| !it.starts_with("--results"));
+    let directory = match args.next().as_deref() {
+        Some("--results") => args.next().filter(|it| !it.starts_with('-')),
+        arg => arg.and_then(|it| it.strip_prefix("--results=")).map(str::to_owned),
     };
     if let Some(directory) = directory.filter(|it| !it.is_empty()) {
         register_secrets();

@@ -1,4 +1,4 @@
-//! Prints a result to standard output: as text, as JSON, or with each event as a line of JSON.
+//! Prints a command's result to standard output: as text, as one JSON document, or as a stream of JSON lines (NDJSON).
 
 use std::path::Path;
 
@@ -48,7 +48,7 @@ enum NdjsonEvent<'l> {
 }
 
 impl ResultFormat {
-    /// Prints an event of `batch`, if this form has a line for it.
+    /// Prints a progress event of a batch of runs. Only NDJSON shows these events.
     pub(crate) fn event(self, batch: &Batch, event: &BatchEvent<'_>) {
         let Batch { selection, directory, .. } = batch;
         match *event {
@@ -67,7 +67,7 @@ impl ResultFormat {
         self.line(&NdjsonEvent::RunEnded(run));
     }
 
-    /// Prints the result: `record`, whose `report` is in `directory`.
+    /// Prints the final result. `report` summarizes `record`, and `directory` holds the report files.
     pub(crate) fn conclude(
         self,
         record: &BatchRecord,
@@ -99,13 +99,12 @@ impl ResultFormat {
         if self == ResultFormat::Ndjson
             && let Ok(text) = serde_json::to_string(line)
         {
-            // The runs go on, because the record keeps their results. The last line reports the error.
+            // A print error must not stop the runs, whose results are also saved. Printing the final line reports it.
             let _ = print_data(&text);
         }
     }
 }
 
-/// Returns the exit code of a conclusion.
 pub(crate) fn conclusion_code(conclusion: Conclusion) -> u8 {
     match conclusion {
         Conclusion::Valid | Conclusion::Passed => exit_code(checker::Verdict::Valid),

@@ -1,4 +1,8 @@
-//! Collects the cases of one command, gives it a directory, and concludes its result.
+//! Creates a command's output directory, collects its test cases, and finally writes its reports and exit code.
+//!
+//! A *case* (the type `Run`) is one entry in the JUnit and JSON reports: a run, a checked history, a benchmark and so
+//! on. Its `scope` lists what was and was not checked. `recorder.call` is the record of this invocation, and
+//! `recorder.claimed()` is the directory that holds only this result, usually that of `--results`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,19 +25,18 @@ use crate::output::{
     command_line, console, exit_code, github, invocation, print_error, print_text, style,
 };
 
-/// The result of a command that is under way.
 pub(crate) struct Reporter {
     command: String,
     command_line: String,
     output: ResultFormat,
-    /// Whether nothing is written or printed.
+    /// Whether this is a child process whose parent reports the result, so that nothing is written or printed.
     is_silent: bool,
     pub(crate) recorder: BatchRecorder,
     /// The findings so far, if a snapshot needs them.
     pub(crate) collected: Option<CollectedFindings>,
     /// The Markdown report of the last run that was added.
     run_report: Option<String>,
-    /// Replaces the exit code of the result, for a command that passes on that of a user's program.
+    /// Overrides the exit code. `schism up` uses it to pass on the exit code of the user's command.
     pub(crate) exit_code: Option<u8>,
 }
 
@@ -64,23 +67,23 @@ impl Reporter {
     }
 
     /// Creates the directory for the command's files: in `--results`, or else below `runs` and linked as `latest`.
-    pub(crate) fn home(&mut self, runs: &Path) -> Result<PathBuf, Failure> {
-        let create = |home: &Path| {
-            let created = fs::create_dir_all(home);
+    pub(crate) fn out_dir(&mut self, runs: &Path) -> Result<PathBuf, Failure> {
+        let create = |dir: &Path| {
+            let created = fs::create_dir_all(dir);
             created
-                .with_context(|| format!("failed to create {}", home.display()))
+                .with_context(|| format!("failed to create {}", dir.display()))
                 .map_err(Failure::usage)
         };
         if let Some(results) = self.recorder.claimed() {
             ensure_unused(results, &self.command).map_err(Failure::usage)?;
-            let home = results.join(&self.command);
-            return create(&home).map(|()| home);
+            let dir = results.join(&self.command);
+            return create(&dir).map(|()| dir);
         }
-        let home = batch::home(runs);
-        create(&home)?;
-        self.record_in(&home)?;
-        results::mark_as_latest(&home).map_err(Failure::usage)?;
-        Ok(home)
+        let dir = batch::home(runs);
+        create(&dir)?;
+        self.record_in(&dir)?;
+        results::mark_as_latest(&dir).map_err(Failure::usage)?;
+        Ok(dir)
     }
 
     /// Creates the directory of the command's only run: in `--results`, or else below `runs`.
@@ -91,7 +94,7 @@ impl Reporter {
         seed: u64,
     ) -> Result<RunDirectory, Failure> {
         if self.recorder.claimed().is_some() {
-            return RunDirectory::open(&self.home(runs)?).map_err(Failure::usage);
+            return RunDirectory::open(&self.out_dir(runs)?).map_err(Failure::usage);
         }
         let directory =
             RunDirectory::create(runs, suite, Timestamp::now(), seed).map_err(|error| {
@@ -101,12 +104,12 @@ impl Reporter {
         Ok(directory)
     }
 
-    /// Records the result in a directory of the command's own.
+    /// Makes the reporter write its result files into `directory`, beside the command's other output.
     pub(crate) fn record_in(&mut self, directory: &Path) -> Result<(), Failure> {
         if self.is_silent { Ok(()) } else { self.recorder.share(directory).map_err(Failure::usage) }
     }
 
-    /// Returns a case that this command line repeats, for the caller to describe and [add](Reporter::add).
+    /// Returns a new case whose repro command is this command line. The caller fills it in and calls [`Reporter::add`].
     pub(crate) fn case(&self, suite: &str, name: &str, verdict: Verdict) -> Run {
         Run {
             case: Some(name.to_owned()),
@@ -114,14 +117,14 @@ impl Reporter {
         }
     }
 
-    /// Adds a case with the `text` that sums up the other cases, and the `scope` of their runs.
+    /// Adds a summary case with the table `text` and the `scope` of all runs, unless there are no other cases.
     pub(crate) fn add_table(&mut self, suite: &str, text: &str, scope: &Scope) {
         if !self.recorder.call.runs.is_empty() {
             self.add(self.table(suite, text, scope.clone()));
         }
     }
 
-    /// Returns the case that [`Reporter::add_table`] adds. The other cases have all violations and gaps.
+    /// Returns a summary case. It is always valid, because the other cases carry the failures.
     pub(crate) fn table(&self, suite: &str, text: &str, scope: Scope) -> Run {
         Run {
             details: text.to_owned(),
@@ -148,10 +151,11 @@ impl Reporter {
         self.recorder.add(Run { command, ..run });
     }
 
-    /// Adds the run in `directory`, if it was checked. `source` is its suite or plan, as the user named it.
+    /// Adds the run in `directory` as a case, and returns its status, or `None` if it has no results. `source` is its
+    /// suite or plan, as the user named it.
     ///
-    /// Known failures apply only to `run` and `up`. Commands that reproduce a failure report its verdict.
-    /// The user's command under `up` is a case too, and replaces a run that has no other result.
+    /// A suite's known failures are tolerated only by `run` and `up`. The user's test command under `up` is a further
+    /// case, or the only one if no workload ran.
     pub(crate) fn add_run(&mut self, directory: &Path, source: &str) -> Option<Status> {
         let is_wanted = !self.is_silent || self.collected.is_some();
         let (summary, findings) = is_wanted.then(|| read_results(directory))??;
@@ -187,7 +191,7 @@ impl Reporter {
         Some(status)
     }
 
-    /// Returns a line for each waiver that a case has used.
+    /// Returns a line for each `--waive` or `waive` entry that has kept a case from being unknown.
     pub(crate) fn waivers_used(&self) -> Vec<String> {
         let mut all = Scope::default();
         self.recorder.call.runs.iter().for_each(|it| all.merge(&it.scope));
@@ -196,7 +200,7 @@ impl Reporter {
 
     /// Writes and prints the result of the command, whose work has returned `result`.
     pub(super) fn finish(mut self, result: Result<u8, Failure>) -> Result<u8, Failure> {
-        self.record_ending(&result);
+        self.record_exit_status(&result);
         let record = self.recorder.record();
         let report = record.report();
         let code = match &result {
@@ -205,12 +209,12 @@ impl Reporter {
             Ok(_) => conclusion_code(report.conclusion),
             Err(failure) => failure.code,
         };
-        // What the command has printed and written is then not its result.
+        // If the cases give another exit code than the command did, the reports replace its own misleading output.
         let is_overruled = result.as_ref().is_ok_and(|&work_code| work_code != code);
         let code = self.exit_code.filter(|_| result.is_ok()).unwrap_or(code);
         let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
         if let Some(results) = self.recorder.claimed().filter(|_| code == WRONG_USAGE) {
-            // An empty directory must not keep the corrected command out.
+            // Removes the empty output directory, which would make the corrected command reject `--results` as used.
             let _ = fs::remove_dir(results.join(&self.command));
         }
         match (&self.run_report, &report.runs[..]) {
@@ -240,7 +244,7 @@ impl Reporter {
         Ok(())
     }
 
-    fn record_ending(&mut self, result: &Result<u8, Failure>) {
+    fn record_exit_status(&mut self, result: &Result<u8, Failure>) {
         let (code, error) = match result {
             Ok(_) if self.recorder.call.is_batch() => return,
             Ok(code) => (*code, None),
@@ -264,7 +268,7 @@ impl Reporter {
         }
     }
 
-    /// Adds a case with the command's `verdict`, unless its other cases are as bad.
+    /// Adds a case with the command's `verdict` if no case shows it yet, so that the reports agree with the exit code.
     fn ensure_case_for(&mut self, verdict: Verdict, message: Option<String>) {
         let report = self.recorder.record().report();
         let (is_shown, default_message) = match verdict {

@@ -1,11 +1,11 @@
-//! `--snapshot DIR/`: one snapshot for each history or run.
+//! `--snapshot DIR/`: compares each history or run with its own snapshot, a golden file of its expected findings.
 //!
 //! ```text
 //! DIR/<path of a history>.snap      DIR/<suite>/seed-<seed>.snap
 //! ```
 //!
-//! A snapshot is left over if the command names a whole set of histories or seeds, and it belongs to none of them. It is
-//! reported and never deleted, because it may belong to the histories or seeds of another command.
+//! A snapshot is *left over* if the command checks a whole directory or seed range, and no history or seed matches it.
+//! That fails the command. The file is never deleted, because another command may still use it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -41,8 +41,8 @@ impl SnapshotOptions {
 }
 
 impl SnapshotDirectory<'_> {
-    /// Calls `check` for each of `histories`, and compares its findings. A directory for which `is_history` is false
-    /// stands for the histories in it.
+    /// Calls `check` for each history, and compares the findings with its snapshot. A path for which `is_history` is
+    /// false is a directory, and is searched for histories.
     pub(crate) fn check_all(
         self,
         histories: &[PathBuf],
@@ -50,7 +50,7 @@ impl SnapshotDirectory<'_> {
         reporter: &mut Reporter,
         check: impl Fn(&Path, &mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
-        let (mut pairs, mut homes) = (Vec::new(), BTreeSet::new());
+        let (mut pairs, mut dirs) = (Vec::new(), BTreeSet::new());
         for named in histories {
             let root = if is_history(named) { named.parent().unwrap_or(named) } else { named };
             let mut files = files_below(named, &is_history)?;
@@ -59,9 +59,9 @@ impl SnapshotDirectory<'_> {
                 file.strip_prefix(root).unwrap_or(file).with_added_extension(EXTENSION)
             };
             let names: Vec<_> = files.iter().map(name).collect();
-            let home = self.snapshot_directory(root, &names);
-            pairs.extend(names.iter().map(|it| home.join(it)).zip(files));
-            homes.insert(home);
+            let dir = self.snapshot_directory(root, &names);
+            pairs.extend(names.iter().map(|it| dir.join(it)).zip(files));
+            dirs.insert(dir);
         }
         if let Some((snapshot, file)) = pairs.iter().duplicates_by(|it| &it.0).next() {
             let [file, snapshot] = [file, snapshot].map(|it| it.display());
@@ -82,9 +82,9 @@ impl SnapshotDirectory<'_> {
             let used: BTreeSet<_> = pairs.into_iter().map(|it| it.0).collect();
             let is_unused = |it: &Path| seed_of(it).is_none() && !used.contains(it);
             let outermost =
-                homes.iter().filter(|home| !home.ancestors().skip(1).any(|it| homes.contains(it)));
+                dirs.iter().filter(|dir| !dir.ancestors().skip(1).any(|it| dirs.contains(it)));
             let leftovers: Vec<_> =
-                outermost.map(|home| self.leftovers(home, is_unused)).flatten_ok().try_collect()?;
+                outermost.map(|dir| self.leftovers(dir, is_unused)).flatten_ok().try_collect()?;
             for (file, message) in leftovers {
                 let name = format!("snapshot {}", file.display());
                 let case = reporter.case("histories", &name, Verdict::Invalid);
@@ -95,32 +95,31 @@ impl SnapshotDirectory<'_> {
         Ok(codes.into_iter().filter(|it| *it != 0).min().unwrap_or(0))
     }
 
-    /// Returns the directory with the `snapshots` of the histories in `root`. If all snapshots mirror a directory above
-    /// `root`, that is a part of them, as `snapshots/etcd` is for `histories/etcd`.
+    /// Returns the directory for the `snapshots` of the histories in `root`. Usually that is `DIR`. But if `DIR`
+    /// mirrors an ancestor of `root`, it is the matching subdirectory: `snapshots/etcd` for `histories/etcd`.
     fn snapshot_directory(self, root: &Path, snapshots: &[PathBuf]) -> PathBuf {
         let absolute = Path::new(".").join(root).canonicalize().unwrap_or_default();
         let names: Vec<_> = absolute.iter().skip(1).collect();
-        // A subdirectory of `root` with the same name would own these snapshots.
+        // The candidates are `DIR` plus each suffix of `root`'s path, unless a subdirectory of `root` maps there too.
         let starts = (0..names.len()).filter(|start| !root.join(names[*start]).exists());
-        let mut homes = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
-        let home = homes.clone().find(|home| snapshots.iter().any(|it| home.join(it).is_file()));
-        // A new part has no snapshots yet, but its siblings have.
+        let mut dirs = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
+        let dir = dirs.clone().find(|dir| snapshots.iter().any(|it| dir.join(it).is_file()));
+        // A new history directory has no snapshots yet, so the location of its siblings' snapshots decides.
         let siblings = absolute.parent().and_then(|it| it.read_dir().ok()).into_iter().flatten();
         let siblings = siblings.flatten().filter(|it| it.path().is_dir());
         let siblings: Vec<_> =
             siblings.map(|it| it.file_name()).filter(|it| !root.join(it).exists()).collect();
         let is_new = !snapshots.iter().any(|it| self.path.join(it).is_file());
-        let has_sibling =
-            |home: &PathBuf| siblings.iter().any(|it| home.with_file_name(it).is_dir());
-        let home = home.or_else(|| homes.find(|home| is_new && has_sibling(home)));
-        home.unwrap_or_else(|| self.path.to_owned())
+        let has_sibling = |dir: &PathBuf| siblings.iter().any(|it| dir.with_file_name(it).is_dir());
+        let dir = dir.or_else(|| dirs.find(|dir| is_new && has_sibling(dir)));
+        dir.unwrap_or_else(|| self.path.to_owned())
     }
 
     fn snapshot_path(self, suite: &str, seed: u64) -> PathBuf {
         self.path.join(suite).join(format!("seed-{seed}.{EXTENSION}"))
     }
 
-    /// Lets its snapshot decide a run of a batch. An unknown or interrupted run stays as it is.
+    /// Sets the status of a batch's `run` by whether it matches its snapshot. Skips unknown and interrupted runs.
     pub(crate) fn review(self, run: &mut Run) -> anyhow::Result<()> {
         let is_decided = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
         let results = run.directory.as_deref().filter(|_| is_decided).and_then(read_results);
@@ -161,7 +160,7 @@ impl SnapshotDirectory<'_> {
         Ok(self.leftovers(&self.path.join(suite), is_unused)?.into_iter().map(run).collect())
     }
 
-    /// Returns the snapshots below `directory` for which `is_unused`, each with a message. An update only prints that.
+    /// Prints and returns the left-over snapshots below `directory`. With `--update-snapshot`, it only prints them.
     fn leftovers(
         self,
         directory: &Path,
@@ -174,7 +173,7 @@ impl SnapshotDirectory<'_> {
         for file in
             files_below(directory, &|it: &Path| !it.is_dir() || it != directory && it.is_symlink())?
         {
-            // Those of insta have the same extension.
+            // The crate `insta` also writes `.snap` files, so the content is checked too.
             let is_snapshot = || SnapshotFile::open(&file).is_ok();
             if !is_unused(&file) || !has_extension(&file, &[EXTENSION]) || !is_snapshot() {
                 continue;
@@ -207,7 +206,7 @@ fn has_extension(path: &Path, extensions: &[&str]) -> bool {
     path.extension().is_some_and(|own| extensions.iter().any(|it| own == *it))
 }
 
-/// Returns the paths at or below `path` that are leaves, in order. Hidden files are skipped.
+/// Returns the sorted paths at or below `path` that match `is_leaf`, without entering those. Skips hidden files.
 fn files_below(path: &Path, is_leaf: &impl Fn(&Path) -> bool) -> Result<Vec<PathBuf>, Failure> {
     let is_hidden =
         |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));

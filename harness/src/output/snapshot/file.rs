@@ -1,4 +1,4 @@
-//! The file of one snapshot.
+//! Reads and writes one snapshot: the golden file with which `--snapshot` compares a command's findings.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ pub(super) struct SnapshotFile {
 }
 
 impl SnapshotFile {
-    /// Refuses any other kind of file, so that an update cannot overwrite a history or a suite.
+    /// Reads the snapshot, if it exists. Rejects other files, so that an update cannot overwrite a history or a suite.
     pub(super) fn open(path: &Path) -> Result<SnapshotFile> {
         let name = path.display().to_string();
         ensure!(!path.exists() || path.is_file(), "the snapshot {name} is not a regular file");

@@ -1,6 +1,5 @@
-//! `--snapshot`: compares a command's findings with a file, which then decides the result.
-//!
-//! A command that failed or was interrupted is neither compared nor accepted, and neither is an unknown live run.
+//! `--snapshot`: golden-file testing. The command passes if its findings (checker results) match the file, even if they
+//! include violations. Nothing is compared or updated after an error, a signal, or a live run with an unknown verdict.
 
 mod directory;
 mod file;
@@ -34,27 +33,25 @@ pub(crate) struct SnapshotOptions {
     pub(crate) snapshot_form: Option<SnapshotForm>,
 }
 
-/// Where a command's findings come from.
+/// Whether findings come from a saved history, which is deterministic, or from a new run of a cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum FindingsOrigin {
     Recorded,
     Live,
 }
 
-/// The result of comparing one snapshot.
 struct SnapshotComparison {
     verdict: Verdict,
     message: String,
-    /// The difference.
+    /// The diff between the snapshot and the findings.
     details: String,
     not_checked: Vec<String>,
-    /// The lines on waivers, if no other output has them.
+    /// A line for each waiver in use. It is set only after a match, which suppresses the normal output.
     waived: Vec<String>,
     is_match: bool,
 }
 
 impl SnapshotComparison {
-    /// Returns the difference, and a line with the result.
     fn text(&self) -> String {
         let gaps = self.not_checked.join("; ");
         let gaps = if gaps.is_empty() { gaps } else { format!(" Not checked: {gaps}.") };
@@ -62,7 +59,7 @@ impl SnapshotComparison {
         itertools::join([&result].into_iter().chain(&self.waived), "\n")
     }
 
-    /// Lets `run` pass if this comparison does. An unknown one has passed without showing that anything holds.
+    /// Makes a failed `run` pass if the snapshot accepts it: as a known failure, or as `Passed` if it was unknown.
     fn apply_to(&self, run: &mut Run) {
         if self.verdict == Verdict::Valid && !run.status.is_success() {
             run.status = if run.status == Status::Unknown { Status::Passed } else { Status::Known };
@@ -77,7 +74,7 @@ impl SnapshotOptions {
         self.file.is_some()
     }
 
-    /// Returns the `work` of a command, followed by the comparison with one file if that is asked for.
+    /// Wraps a command's `work`, so that its findings are compared with the `--snapshot` file if one is given.
     pub(crate) fn with_comparison(
         &self,
         origin: FindingsOrigin,
@@ -89,8 +86,7 @@ impl SnapshotOptions {
         }
     }
 
-    /// Does `work`, and compares its findings with the file at `path`. What `work` has held back is printed only if
-    /// they do not match.
+    /// Runs `work`, and compares its findings with the file at `path`. Buffered output is printed only on a mismatch.
     fn run_and_compare(
         &self,
         path: &Path,
@@ -130,7 +126,7 @@ impl SnapshotOptions {
         Ok(exit_code(comparison.verdict))
     }
 
-    /// Compares `collected` with `file`, and updates that if it is asked for.
+    /// Compares `collected` with `file`. With `--update-snapshot`, rewrites a file that differs.
     fn compare(
         &self,
         file: &SnapshotFile,
@@ -153,7 +149,7 @@ impl SnapshotOptions {
             (_, None) => "does not exist; create it with --update-snapshot",
             _ => "differs; accept the change with --update-snapshot",
         };
-        // The snapshot is what the input asks for, also where it has gaps.
+        // Only a mismatch fails. Undecided checks do not make this unknown, because the snapshot expects them.
         let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
         Ok(SnapshotComparison {
             verdict,

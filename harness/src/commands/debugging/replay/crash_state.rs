@@ -1,4 +1,5 @@
-//! Replays a crash state: starts the program on copies of its files.
+//! Replays a crash state: the data files that `schism crash-points` saved after a simulated crash. The program under
+//! test recovers from a copy of them, and its failure (the symptom) is compared with the saved symptom.
 
 use batch::executor::Executor;
 use checker::{Finding, Reason};
@@ -10,7 +11,7 @@ use crate::options::crash_sandbox::{enter_sandbox, failure};
 use crate::options::reproduction::parse_saved;
 use crate::output::{print_error, print_text, style};
 
-/// How a shell fails if it cannot execute or find a program, and how dash and Python fail without their script.
+/// Error fragments that mean that a program or its script was not found or could not be executed.
 const NOT_STARTED: [&str; 6] = [
     "exit status: 126",
     "exit status: 127",
@@ -20,7 +21,8 @@ const NOT_STARTED: [&str; 6] = [
     "python3: can't open file",
 ];
 
-/// Starts the program on copies of the state, until it fails or has passed `times` times.
+/// Starts the program on a fresh copy of the state, up to `times` times, and stops at the first failure. `Detected` is
+/// no failure: it means that the program has correctly reported corrupted data.
 pub(crate) fn check_state(
     reproduction: &Reproduction,
     state: &SavedState,
@@ -52,7 +54,7 @@ pub(crate) fn check_state(
     Ok(cause.finding(&None))
 }
 
-/// Points out a failure other than the saved one. A program that this machine lacks is no violation.
+/// Prints the saved symptom if the new one differs. Downgrades the new one to unknown if the program did not start.
 fn compare_with_saved(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
     if cause.has_symptom(symptom) {
         return Ok(());

@@ -1,4 +1,4 @@
-//! `schism replay --exact`: replays a recording in a virtual machine, and checks its history.
+//! `schism replay --exact`: deterministically replays a run that was recorded in QEMU, and checks its history.
 
 use std::path::Path;
 
@@ -28,7 +28,7 @@ pub(super) struct ExactArguments {
     node: Option<String>,
 }
 
-/// Replays the recording of `original` into a new directory below `runs`.
+/// Replays the recording in the run directory `original`, and writes a new run directory below `runs`.
 pub(super) fn replay_exactly(
     original: &Path,
     runs: &Path,
@@ -40,20 +40,20 @@ pub(super) fn replay_exactly(
     recording.check_qemu().map_err(Failure::usage)?;
     let stop = arguments.gdb.then(|| recording.stop_point(arguments.at, arguments.node.as_deref()));
     let stop = stop.transpose().map_err(Failure::usage)?;
-    // The recorded plan may name a template by a path of the sender's machine. That of a bundle does not.
+    // The recorded plan may name files that exist only on the original machine. A bundle has a portable copy.
     let run = RunDirectory::open(original).map_err(Failure::usage)?;
     let plan = match read_plan(recording.plan().map_err(Failure::usage)?) {
         Err(_) if Bundle::root_of(&run).is_some() => read_plan(&Bundle::plan_of(&run)),
         plan => plan,
     }?;
-    // The link `latest` of the suite keeps naming the recording.
+    // Replays get their own subdirectory, so that the suite's `latest` link still points to the recording.
     let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
-    let options = runs_option(runs) + &checkers.words();
-    let repeat = format!("{} replay --exact {source}{options}", command_name());
-    print_header(&plan, &directory, &repeat);
-    let ending = batch::recording::replay(&recording, &directory, stop, &Terminal);
-    let code = check_run(&plan, &directory, &ending, &repeat, checkers, None);
+    let options = runs_option(runs) + &checkers.flags();
+    let repro_command = format!("{} replay --exact {source}{options}", command_name());
+    print_header(&plan, &directory, &repro_command);
+    let outcome = batch::recording::replay(&recording, &directory, stop, &Terminal);
+    let code = check_run(&plan, &directory, &outcome, &repro_command, checkers, None);
     reporter.add_run(directory.path(), &original.to_string_lossy());
     code
 }

@@ -1,4 +1,5 @@
-//! `schism replay`: runs a plan again, or counts in how many of its runs each anomaly appears.
+//! `schism replay`: runs a saved plan (a suite with all random choices fixed) again, once or many times. With many
+//! runs, it counts how often each anomaly recurs. Submodules replay QEMU recordings and saved crash states.
 
 mod crash_state;
 mod exact;
@@ -81,7 +82,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     arguments.result.report_with_runs("replay", &arguments.runs, work)
 }
 
-/// Replays `reproduction` in the way that its kind and the options ask for.
+/// Chooses the kind of replay from the input, `reproduction`, and from the options.
 fn replay_reproduction(
     reproduction: &Reproduction,
     arguments: &ReplayArguments,
@@ -111,7 +112,8 @@ fn replay_reproduction(
     }
 }
 
-/// Runs the plan of `reproduction` again.
+/// Runs the plan on a new cluster. `repeat` is set only if a parent `schism` process has started this one as part of a
+/// batch. It is the command that the reports show for reproducing the run.
 fn replay_plan(
     reproduction: &Reproduction,
     arguments: &ReplayArguments,
@@ -144,14 +146,14 @@ fn replay_plan(
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
         let command = reproduction.replay_command();
         let record = if *record { " --record" } else { "" };
-        format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.words())
+        format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.flags())
     });
     let result = execute(&plan, &directory, *network_mode, *record, &repeat, *checkers);
     reporter.add_run(directory.path(), &arguments.plan.to_string_lossy());
     result
 }
 
-/// Opens the directory of the file `plan`, unless a run has used it.
+/// Opens the run directory that the parent process has prepared around `plan`. Fails if it already has a history.
 fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
     let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
     if !batch::executor::is_child() || directory.history().exists() {
@@ -171,7 +173,7 @@ fn replay_many(
     let mut executor =
         arguments.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
-    let runs = reporter.home(&runs.join("replays"))?;
+    let runs = reporter.out_dir(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
     let (mut outcomes, total) = (Vec::new(), tasks.size_hint().0);
@@ -206,7 +208,7 @@ fn replay_many(
         print_text(&format!("\nThe runs are in {}", runs.display()))?;
     }
     match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
-        // A violation counts, whatever the other runs would have shown.
+        // One violation makes the result invalid, even if the remaining runs were cancelled.
         Verdict::Invalid => Ok(exit_code(Verdict::Invalid)),
         verdict => conclude(verdict, result),
     }

@@ -1,4 +1,4 @@
-//! Compares two runs for the page of their difference: as `schism compare` does, and by the keys of their suites.
+//! Builds the web page that compares two runs: their violated properties, their metrics, and their suite settings.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -12,7 +12,6 @@ use super::listed_run::{PLAN, plan};
 use super::reply::HttpError;
 use super::root::DocumentRoot;
 
-/// Renders the difference of the two runs that `query` has chosen.
 pub(super) fn difference(
     root: &DocumentRoot,
     catalogue: &Catalogue,
@@ -25,7 +24,7 @@ pub(super) fn difference(
         Ok(it) => {
             let headline = changed_properties(&it).unwrap_or_else(|| summary(&it));
             let properties = it.promises.iter().map(property_row).collect();
-            (headline, properties, it.figures.iter().map(figure_row).collect())
+            (headline, properties, it.figures.iter().map(metric_row).collect())
         }
         Err(error) => {
             (format!("Properties and figures were not compared: {error:#}."), vec![], vec![])
@@ -44,8 +43,8 @@ fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> 
     Comparison::of_directories(&before, &after)
 }
 
-/// Returns the headline if a property was violated in only one of the runs. That is a difference between the two,
-/// although one run of each is too few for `schism compare` to find one.
+/// Returns a headline naming the properties (`promises`) that only one run violated; `broken` counts violating runs per
+/// side. The summary of `schism compare` would omit them, because one run per side is not statistically significant.
 fn changed_properties(comparison: &Comparison) -> Option<String> {
     let changed = comparison.promises.iter().filter(|it| (it.broken[0] > 0) != (it.broken[1] > 0));
     let names: Vec<&str> = changed.map(|it| it.promise.as_str()).collect();
@@ -61,7 +60,7 @@ fn property_row(change: &PropertyChange) -> [String; 3] {
     [change.promise.as_str(), before, after].map(str::to_owned)
 }
 
-fn figure_row(change: &FigureChange) -> [String; 4] {
+fn metric_row(change: &FigureChange) -> [String; 4] {
     let [name, before, after] = figure_cells(change);
     [name, before, after, format!("{:.2}", change.medians[1] / change.medians[0])]
 }
@@ -77,7 +76,6 @@ fn suite(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<String, String
     Some(values)
 }
 
-/// Returns each path whose value differs, with both values.
 fn changed_settings(
     before: &BTreeMap<String, String>,
     after: &BTreeMap<String, String>,

@@ -25,17 +25,16 @@ use tokio::net::TcpListener;
 use super::pages::{HTML, Site};
 use super::reply::{HttpError, HttpReply};
 
-/// The names of this machine. Any port may follow, because a tunnel can change it.
+/// The accepted `Host` names. The port is not checked, because an SSH tunnel can change it.
 const LOCAL_HOSTS: [&str; 3] = ["127.0.0.1", "localhost", "[::1]"];
 
-/// Pages run no script and load nothing, not even those that a server under test or another machine has written.
+/// Forbids scripts and external resources, because served files may come from a server under test or another machine.
 const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'self'";
 
-/// The size of the chunks in which a file is sent.
 const CHUNK_BYTES: u64 = 256 << 10;
 
-/// The pause after a failed `accept`, which would fail again at once while file descriptors are lacking.
+/// The backoff after a failed `accept`, which avoids a busy loop when file descriptors run out.
 const ACCEPT_PAUSE: Duration = Duration::from_secs(1);
 
 type Body = UnsyncBoxBody<Bytes, io::Error>;
@@ -90,7 +89,7 @@ async fn handle_request(
     })
 }
 
-/// Refuses requests for other hosts, and those that would change something.
+/// Rejects requests with a foreign `Host` header, and all methods except GET and HEAD.
 fn check_request(request: &Request<Incoming>) -> Result<(), HttpError> {
     let host = request.headers().get(header::HOST);
     let host = host.and_then(|host| Authority::try_from(host.as_bytes()).ok());

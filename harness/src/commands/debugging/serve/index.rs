@@ -1,8 +1,7 @@
-//! Finds the runs below the served directory.
+//! Finds the runs below the directory that `schism serve` shows, and caches their summaries.
 //!
-//! The directory is searched for every list, so that new runs appear and removed ones vanish. A run is read again only
-//! if one of its files has changed. Links are not followed: `latest` would list a run twice, and others may lead out of
-//! the directory or in a circle.
+//! Every request for the list rescans the directory, but a run is parsed again only if one of its files has changed.
+//! Symlinks are not followed: `latest` would list a run twice, and others may leave the directory or form a cycle.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,14 +12,14 @@ use results::browse::{Catalogue, ListedRun};
 use super::listed_run::{self, REPORT, RunFiles};
 use super::root::DocumentRoot;
 
-/// The runs that the last search found.
+/// The runs of the last scan by directory, each with the file metadata that shows whether it has changed.
 #[derive(Debug, Default)]
 pub(super) struct RunIndex {
     runs: BTreeMap<PathBuf, (RunFiles, ListedRun)>,
 }
 
 impl RunIndex {
-    /// Searches `root`, and returns all that is there now.
+    /// Rescans `root`, and returns its runs and the other directories that have an HTML report.
     pub(super) fn catalogue(&mut self, root: &DocumentRoot) -> Catalogue {
         let mut catalogue = Catalogue { name: root.name.clone(), ..Catalogue::default() };
         let mut cached = std::mem::take(&mut self.runs);
@@ -28,16 +27,16 @@ impl RunIndex {
         while let Some(directory) = pending.pop() {
             let name = relative(root, &directory);
             let (files, mut subdirectories) = entries(&directory).unwrap_or_else(|error| {
-                // Explorations remove their runs all the time.
+                // A running `schism explore` constantly deletes runs, so a vanished directory is no problem.
                 if error.kind() != io::ErrorKind::NotFound {
                     catalogue.problems.push(format!("Failed to read {name}: {error}"));
                 }
                 Default::default()
             });
-            let known = cached.remove(&directory).filter(|(before, _)| *before == files);
-            let run = known.map(|it| it.1).or_else(|| listed_run::read(&directory, &name, &files));
+            let reused = cached.remove(&directory).filter(|(before, _)| *before == files);
+            let run = reused.map(|it| it.1).or_else(|| listed_run::read(&directory, &name, &files));
             if let Some(run) = run {
-                // The data of servers has many directories, and no runs.
+                // `nodes/` holds the servers' data, which has many directories and no runs.
                 subdirectories.retain(|it| !it.ends_with("nodes"));
                 catalogue.runs.push(run.clone());
                 self.runs.insert(directory, (files, run));
@@ -59,7 +58,6 @@ fn relative(root: &DocumentRoot, directory: &Path) -> String {
     }
 }
 
-/// Returns the files of a run that are in `directory`, and the directories in it.
 fn entries(directory: &Path) -> io::Result<(RunFiles, Vec<PathBuf>)> {
     let (mut files, mut subdirectories) = (RunFiles::default(), Vec::new());
     for entry in fs::read_dir(directory)?.flatten() {

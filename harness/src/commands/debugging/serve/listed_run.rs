@@ -1,4 +1,4 @@
-//! Reads what the list shows of one run, from whichever of its files are there and intact.
+//! Builds one row of the run list of `schism serve` from a run directory, tolerating missing and corrupted files.
 
 use std::collections::BTreeMap;
 use std::fs::DirEntry;
@@ -20,12 +20,11 @@ const FINDINGS: &str = "findings.json";
 const SUMMARY: &str = "summary.json";
 const TIMELINE: &str = "timeline.html";
 
-/// The regular files of a run in a directory. Those that are read have their size and time of change.
+/// The run files that exist in a directory. Files that get parsed have their size and mtime, to detect changes.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct RunFiles(BTreeMap<&'static str, Option<(u64, SystemTime)>>);
 
 impl RunFiles {
-    /// Adds `entry` if it is a file of a run.
     pub(super) fn add(&mut self, entry: &DirEntry) {
         let name = entry.file_name();
         if let Some(read) = [PLAN, FINDINGS, SUMMARY].into_iter().find(|it| name == *it) {
@@ -59,9 +58,9 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
     Some(run)
 }
 
-/// Adds what the findings say, and which files are missing.
+/// Adds the anomalies from `findings.json` to `run`, and a note for each missing file.
 fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> ListedRun {
-    // A valid run has neither anomalies nor open questions, and most runs are valid.
+    // Most runs are valid, and their findings have nothing to show, so they are not parsed.
     if run.state != State::Judged(Verdict::Valid) && files.has(FINDINGS) {
         match read_json::<Vec<Finding>>(directory, FINDINGS) {
             Ok(findings) => add_findings(&mut run, &findings),
@@ -85,7 +84,7 @@ fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
     }
 }
 
-/// Returns what the plan says of a run without a summary. The plan is written when the run begins.
+/// Describes a run that has no summary from its plan, whose mtime is the start of the run.
 fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
     let plan = files.has(PLAN).then(|| plan(&directory.join(PLAN))).flatten().unwrap_or_default();
     let written = files.0.get(PLAN).copied().flatten();
@@ -97,12 +96,12 @@ fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun 
     run
 }
 
-/// Reads a plan as plain values, so that one of any release can be read.
+/// Reads a plan as untyped values, so that plans of other releases can be read too.
 pub(super) fn plan(path: &Path) -> Option<Value> {
     yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), plan::Plan::BYTES_MAX).ok()
 }
 
-/// Reads a JSON file. The error is a note for the list.
+/// Reads a JSON file. The error text is shown as a note in the run's row.
 fn read_json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, String> {
     let bytes = decoding::read(directory.join(file)).map_err(|error| format!("{file}: {error}"))?;
     serde_json::from_slice(&bytes).map_err(|error| {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! http    accepts connections on 127.0.0.1, and refuses requests for other hosts
-//! pages   answers a path and a query: the list, a difference, a timeline, a file
+//! pages   routes a request to the run list, the comparison of two runs, a timeline or a file
 //! index   finds the runs; `listed_run` reads one
 //! root    keeps every path within the directory
 //! ```
@@ -49,7 +49,6 @@ pub(crate) struct ServeArguments {
     port: u16,
 }
 
-/// Serves the directory until SIGINT or SIGTERM.
 pub(crate) fn serve(arguments: &ServeArguments) -> Result<u8, Failure> {
     let root = DocumentRoot::open(&arguments.directory).map_err(Failure::usage)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();

@@ -1,4 +1,4 @@
-//! Answers the path and query of a request from the files below the served directory.
+//! Routes the requests of `schism serve`: to the run list, the comparison of two runs, a timeline or a file.
 
 use std::fs::{self, File};
 use std::io;
@@ -17,10 +17,8 @@ use super::index::RunIndex;
 use super::reply::{HttpError, HttpReply};
 use super::root::DocumentRoot;
 
-/// The media type of pages.
 pub(super) const HTML: &str = "text/html; charset=utf-8";
 
-/// All pages and files of one directory.
 #[derive(Debug)]
 pub(super) struct Site {
     root: DocumentRoot,
@@ -46,7 +44,7 @@ impl Site {
     }
 
     fn catalogue(&self) -> Catalogue {
-        // The index is only a cache, so it is of use even after a panic.
+        // The index is only a cache, so a poisoned lock is harmless.
         self.index.lock().unwrap_or_else(PoisonError::into_inner).catalogue(&self.root)
     }
 
@@ -71,12 +69,12 @@ impl Site {
         Ok(HttpReply::Page(browse::files(path, &self.entries(&real).map_err(unreadable)?)?))
     }
 
-    /// Draws the timeline anew instead of sending the file: so it can show other windows, and runs without the file
-    /// have one too.
+    /// Renders the timeline from the history instead of sending the saved `timeline.html`, so that the query can select
+    /// another time range, and so that runs without that file have a timeline too.
     fn timeline(&self, page: &Path, history: &Path, query: &str) -> Result<String, HttpError> {
         let view = View::parse(query).map_err(HttpError::bad_request)?;
         let findings = self.root.resolve(page.with_file_name("findings.json")).ok();
-        // The list says so if the findings are corrupt. The operations can be shown without them.
+        // The timeline works without findings, and the run list already reports corrupted ones.
         let findings: Vec<Finding> = findings.and_then(|it| read(&it).ok()).unwrap_or_default();
         let name = page.parent().and_then(Path::to_str).filter(|it| !it.is_empty());
         let history = results::load_history(history)?;
@@ -100,16 +98,16 @@ impl Site {
     }
 }
 
-/// Opens a file. All text but pages and pictures is plain, so that a browser shows it instead of saving it.
+/// Opens a file and guesses its media type. Unknown text is `text/plain`, so that browsers show it inline.
 fn open(path: &Path) -> io::Result<HttpReply> {
     let (file, mut head) = (File::open(path)?, [0; 512]);
     let length = file.read_at(&mut head, 0)?;
-    let kind = match path.extension().and_then(|it| it.to_str()) {
+    let media_type = match path.extension().and_then(|it| it.to_str()) {
         Some("html") => HTML,
         Some("svg") => "image/svg+xml",
         Some("json") => "application/json",
         _ if head[..length].contains(&0) => "application/octet-stream",
         _ => "text/plain; charset=utf-8",
     };
-    Ok(HttpReply::File(file, kind))
+    Ok(HttpReply::File(file, media_type))
 }

@@ -1,4 +1,4 @@
-//! The served directory. Every path of a request is resolved here, so that none leads out of it.
+//! The directory that `schism serve` shows. Every requested path is resolved here, to prevent path traversal.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use results::RunDirectory;
 
-/// The directory below which files are served.
 #[derive(Debug)]
 pub(super) struct DocumentRoot {
-    /// As the user named it.
+    /// The path as given on the command line.
     pub(super) name: String,
-    /// Absolute, and without links.
+    /// The canonical path.
     pub(super) path: PathBuf,
 }
 
@@ -25,8 +24,8 @@ impl DocumentRoot {
 
     /// Returns the real path of the file or directory at `relative`. Links such as `latest` are followed.
     ///
-    /// What lies outside is reported as missing, so that a request does not learn whether it exists. So are sockets,
-    /// devices and pipes, on which a read may wait forever.
+    /// Paths outside the root give `NotFound`, so that a request cannot learn whether they exist. Sockets, devices and
+    /// pipes give `NotFound` too, because reading them may block forever.
     pub(super) fn resolve(&self, relative: impl AsRef<Path>) -> io::Result<PathBuf> {
         let real = self.path.join(relative).canonicalize().ok();
         let is_served = |it: &PathBuf| it.starts_with(&self.path) && (it.is_file() || it.is_dir());

@@ -1,4 +1,6 @@
-//! `schism bench --rounds`: repeats a benchmark, and compares it with a baseline.
+//! `schism bench --rounds`: a performance regression gate. It repeats a benchmark in *rounds*, each on a new cluster,
+//! and compares the candidate with a baseline: stored rounds, or another build whose rounds alternate with the
+//! candidate's. A *gap* is a reason why the comparison cannot be decided, such as too few samples.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -27,7 +29,7 @@ use crate::options::{ExecutorOptions, refuse_known_gaps};
 use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_with_report, style};
 
 const DEFAULT_ROUNDS: u64 = 5;
-/// The arguments that each round gets in another way.
+/// The arguments that are not forwarded to a round's child process, because the executor sets them itself.
 const NOT_FORWARDED: [&str; 4] = ["suite", "seed", "runs", "network_mode"];
 
 #[derive(Debug, Args)]
@@ -90,7 +92,6 @@ impl GateArguments {
     }
 }
 
-/// Runs all rounds, writes the reports, and prints the result.
 pub(super) fn run(
     arguments: &BenchArguments,
     prepared: PreparedBenchmark,
@@ -101,13 +102,13 @@ pub(super) fn run(
     let stored = options.baseline.as_deref().filter(|it| it.is_dir()).map(read_stored);
     let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
     refuse_known_gaps(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
-    let home = reporter.home(&arguments.runs.join(&prepared.info.suite))?;
-    let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), home.clone())?;
-    // Otherwise the rounds of an interrupted gate would look like a baseline that has passed.
+    let dir = reporter.out_dir(&arguments.runs.join(&prepared.info.suite))?;
+    let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), dir.clone())?;
+    // The gate is first saved as interrupted, so that an aborted one is never mistaken for a baseline that has passed.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
     let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interruption()], &[]));
     unfinished.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
-    unfinished.save(&home).map_err(Failure::harness)?;
+    unfinished.save(&dir).map_err(Failure::harness)?;
     execute(&schedule, &prepared.info.suite).map_err(Failure::harness)?;
     let [before, after] = schedule.sides();
     let are_pairs = schedule.before.is_some();
@@ -121,10 +122,10 @@ pub(super) fn run(
     let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
     let [old, new] =
         [baseline, candidate].map(|side| side.into_iter().map(|it| it.directory).collect_vec());
-    gate.write(&home, &steps, [&old, &new]).map_err(Failure::harness)?;
+    gate.write(&dir, &steps, [&old, &new]).map_err(Failure::harness)?;
     let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
-    reporter.add(Run { directory: Some(home.clone()), ..case });
-    print_with_report(&format!("\n{}\n", gate.text(style())), &home.join("report.html"))?;
+    reporter.add(Run { directory: Some(dir.clone()), ..case });
+    print_with_report(&format!("\n{}\n", gate.text(style())), &dir.join("report.html"))?;
     Ok(exit_code(gate.ruling.verdict()))
 }
 
@@ -137,7 +138,7 @@ fn execute(schedule: &AlternatingRuns, suite: &str) -> Result<()> {
     })
 }
 
-/// Describes the servers that a new `round` has run, because `--candidate` replaces those of the file.
+/// Updates `planned` with the configuration that a `round` really used, which differs with `--candidate`.
 fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> RunInfo {
     let mut configuration = round.configuration.clone();
     configuration.extend(
@@ -146,7 +147,7 @@ fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> 
     RunInfo { network_mode: round.network_mode.clone(), configuration, ..planned }
 }
 
-/// Reads the rounds of an earlier result, without those of its own baseline.
+/// Reads a stored baseline: the candidate rounds of an earlier `--rounds` result.
 fn read_stored(path: &Path) -> Result<Vec<BenchRound>> {
     let rounds = read_rounds(path)?;
     ensure!(
@@ -162,7 +163,7 @@ fn plan_rounds(
     arguments: &BenchArguments,
     prepared: &PreparedBenchmark,
     has_stored: bool,
-    home: PathBuf,
+    dir: PathBuf,
 ) -> Result<AlternatingRuns, Failure> {
     let options = &arguments.gate;
     let file = serde_yaml::from_str(&prepared.text).map_err(Failure::usage)?;
@@ -170,7 +171,7 @@ fn plan_rounds(
     let subject = RunSubject::new(&arguments.suite, document)
         .with_options(forwarded_options().map_err(Failure::harness)?);
     let with_build =
-        |build: &PathBuf, copy| subject.with_build(build, home.join(copy)).map_err(Failure::usage);
+        |build: &PathBuf, copy| subject.with_build(build, dir.join(copy)).map_err(Failure::usage);
     let before =
         options.baseline.as_ref().filter(|_| !has_stored).map(|it| with_build(it, "before.yaml"));
     let after = options.candidate.as_ref().map(|it| with_build(it, "after.yaml"));
@@ -181,11 +182,11 @@ fn plan_rounds(
         after: after.transpose()?.unwrap_or_else(|| subject.clone()),
         seeds: Seeds::counted(prepared.info.seed, options.rounds.unwrap_or(DEFAULT_ROUNDS)),
         executor,
-        runs: home,
+        runs: dir,
     })
 }
 
-/// Returns the options on this command line that describe the load and the servers.
+/// Returns the workload and server options of this command line, to pass them on to each round's child process.
 fn forwarded_options() -> Result<Vec<OsString>> {
     let bench = BenchArguments::augment_args(clap::Command::new("bench"));
     let command = clap::Command::new("schism").subcommand(bench);
@@ -196,7 +197,7 @@ fn forwarded_options() -> Result<Vec<OsString>> {
         .context("the command is not `bench`")?;
     let excluded =
         ResultOptions::augment_args(GateArguments::augment_args(clap::Command::new("own")));
-    let mut words = Vec::new();
+    let mut flags = Vec::new();
     for argument in bench.get_arguments() {
         let id = argument.get_id().as_str();
         let is_excluded =
@@ -208,14 +209,14 @@ fn forwarded_options() -> Result<Vec<OsString>> {
             .or(argument.get_short().map(|it| format!("-{it}")));
         let Some(name) = name.filter(|_| is_given) else { continue };
         if !argument.get_action().takes_values() {
-            words.push(name.into());
+            flags.push(name.into());
             continue;
         }
         for value in matches.get_raw(id).into_iter().flatten() {
-            let mut word = OsString::from(format!("{name}="));
-            word.push(value);
-            words.push(word);
+            let mut flag = OsString::from(format!("{name}="));
+            flag.push(value);
+            flags.push(flag);
         }
     }
-    Ok(words)
+    Ok(flags)
 }

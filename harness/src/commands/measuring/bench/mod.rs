@@ -1,4 +1,5 @@
-//! `schism bench`: measures latencies and throughput of a cluster, and compares them with thresholds.
+//! `schism bench`: measures the latency and throughput of a cluster at a series of request rates (*steps*), and
+//! compares them with thresholds. A *gap* is something that was not measured, and may make the verdict unknown.
 
 mod gate;
 
@@ -86,7 +87,6 @@ pub(crate) struct BenchArguments {
     waive: WaiveOption,
 }
 
-/// Runs a benchmark, writes its reports, and prints the result.
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     arguments.result.report("bench", |reporter| {
         let run = if arguments.gate.is_given() { gate::run } else { measure };
@@ -94,9 +94,8 @@ pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     })
 }
 
-/// A valid benchmark that is about to run.
 struct PreparedBenchmark {
-    /// Its file.
+    /// The contents of the benchmark file.
     text: String,
     benchmark: Benchmark,
     plan: Plan,
@@ -132,8 +131,8 @@ fn measure(
     let origin = tokio::time::Instant::now();
     let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
-    let _seal = SealOnDrop(directory.path(), &Terminal);
-    let scope = scope(&benchmark);
+    let _mask_logs_on_drop = SealOnDrop(directory.path(), &Terminal);
+    let omitted = omissions(&benchmark);
     let avoids_replicas = benchmark.client_protocol.needs_primary()
         && (!arguments.skip_load || benchmark.has_writes());
     let (steps, received_steps) = mpsc::channel();
@@ -158,7 +157,7 @@ fn measure(
         Ok(conclusion) => (conclusion, None),
         Err(error) => (BenchChecks { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
     };
-    conclusion.gaps.splice(..0, scope);
+    conclusion.gaps.splice(..0, omitted);
     let bench = Bench {
         format: Bench::FORMAT,
         run: RunInfo { interrupted: error.is_some(), ..info },
@@ -179,7 +178,7 @@ fn measure(
     error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
 }
 
-/// Returns the result of a complete benchmark or gate as a case. `details` is its whole text.
+/// Converts the verdict (`ruling`) of a benchmark or regression gate into a test case for the JUnit and JSON reports.
 fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: String) -> Run {
     let mut case = Run {
         case: Some(name.to_owned()),
@@ -192,23 +191,22 @@ fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: 
     Run { details, ..case }
 }
 
-/// Returns the gap of a benchmark or gate that did not reach its end.
 fn interruption() -> Gap {
     Reason::Interrupted.because("the benchmark did not reach its end").into()
 }
 
-/// Returns what the settings of `benchmark` leave out.
-fn scope(benchmark: &Benchmark) -> Vec<Gap> {
+/// Lists what this benchmark does not test by design. Reports mention these gaps, but the verdict ignores them.
+fn omissions(benchmark: &Benchmark) -> Vec<Gap> {
     let faults = benchmark.omits_faults.then_some("the suite's faults, without --faults");
     let thresholds = benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS);
     faults.into_iter().chain(thresholds).map(Gap::scope).collect()
 }
 
-/// Describes what decides the speed of this machine, and of the generator on it.
+/// Describes the CPUs and the build profile, which determine whether two measurements are comparable.
 fn describe_machine() -> String {
     let processors = procfs::CpuInfo::current().ok();
     let field = |name: &str| processors.as_ref()?.get_field(0, name);
-    // A virtual machine may have the same name for several generations.
+    // Virtual machines may report one model name for several CPU generations, so the model numbers are added.
     let numbers = ["cpu family", "model", "CPU implementer", "CPU part"];
     let numbers = numbers.into_iter().filter_map(field).join("/");
     let name = field("model name").unwrap_or(std::env::consts::ARCH);

@@ -1,4 +1,5 @@
-//! `schism sweep dynamo`: measures the trade-offs of Dynamo-style quorums on the bundled store or another target.
+//! `schism sweep dynamo`: measures how the quorum sizes R and W of a Dynamo-style store trade availability and latency
+//! against staleness and lost updates, and recommends settings. The *subject* is the target or suite to measure.
 
 use std::path::{Path, PathBuf};
 
@@ -19,7 +20,7 @@ use super::{RunnerOptions, add_cases, read_file};
 use crate::options::conclude;
 use crate::output::{Reporter, ResultOptions, print_error, print_with_report, style};
 
-/// The name under which the cases are reported.
+/// The suite name in the JUnit and JSON reports.
 const SUITE: &str = "dynamo";
 
 const EXAMPLES: &str = "\
@@ -68,25 +69,25 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let subject = subject(arguments).map_err(Failure::usage)?;
     let (setup, grid) = arguments.table.compose(&subject).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
-    let home = &runner.home;
+    let dir = &runner.home;
     let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
     if sweep.runs == 0 {
         return conclude(Verdict::Unknown, result);
     }
-    let verdict = add_cases(reporter, SUITE, &sweep, home);
-    let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, home).map_err(Failure::harness)?;
-    tradeoffs.write(&sweep, &samples, home).map_err(Failure::harness)?;
+    let verdict = add_cases(reporter, SUITE, &sweep, dir);
+    let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, dir).map_err(Failure::harness)?;
+    tradeoffs.write(&sweep, &samples, dir).map_err(Failure::harness)?;
     let gaps = tradeoffs.gaps();
-    let missing = gaps.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
-    let completeness = Verdict::of(false, &missing);
+    let reasons = gaps.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
+    let completeness = Verdict::of(false, &reasons);
     reporter.add(Run {
         message: gaps.join(" "),
         ..reporter.case(SUITE, "recommendations", completeness)
     });
-    let scope = condense(runner.executor.scope());
+    let scope = deduplicate(runner.executor.scope());
     reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
-    print_with_report(&text, &home.join("report.html"))?;
+    print_with_report(&text, &dir.join("report.html"))?;
     conclude(verdict.max(completeness), result)
 }
 
@@ -111,8 +112,8 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     Ok(SweepSubject::target(&name))
 }
 
-/// Names each check and each unchecked subject once, instead of for each of some thirty keyspaces.
-fn condense(mut scope: Scope) -> Scope {
+/// Deduplicates the lists of checked and unchecked properties, which repeat for each of about thirty keyspaces.
+fn deduplicate(mut scope: Scope) -> Scope {
     let before =
         |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
     scope.checked = scope.checked.iter().map(|it| before(" (", it)).unique().collect();

@@ -1,4 +1,5 @@
-//! `schism sweep`: runs configurations under faults, and writes a page from which to choose one.
+//! `schism sweep`: runs a grid of configurations and faults, and writes an HTML report that compares the
+//! configurations. A *cell* is one configuration under one fault. A *gap* is a reason why a run's verdict is unknown.
 
 mod dynamo;
 
@@ -99,7 +100,7 @@ impl RunnerOptions {
         warn_about_measurements();
         let runner = SweepRunner {
             seeds: self.execution.seeds(),
-            home: reporter.home(&self.runs)?,
+            home: reporter.out_dir(&self.runs)?,
             executor: self.execution.executor(self.network_mode)?.with_waivers(&self.waive.waivers),
             repeat: command_line(),
         };
@@ -108,7 +109,6 @@ impl RunnerOptions {
     }
 }
 
-/// Runs all cells, writes the reports, and prints the verdicts.
 pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     if let Some(BuiltInSweep::Dynamo(arguments)) = &arguments.built_in {
         return dynamo::sweep(arguments);
@@ -148,13 +148,13 @@ fn run_cells(
     conclude(verdict, result)
 }
 
-/// Reports each cell of the sweep in `home` as a case, and returns the worst verdict.
-fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) -> Verdict {
+/// Adds a test case for each cell to the command's result, and returns the worst verdict.
+fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Path) -> Verdict {
     let mut all_gaps = Vec::new();
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
-        let (directory, verdict) = (home.join(&cell.worst_run), verdict(cell));
-        let gaps = if verdict == Verdict::Unknown { undecided(cell, home) } else { Vec::new() };
+        let (directory, verdict) = (output_dir.join(&cell.worst_run), verdict(cell));
+        let gaps = if verdict == Verdict::Unknown { gaps_of(cell, output_dir) } else { Vec::new() };
         let lines = gaps.iter().map(ToString::to_string);
         let details = lines.chain(remedies(&gaps, WaiverSyntax::Option)).unique().join("\n");
         reporter.add(Run {
@@ -171,9 +171,8 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, home: &Path) ->
     Verdict::worst(sweep.cells.iter().map(verdict))
 }
 
-/// Returns the gaps of the runs of `cell`.
-fn undecided(cell: &Cell, home: &Path) -> Vec<Undecided> {
-    let runs = cell.runs.iter().filter_map(|it| read_results(&home.join(it)));
+fn gaps_of(cell: &Cell, output_dir: &Path) -> Vec<Undecided> {
+    let runs = cell.runs.iter().filter_map(|it| read_results(&output_dir.join(it)));
     runs.flat_map(|(_, findings)| findings).flat_map(|it| it.undecided).collect()
 }
 
@@ -201,14 +200,15 @@ fn read_file(file: &Path) -> Result<String> {
     }
 }
 
-/// Returns the verdict on a cell. Weak configurations are there to violate what theory does not guarantee.
+/// Returns a cell's verdict. Weak configurations are expected to show anomalies, so a violation counts only if theory
+/// guarantees the property.
 fn verdict(cell: &Cell) -> Verdict {
     let unknown = cell.properties.iter().filter(|it| it.verdict == Verdict::Unknown);
     let unknown = unknown.map(|it| Reason::Unnamed.because(&it.name)).collect_vec();
     Verdict::of(cell.properties.iter().any(PropertyVerdict::contradicts_theory), &unknown)
 }
 
-/// Says why a cell fails.
+/// Explains why a cell fails. Its baseline is the availability that was measured without the fault.
 fn explain_failure(cell: &Cell) -> String {
     let baseline = cell.failing_baseline().map(|it| format!("The baseline already fails: {it}."));
     let properties = cell.properties.iter().filter_map(|property| {

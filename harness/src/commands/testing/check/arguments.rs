@@ -1,4 +1,4 @@
-//! The arguments of `schism check`, and which of them can be combined.
+//! The arguments of `schism check`, the rules for combining them, and their translation into checker settings.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -150,7 +150,7 @@ not happen, and as `info` if that is unknown, for example after a timeout.
 Exit codes: 0 valid, 1 invalid, 2 unknown, 254 wrong usage or a file that cannot be read, 255 the
 harness failed. The worst verdict of all histories decides.";
 
-/// Parses the value of `--initial`: `nil`, JSON, a number or keyword of EDN, or else a text without quotes.
+/// Parses `--initial`: `nil`, JSON, an EDN number or keyword, or else an unquoted string.
 fn parse_value(text: &str) -> Result<Value, String> {
     if text == "nil" {
         return Ok(Value::Nil);
@@ -159,13 +159,12 @@ fn parse_value(text: &str) -> Result<Value, String> {
         Ok(Value::Note(_)) => Err("a register holds a value, not a map".to_owned()),
         Ok(value) => Ok(value),
         Err(_) if text.starts_with(':') => Ok(Value::Literal(text.to_owned())),
-        // An integer that JSON refuses, such as 007, is a text.
+        // An integer that is not valid JSON, such as 007, is taken as a string.
         Err(_) if text.parse::<i64>().is_ok() => Ok(Value::Text(text.to_owned())),
         Err(_) => Ok(Value::parse_number(text).unwrap_or_else(|| Value::Text(text.to_owned()))),
     }
 }
 
-/// Parses the value of `--accounts`.
 fn parse_accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
     let names = text.split(',').map(|name| name.trim().trim_start_matches(':').to_owned());
     let names: BTreeSet<String> = names.collect();
@@ -177,18 +176,18 @@ fn parse_accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
 }
 
 impl CheckArguments {
-    /// Returns the properties of `--property`.
     pub(super) fn properties(&self) -> Vec<Property> {
         self.named_properties.iter().map(|it| it.property).collect()
     }
 
-    /// Whether the options ask for more than a saved result can give.
+    /// Whether the options need the history itself, so that a run's saved findings are not enough.
     pub(super) fn needs_history(&self) -> bool {
         self.named_properties.iter().any(|it| it.property.is_measurement())
             || [&self.certificate, &self.verify, &self.export].iter().any(|it| it.is_some())
     }
 
-    /// Returns an option that says what a history means, if one was given. For a run, its plan says that.
+    /// Returns the first given option that changes how a history is interpreted. Such options are rejected for a run
+    /// directory, whose plan already fixes the interpretation.
     pub(super) fn interpreting_option(&self) -> Option<&'static str> {
         let options = [
             ("--model", self.model.is_some()),
@@ -203,7 +202,7 @@ impl CheckArguments {
         options.into_iter().find_map(|(option, is_given)| is_given.then_some(option))
     }
 
-    /// Returns `history` as the options ask to check it. The checkers of a plan get operations as recorded.
+    /// Applies `--ignore-results` and `--initial`. Without a plan, also translates operations such as `increment`.
     pub(super) fn prepare(&self, mut history: History, has_plan: bool) -> History {
         if !has_plan {
             history = history.with_standard_operations();
@@ -246,7 +245,7 @@ impl CheckArguments {
                 "for several histories, give --snapshot a directory, such as snapshots/"
             );
         }
-        // An option without effect is refused, because users would believe that it counts.
+        // An option that would have no effect is rejected, so that users do not rely on it.
         let is_requested =
             |property: Property| self.named_properties.iter().any(|it| it.property == property);
         let is_order_checked =
@@ -282,7 +281,7 @@ impl CheckArguments {
         Ok(())
     }
 
-    /// Returns the property for `--certificate`, if one was given.
+    /// Returns the property that `--certificate` must prove, or `None` if `--property` was not given.
     pub(super) fn certified_property(&self) -> Result<Option<Property>> {
         let property = match self.named_properties[..] {
             [] => return Ok(None),
@@ -305,8 +304,7 @@ impl CheckArguments {
         bank
     }
 
-    /// Returns the settings for the checkers.
-    pub(super) fn terms(&self, budget: &Budget) -> Terms {
+    pub(super) fn checker_settings(&self, budget: &Budget) -> Terms {
         let failed_cas = if self.failed_cas_observes {
             FailedCas::ObservedDifference
         } else {

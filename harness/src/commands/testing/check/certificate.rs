@@ -1,4 +1,5 @@
-//! `--certificate` and `--verify`: writes and verifies the proof of a verdict.
+//! `--certificate` and `--verify`. A certificate is a JSON proof of the verdict on one property, which can be verified
+//! without repeating the search. It has one *claim* per key: valid, invalid with a counterexample, or unknown.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -14,15 +15,15 @@ use super::selection::{SelectedFindings, is_about};
 use crate::options::Reproduction;
 use crate::output::print_error;
 
-/// Refuses a `path` that holds anything but an earlier certificate.
+/// Fails if writing to `path` would overwrite anything but an earlier certificate.
 pub(super) fn guard_output(guard: &OutputGuard, path: &Path) -> Result<()> {
     let parse = |file| serde_json::from_reader::<_, Certificate>(BufReader::new(file));
     let is_certificate = || File::open(path).is_ok_and(|file| parse(file).is_ok());
     guard.allow_only("--certificate", path, "a certificate", is_certificate)
 }
 
-/// Writes a certificate for the verdict on `property` to `path`. Returns an unknown finding if it proves less than
-/// `findings` claim.
+/// Writes a certificate for `property` to `path`. If `findings` are valid but the certificate cannot prove that,
+/// returns an extra finding that makes the verdict unknown. `terms` are the checker settings.
 pub(super) fn issue(
     history: &History,
     property: Property,
@@ -45,16 +46,16 @@ pub(super) fn issue(
     );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
     std::fs::write(path, text).with_context(|| format!("failed to write {}", path.display()))?;
-    // A key without any answer needs no claim.
+    // An unknown claim does not matter if the certificate still verifies, as for a key on which nothing was answered.
     let is_undecided = || {
         !matches!(certificate::verify(history, &certificate), Ok(Verdict::Valid | Verdict::Invalid))
     };
-    let gap = unproven(&certificate).filter(|_| is_undecided());
+    let undecided = unproven(&certificate).filter(|_| is_undecided());
     match Ruling::of_findings(findings).verdict() {
-        Verdict::Valid => return Ok(gap.map(|it| Finding::unknown("certificate", &it))),
+        Verdict::Valid => return Ok(undecided.map(|it| Finding::unknown("certificate", &it))),
         Verdict::Invalid => {
-            if let Some(gap) = gap {
-                print_error(&format!("warning: {}", gap.detail));
+            if let Some(undecided) = undecided {
+                print_error(&format!("warning: {}", undecided.detail));
             }
         }
         Verdict::Unknown => {}
@@ -62,7 +63,7 @@ pub(super) fn issue(
     Ok(None)
 }
 
-/// Verifies the certificate at `path`. The first finding is what it proves about its property in `history`.
+/// Verifies the certificate at `path` against `history`. The first returned finding has the proven verdict.
 pub(super) fn verify(
     history: &History,
     path: &Path,
@@ -81,13 +82,13 @@ pub(super) fn verify(
             || !saved.iter().any(|it| is_about(it, property) && it.verdict() == Verdict::Invalid),
         "{name} proves nothing about this run, whose workload found a violation of {property} that no certificate covers"
     );
-    let gap = (verdict == Verdict::Unknown).then(|| {
+    let undecided = (verdict == Verdict::Unknown).then(|| {
         unproven(&certificate)
             .unwrap_or_else(|| Reason::Unproven.because("the certificate has no claim"))
     });
     let anomalies = if verdict == Verdict::Invalid { anomalies(&certificate) } else { Vec::new() };
     let proof = Finding::new(property.name(), format!("{name} is verified"));
-    let proof = proof.with_anomalies(anomalies).with_undecided(gap);
+    let proof = proof.with_anomalies(anomalies).with_undecided(undecided);
     assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
     let mut findings = vec![proof];
     let observes = certificate.keys.iter().any(|it| it.model == Some(Kind::RegisterObserved));
@@ -97,7 +98,7 @@ pub(super) fn verify(
     Ok(SelectedFindings { findings, ..SelectedFindings::default() })
 }
 
-/// Returns the first key about which `certificate` makes no claim.
+/// Returns the reason for an unknown verdict, if the certificate's claim for some key is unknown.
 fn unproven(certificate: &Certificate) -> Option<Undecided> {
     certificate.keys.iter().find_map(|OfKey { key, claim, .. }| {
         let Claim::Unknown { why } = claim else { return None };

@@ -1,4 +1,6 @@
-//! Reads and checks one history, and turns what its files leave in doubt into gaps or errors.
+//! Reads and checks one history for `schism check`, and guards against wrong verdicts from doubtful input: truncated
+//! files, ignored fields, or timestamps that contradict the line order. Such a doubt becomes a warning, an error, or a
+//! *gap*: a reason why the verdict is unknown unless the user waives it.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -19,14 +21,13 @@ use super::{MESSAGE_CHARS, certificate, exporting, pictures};
 use crate::options::Reproduction;
 use crate::output::print_error;
 
-/// The name of the finding with the gaps of a history's files.
+/// The checker name under which gaps in the input files are reported.
 const INPUT_FINDING: &str = "input";
 
-/// The warning for a history that is only sound in the order of its times.
+/// The warning for a history that has a violation in line order, but none in timestamp order.
 const TIMESTAMP_ORDER_WARNING: &str = "timestamps contradict the line order, as when the logs of several clients are \
     concatenated: checked in timestamp order";
 
-/// The check of one history, while it is under way.
 struct HistoryCheck<'a> {
     path: &'a Path,
     source: &'a HistorySource,
@@ -120,7 +121,7 @@ impl HistoryCheck<'_> {
         self.warnings.push(warning);
     }
 
-    /// Reports what is missing from `history`.
+    /// Records warnings and gaps for truncated, empty and unread input files.
     fn note_input(&mut self, history: &History) {
         let input = history.input();
         input.warnings.iter().for_each(|warning| self.warn(warning.clone()));
@@ -139,7 +140,7 @@ impl HistoryCheck<'_> {
 
     fn check(&mut self, reading: &mut TimedHistory) -> Result<SelectedFindings, Failure> {
         let (start, budget) = (Instant::now(), self.arguments.checkers.start());
-        let terms = self.arguments.terms(budget.budget());
+        let terms = self.arguments.checker_settings(budget.budget());
         let mut selected = selection::check(self.run, &reading.history, self.arguments, &terms)?;
         if reading.history.times_go_back() {
             self.check_in_time_order(reading, &mut selected, &terms)?;
@@ -161,7 +162,8 @@ impl HistoryCheck<'_> {
         Ok(selected)
     }
 
-    /// Checks a history whose timestamps contradict its lines in their order too. A violation must exist in both.
+    /// Checks the history again in timestamp order. A violation counts only if both orders have one. If only line order
+    /// has one, the sorted history and its findings replace `reading` and `selected`.
     fn check_in_time_order(
         &mut self,
         reading: &mut TimedHistory,
@@ -169,7 +171,7 @@ impl HistoryCheck<'_> {
         terms: &Terms,
     ) -> Result<(), Failure> {
         let not_checked = "the order of the timestamps, which contradicts that of the lines";
-        if !is_violated(selected) && !may_join_logs(&reading.history) {
+        if !is_violated(selected) && !may_be_concatenated(&reading.history) {
             self.not_checked.push(not_checked.to_owned());
             return Ok(());
         }
@@ -207,7 +209,7 @@ impl HistoryCheck<'_> {
         Ok(())
     }
 
-    /// Fails if an ignored field may explain the violation in `history`, and otherwise names the ignored ones.
+    /// Fails if a field that the parser has ignored may explain the violation. Otherwise warns about ignored fields.
     fn refuse_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
         let (input, files) = (history.input(), &self.source.files);
         let fields = if input.has_unexamined_fields && reading::can_reread(files) {
@@ -234,7 +236,7 @@ impl HistoryCheck<'_> {
         Ok(())
     }
 
-    /// Notes that the model of a register has skipped failed compare-and-sets, if it has.
+    /// Returns a "not checked" note if the linearizability check has ignored failed compare-and-sets.
     fn unchecked_mismatches(
         &self,
         history: &History,
@@ -287,8 +289,8 @@ fn is_violated(selected: &SelectedFindings) -> bool {
     Ruling::of_findings(&selected.findings).is_violated
 }
 
-/// Whether `history` has two parts without a common process. Otherwise one recorder has ordered its lines.
-fn may_join_logs(history: &History) -> bool {
+/// Whether `history` may be a concatenation of client logs: at some line, it splits into parts that share no process.
+fn may_be_concatenated(history: &History) -> bool {
     let entries = history.ledger().entries();
     let last: HashMap<_, _> = entries.iter().map(|it| (it.process, it.invoked)).collect();
     let mut latest_invocation = 0;

@@ -9,8 +9,7 @@ use anyhow::{Context, Result, ensure};
 use checker::{History, write_subhistory};
 use store_cli::OutputGuard;
 
-/// Largest length of a file name derived from a key, in bytes.
-const NAME_BYTES: usize = 100;
+const FILE_NAME_BYTES_MAX: usize = 100;
 
 /// Writes `history` to the file `path` if it has one key, else each key to a file in the directory `path`.
 pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Result<()> {
@@ -28,7 +27,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     } else {
         vec![(keys.first().copied().unwrap_or_default(), path.to_owned())]
     };
-    // An earlier export cannot be told from a history of the user's, so only an equal one is replaced.
+    // An export looks like any other history, so an existing file is overwritten only if its content is identical.
     for (key, file) in &files {
         guard.allow_only("--export", file, "an export of this history", || {
             is_export(history, key, file)
@@ -51,7 +50,7 @@ fn is_export(history: &History, key: &str, path: &Path) -> bool {
 fn file_of(key: &str, directory: &Path, taken: &mut HashSet<String>) -> PathBuf {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_');
     let letter = |letter: char| if is_plain(letter) { letter } else { '-' };
-    let name: String = key.chars().map(letter).take(NAME_BYTES).collect();
+    let name: String = key.chars().map(letter).take(FILE_NAME_BYTES_MAX).collect();
     let name = if name.is_empty() { "without-key".to_owned() } else { name };
     let numbered = (2..).map(|number| format!("{name}-{number}"));
     let mut names = std::iter::once(name.clone()).chain(numbered);

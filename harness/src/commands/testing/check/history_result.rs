@@ -1,4 +1,5 @@
-//! The result of `schism check` for one history.
+//! The result of `schism check` for one history, as text, JSON and a test case. A *gap* is something that the checkers
+//! could not decide. It makes the verdict unknown, unless a *waiver* (`--waive`) accepts it.
 
 use std::path::Path;
 
@@ -18,22 +19,22 @@ pub(super) struct HistoryResult<'a> {
     pub(super) history: &'a Path,
     pub(super) verdict: Verdict,
     pub(super) findings: Vec<Finding>,
-    /// The faults that the history names.
+    /// The time windows of the faults that the history records.
     #[serde(skip)]
     pub(super) faults: Vec<FaultWindow>,
     /// The distinct failures, if the history was read.
     #[serde(skip)]
     pub(super) symptoms: Option<Vec<Symptom>>,
-    /// For each reason of an unknown verdict, its remedy and its waiver.
+    /// For each gap, how to close it and how to waive it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) remedies: Vec<String>,
-    /// What neither the options nor the plan ask for.
+    /// The properties that were not checked, because neither the options nor the run's plan ask for them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) not_checked: Vec<String>,
-    /// How the findings match the known failures of a run.
+    /// How the findings match the `known-failures` (expected violations) of the run's suite.
     #[serde(skip)]
     pub(super) known: Option<KnownOutcome>,
-    /// What was repaired or skipped in its file.
+    /// What the parser has repaired or skipped in the history's file.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) warnings: Vec<String>,
     /// Why the history was not checked.
@@ -89,13 +90,13 @@ impl HistoryResult<'_> {
         text.trim_end().to_owned()
     }
 
-    /// Renders what is undecided or waived, for output that has no place for it.
+    /// Renders the open and waived gaps, for `--verify` and `--normalized`, whose main output omits them.
     pub(super) fn gaps_text(&self) -> String {
         gaps::text(&Ruling::of_findings(&self.findings), WaiverSyntax::Option, style())
     }
 
     pub(super) fn add_to(&self, reporter: &mut Reporter) {
-        // An unread file is no case, because no retry could clear that.
+        // An unreadable file is an error of the command. As a failed test case, a corrected rerun could not clear it.
         if let Some(error) = &self.error {
             let call = &mut reporter.recorder.call;
             let errors = call.error.take().into_iter().chain([secrets::mask(error)]);

@@ -25,7 +25,7 @@ use crate::output::{
     FindingsOrigin, Reporter, exit_code, failure_text, hold_text, print_error, print_text,
 };
 
-/// Largest number of characters of a path or an error that is printed.
+/// The maximum length of a printed path or error message.
 const MESSAGE_CHARS: usize = 2_000;
 
 /// Checks each history, and returns the exit code of the worst verdict. If a history cannot be read, the others are
@@ -92,7 +92,7 @@ fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Resul
 /// Prints `failure`, and returns the result for a history that was not checked because of it.
 fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
     let message = failure_text(failure);
-    // The error for a history quotes it, while that for a plan has several lines of its own.
+    // A history error quotes the input, so it is cut to one line. Other errors have several lines by design.
     if failure.error.is::<HistoryError>() {
         print_error(&one_line(&message, MESSAGE_CHARS));
     } else {

@@ -53,11 +53,11 @@ impl From<Tuples> for Independent {
     }
 }
 
-/// A property as the command line names it.
+/// A value of `--property`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NamedProperty {
     pub(super) property: Property,
-    /// Whether the name means `property` only without predicate reads.
+    /// Whether the name is an alias, such as `repeatable-read`, that equals `property` only without predicate reads.
     pub(super) is_item_only: bool,
 }
 
@@ -66,7 +66,7 @@ pub(super) fn property_parser() -> impl TypedValueParser<Value = NamedProperty> 
     PropertyParser(PossibleValuesParser::new(Property::all().map(Property::name)))
 }
 
-/// Parses a property. For a model of Elle that is not checked, the error names the nearest level.
+/// Parses a property. For an Elle consistency model that schism lacks, the error suggests the nearest isolation level.
 #[derive(Clone)]
 struct PropertyParser(PossibleValuesParser);
 
@@ -93,7 +93,6 @@ impl TypedValueParser for PropertyParser {
     }
 }
 
-/// Returns the parser for `--model`.
 pub(super) fn model_parser() -> impl TypedValueParser<Value = ModelName> {
     PossibleValuesParser::new(ModelName::ALL.map(ModelName::name))
         .try_map(|name| name.parse::<ModelName>())

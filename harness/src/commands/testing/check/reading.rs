@@ -1,4 +1,4 @@
-//! Reads a history from files or standard input, and measures the time and bytes.
+//! Reads a history from files or standard input for `schism check`, and measures the time and size for `--stats`.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, IsTerminal, Read};
@@ -10,17 +10,15 @@ use checker::{Format, History, HistoryError, Independent, Options, Order};
 
 use crate::output::{print_error, profile};
 
-/// Interval at which progress is printed.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
-/// An unoptimized build needs seconds for a history of this size. A compressed file may exceed only the second limit.
+/// Above either limit, an unoptimized build warns that it is slow. Counting operations catches compressed files.
 const LARGE_BYTES: u64 = 10_000_000;
 const LARGE_OPERATIONS: usize = 50_000;
 
-/// The path that stands for standard input.
 const STANDARD_INPUT: &str = "-";
 
-/// Stands between concatenated files, so that each line belongs to one.
+/// Separates concatenated files, in case one lacks its final newline.
 const SEPARATOR: &[u8] = b"\n";
 
 /// A history, with the bytes and the time that reading it took.
@@ -67,7 +65,7 @@ pub(super) fn read(
     read(Order::Recorded).or_else(|error| {
         let in_line_order =
             if is_unsorted(&error) && can_reread(files) { read(Order::Lines).ok() } else { None };
-        // Only times may be worse than the format allows.
+        // The fallback to line order is accepted only if out-of-order timestamps were the problem.
         in_line_order.filter(|reading| reading.history.times_go_back()).ok_or(error)
     })
 }
@@ -87,7 +85,6 @@ pub(super) fn can_reread(files: &[PathBuf]) -> bool {
     files.iter().all(|file| file.is_file())
 }
 
-/// Reads one history with its events in this order.
 fn read_in(
     order: Order,
     files: &[PathBuf],
@@ -106,7 +103,7 @@ fn read_in(
     Ok(TimedHistory { history, bytes: reader.bytes, took: start.elapsed() })
 }
 
-/// Names the file that has `error`, and converts its line in the concatenation to one of that file.
+/// Adds the file name to `error`, and converts its line number in the concatenated input to a line of that file.
 fn locate_error(mut error: HistoryError, mut files: &[PathBuf]) -> anyhow::Error {
     if let HistoryError::Read { line, .. }
     | HistoryError::Syntax { line, .. }

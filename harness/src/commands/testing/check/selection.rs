@@ -1,6 +1,6 @@
-//! Decides which findings a history gets: those of its plan, of `--property`, or of its operations.
-//!
-//! For a run, `--property` only selects among the plan's findings, so it cannot contradict the run.
+//! Chooses the checkers for `schism check`: those in the run's plan, those of `--property`, or else those that the
+//! history's operations suggest. A *finding* is the result of one checker. For a run directory, `--property` only
+//! filters the plan's findings, so that the result cannot contradict the original run.
 
 use std::collections::BTreeSet;
 
@@ -13,10 +13,10 @@ use store_cli::{Failure, bail_usage};
 use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
 use crate::options::Reproduction;
 
-/// The checks of a keyspace on which the verdicts of all its properties depend.
+/// The checkers which confirm that a keyspace was really tested. Its other verdicts mean nothing without them.
 const EVIDENCE_CHECKERS: [&str; 2] = ["activity", "evidence"];
 
-/// Findings, and what they leave out because it was not asked for.
+/// The findings to report, and a note for each thing that was left unchecked.
 #[derive(Default)]
 pub(super) struct SelectedFindings {
     pub(super) findings: Vec<Finding>,
@@ -47,7 +47,7 @@ pub(super) fn check(
     };
     let mut findings =
         run.recheck(&run.recorded_plan()?, history, arguments.run_checkers, &terms.budget)?;
-    // A measurement is no verdict, so the plan need not ask for it.
+    // Measurements such as staleness have no verdict, so they may be added even if the plan lacks them.
     properties.dedup();
     for measurement in properties.iter().filter(|it| it.is_measurement()) {
         if terms.quorum.is_some() || !findings.iter().any(|it| is_about(it, *measurement)) {
@@ -80,7 +80,8 @@ fn check_named(history: &History, mut properties: Vec<Property>, terms: &Terms) 
     findings
 }
 
-/// Removes from the `findings` of a run those about other `properties`, if any are named. Evidence and crashes stay.
+/// Keeps the findings about `properties`, or all if that is empty. The `EVIDENCE_CHECKERS` of their keyspaces, and
+/// findings about the whole run such as crashes, are always kept.
 pub(super) fn select_properties(
     findings: Vec<Finding>,
     properties: &[Property],
@@ -122,6 +123,6 @@ fn describe_omission(finding: &Finding) -> String {
 /// Whether `finding` is the result of the checker of `property`.
 pub(super) fn is_about(finding: &Finding, property: Property) -> bool {
     property.checker(&Terms::default()).name() == finding.checker
-        // Of transactions, `causal` is an isolation level.
+        // For transactions, `causal` means the isolation level of that name.
         || property == Property::Causal && Level::CAUSAL.name() == finding.checker
 }

@@ -15,21 +15,19 @@ use walkdir::{DirEntry, WalkDir};
 
 use crate::options::{Reproduction, UnpackLocation};
 
-/// How deep runs are searched for in a directory that is none: Jepsen's are in `store/NAME/TIME`.
+/// How many levels below a directory to search for runs. Jepsen's are in `store/NAME/TIME`.
 const SEARCH_DEPTH: usize = 3;
 
-/// The files of a history.
 pub(super) struct HistorySource {
-    /// The files, whose events belong to one history.
+    /// The files to concatenate into one history.
     pub(super) files: Vec<PathBuf>,
     /// The run or crash state, if the history was recorded by schism.
     pub(super) run: Option<Reproduction>,
-    /// The other files of an etcd report's clients.
+    /// The client files of an etcd robustness report that are not read into the history.
     pub(super) unread: Vec<PathBuf>,
 }
 
 impl HistorySource {
-    /// Finds the history that `path` names.
     pub(super) fn at(path: &Path) -> Result<HistorySource> {
         if !path.is_dir() && !Reproduction::is_at(path) {
             let unread = rest_of_report(path)?;
@@ -46,7 +44,8 @@ impl HistorySource {
         }
     }
 
-    /// Whether `path` is a file or a run, and not a directory of histories. A history's name alone makes no run.
+    /// Whether `path` is one history (a file or a run directory), as opposed to a directory of several histories. A
+    /// file named `history.edn` is not enough to make its directory a run.
     pub(super) fn is_at(path: &Path) -> bool {
         let jepsen_files = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
         !path.is_dir()
@@ -96,10 +95,10 @@ impl HistorySource {
         let (mut files, mut unread): (Vec<_>, _) = client_files(path)
             .into_iter()
             .partition(|file| is_operations(file) || is_watches(file));
-        // etcd writes this file only for a client that has watched.
+        // etcd writes `watch.json` only for a client that has watched, so an empty one has lost its events.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watches(file) && is_empty(file)));
-        // Other clients have read what this one wrote.
+        // A compressed operations file must not be skipped, because other clients may have read that client's writes.
         if let Some(file) = unread.iter().find(|it| is_operations(&it.with_extension(""))) {
             ensure!(
                 files.contains(&file.with_extension("")),
@@ -107,7 +106,7 @@ impl HistorySource {
                 file.display()
             );
         }
-        // The first object decides the format.
+        // Operations come first, because the format is detected from the first JSON object.
         files.sort_by_key(|file| is_watches(file));
         let has_operations = files.iter().any(|file| is_operations(file));
         Ok(has_operations.then_some(HistorySource { files, run: None, unread }))
@@ -176,8 +175,8 @@ fn is_client(path: &Path) -> bool {
     path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("client-"))
 }
 
-/// Returns the other files of the etcd report that `path` belongs to, if it does. Fails if they have
-/// operations, whose values would seem to come from nowhere.
+/// If `path` is one client's file in an etcd report, returns the report's other client files. Fails if they have
+/// operations, because reads of their writes would look like anomalies.
 fn rest_of_report(path: &Path) -> Result<Vec<PathBuf>> {
     let absolute = std::path::absolute(path)?;
     let client = absolute.parent().filter(|client| is_client(client));

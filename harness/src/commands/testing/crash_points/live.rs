@@ -1,4 +1,5 @@
-//! Runs an enumeration with a live run for each crash state, and prints its results.
+//! `schism crash-points` for clusters that cannot be tested from a recording. A first run counts the file operations
+//! (*crash points*). Then each *trial* is a full run that crashes a node at one of them. This prints the results.
 
 use std::time::Instant;
 
@@ -16,7 +17,7 @@ use super::CrashPointsArguments;
 use crate::options::conclude;
 use crate::output::{Reporter, command_name, exit_code, print_error, print_text, style};
 
-/// Enumerates the crash points for each seed, and prints the results.
+/// Runs the trials for each seed until one has a violation, and prints the results.
 pub(super) fn enumerate(
     arguments: &CrashPointsArguments,
     suite: &Suite,
@@ -36,7 +37,7 @@ pub(super) fn enumerate(
         if result.is_ok() { tally.verdict() } else { tally.verdict().max(Verdict::Unknown) };
     if let Some(worst) = tally.worst() {
         let mut scope = enumeration.executor.scope();
-        // Attempts that were repeated do not count.
+        // The executor also lists what retried attempts left unchecked, so the tally's list replaces that.
         scope.not_checked = tally.not_checked().into_iter().cloned().collect();
         if suite.faults[0].options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::Kill))
         {
@@ -47,7 +48,7 @@ pub(super) fn enumerate(
         add_cases(&tally, &suite.suite, scope.clone(), reporter);
         print_text(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
         let known = tally.known();
-        // The enumeration ends at its first unlisted violation.
+        // The search stops at the first violation that is not a known failure, so only a valid one is complete.
         reporter.collect(&worst.outcome.findings, known.as_ref(), verdict != Verdict::Valid);
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             print_text(style().wrap("", &line).trim_end())?;
@@ -73,7 +74,7 @@ pub(super) fn enumerate(
     }
 }
 
-/// Adds a case for each point that failed, and one for the enumeration.
+/// Adds a test case for each trial that was not valid, and one with the summary table.
 fn add_cases(tally: &EnumerationTally, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
     for CrashTrial { fault, outcome, .. } in &tally.trials {
         if outcome.conclusion() != Verdict::Valid {
@@ -105,7 +106,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
     for kind in kinds(&outcome.findings) {
         print_text(&format!("Anomaly {kind}"))?;
     }
-    // An anomaly without operations, such as a crash or an outage, quotes the server.
+    // An anomaly without a counterexample, such as a crash or an outage, is explained by the server's own message.
     let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
     for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
         print_text(style().wrap("        ", &anomaly.because).trim_end())?;

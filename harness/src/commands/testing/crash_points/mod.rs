@@ -1,4 +1,10 @@
-//! `schism crash-points`: checks the states that a crash at each file operation can leave.
+//! `schism crash-points`: tests crash recovery systematically. A *crash point* is a file operation at which the program
+//! may crash, and a *crash state* is a set of files that the crash can leave. Points with the same neighbouring
+//! operations are of one *kind*, and the *depth* is the number of points checked per kind.
+//!
+//! The *required* states must be checked for a valid verdict: a few of each kind, and all up to an explicit `--depth`.
+//! Further states are a best-effort sample. The states come from one recording of the file operations (`recorded`), or
+//! each from a full run of the cluster (`live`).
 
 mod live;
 mod recorded;
@@ -42,9 +48,9 @@ Examples:
 Exit codes: 0 all states checked are valid, 1 one is invalid, 2 a required one was not decided.";
 
 const DEFAULT_DEPTH: u64 = 2;
-/// A workload repeats its operations, whereas each one of a command may matter.
+/// The default depth with a command after `--`. Unlike a repetitive workload, each of its operations may matter.
 const COMMAND_DEPTH: u64 = 100;
-/// Lets an acknowledgement that does not wait for an fsync overtake it.
+/// Delays each fsync, so that a server that acknowledges a write without waiting for the fsync is caught doing so.
 const FSYNC_DELAY: Duration = Duration::from_millis(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -129,6 +135,7 @@ pub(crate) struct CrashPointsArguments {
 }
 
 impl CrashPointsArguments {
+    /// Returns the settings of a search over a recording. `home` is its output directory.
     fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
         let depth =
             self.depth.unwrap_or(if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH })
@@ -144,6 +151,7 @@ impl CrashPointsArguments {
             model: Model { posix: self.model == "posix", append_holes: self.append_holes },
             pattern: FilePattern::new(spec.operations.clone(), spec.files.clone()),
             depth,
+            // If false, the search may stop short of `depth` when it has too many states, and still be valid.
             is_depth_required: self.depth.is_some() || self.recovery,
             recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
             has_extra_states: self.depth.is_none_or(|it| it >= DEFAULT_DEPTH)
@@ -160,13 +168,14 @@ impl CrashPointsArguments {
         }
     }
 
-    /// Returns the suite with one `crash-point` as its only fault, and that fault.
+    /// Returns the suite with its faults replaced by one `crash-point` that reflects the options, and that fault.
     fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
         let mut suite = load_suite(name)?;
         suite.waive.extend_from_slice(&self.waive.waivers);
-        let own = suite.faults.drain(..).find_map(|fault| fault.options::<CrashPoint>().cloned());
+        let existing =
+            suite.faults.drain(..).find_map(|fault| fault.options::<CrashPoint>().cloned());
         let lasting = Duration::from_secs(2);
-        let mut spec = own.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
+        let mut spec = existing.unwrap_or(CrashPointSpec { lasting, ..CrashPointSpec::default() });
         spec.prefer_rare = false;
         if self.recovery || !self.command.is_empty() {
             (spec.recovery, spec.run) = (self.recovery, self.command.clone());
@@ -180,7 +189,7 @@ impl CrashPointsArguments {
         (spec.every, spec.after_operations, spec.at_once) = (None, None, AtOnce::One);
         suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);
         (suite.faults, suite.found_by) = (vec![FaultSpec::new::<CrashPoint>(spec.clone())], None);
-        // A crash may come at any time, so the files of the first start need their fsync too.
+        // By default, the harness does not sync the files of the first start: the server must fsync those itself.
         suite.cluster.settle.get_or_insert(false);
         suite.must_recover = suite.expects_recovery();
         validate(&suite).map_err(Failure::usage)?;
@@ -188,7 +197,6 @@ impl CrashPointsArguments {
     }
 }
 
-/// Runs the subcommand.
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
     let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, |it| test(arguments, it));
     arguments.result.report("crash-points", work)
@@ -232,7 +240,7 @@ fn test_commands(
         );
     }
     let (suite, home) =
-        (commands.suite.as_deref().unwrap_or(name), reporter.home(&arguments.runs)?);
+        (commands.suite.as_deref().unwrap_or(name), reporter.out_dir(&arguments.runs)?);
     let mut options = arguments.options(suite, &CrashPointSpec::default(), home);
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
@@ -258,29 +266,28 @@ fn test_server(
         );
     }
     let (suite, spec) = arguments.load_suite(name)?;
-    let mut options = arguments.options(&suite.suite, &spec, reporter.home(&arguments.runs)?);
+    let mut options = arguments.options(&suite.suite, &spec, reporter.out_dir(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;
     options.known_failures.clone_from(&suite.known_failures);
     options.waivers.clone_from(&suite.waive);
     options.model.append_holes |= suite.cluster.append_holes == Some(true);
-    let live_reason =
-        if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };
-    if live_reason.is_none() {
+    let why_live = if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };
+    if why_live.is_none() {
         enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
     }
     let executor = arguments.execution.executor(NetworkMode::default())?;
-    // A server spends part of each check waiting.
+    // A server is idle during part of each check, so the default is two jobs per CPU.
     options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
     let (model, home) = (options.model, options.home.clone());
     let subject = |seed| {
         Ok(SubjectSpec::Server(plan::references::to_yaml(&Plan::resolve(suite.clone(), seed))?))
     };
-    if live_reason.is_none()
+    if why_live.is_none()
         && let Some(code) = recorded::search(arguments, &executor, options, reporter, &subject)?
     {
         return Ok(code);
     }
-    let reason = live_reason.unwrap_or("its server does not work on a copy of its data");
+    let reason = why_live.unwrap_or("its server does not work on a copy of its data");
     if matches!(arguments.by, Some(CrashMethod::FsyncError | CrashMethod::Corruption)) {
         bail_usage!(
             "this kind of --by needs a recording, which {name} cannot have because {reason}; use the fault `disk` or `file-corruption`"

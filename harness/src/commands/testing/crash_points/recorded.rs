@@ -1,4 +1,5 @@
-//! Runs a search over a recording, and serves as a worker.
+//! `schism crash-points` from a recording: the program under test (the *subject*) runs once while its file operations
+//! are recorded. Worker processes then check that it recovers from each set of files that a crash could have left.
 
 use anyhow::Result;
 use batch::executor::{Cancelled, Executor};
@@ -19,7 +20,7 @@ pub(super) fn search(
     reporter: &mut Reporter,
     subject: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
-    let (seeds, home) = (arguments.execution.seeds(), options.home.clone());
+    let (seeds, output_dir) = (arguments.execution.seeds(), options.home.clone());
     let time_limit =
         arguments.execution.time_limit.map(|it| it / seeds.count().try_into().unwrap_or(u32::MAX));
     let run = || {
@@ -42,7 +43,7 @@ pub(super) fn search(
     };
     reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
-    print_with_report(&format!("\n{}", report.text(style())), &home.join("report.html"))?;
+    print_with_report(&format!("\n{}", report.text(style())), &output_dir.join("report.html"))?;
     match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Cancelled::Signal, _))) => {
             Err(Failure::harness(Cancelled::Signal))
@@ -51,7 +52,7 @@ pub(super) fn search(
     }
 }
 
-/// Runs the hidden command of a worker.
+/// The entry point of a worker process, which checks crash states for its parent.
 pub(crate) fn worker() -> Result<u8, Failure> {
     crash::serve(server::open).map(|()| 0).map_err(failure)
 }

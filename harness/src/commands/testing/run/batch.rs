@@ -1,4 +1,4 @@
-//! `schism run` with several suites or seeds: a batch of runs with one set of reports.
+//! `schism run` with several suites or seeds: a *batch* of runs, each in a child process, with one set of reports.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ pub(super) struct BatchArguments {
     keep: Option<KeepPolicy>,
 }
 
-/// Runs a batch. Its record decides the exit code.
+/// Runs the batch. The caller derives the exit code from the runs that this adds to `reporter`.
 pub(super) fn run(
     arguments: &RunOptions,
     options: &BatchArguments,
@@ -62,7 +62,7 @@ pub(super) fn run(
     for BatchSuite { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty())
     {
         setup::announce(suite, suite.may_cut_links(), &Terminal);
-        // A host carries one node at a time.
+        // Runs on remote hosts cannot overlap, because each host runs only one node at a time.
         executor.jobs = Some(1);
     }
     let (fail_fast, keep) = (options.fail_fast, options.keep.unwrap_or_default());
@@ -70,8 +70,8 @@ pub(super) fn run(
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
     let completed = Cell::new(0);
-    let review = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
-    let result = batch.execute(&mut reporter.recorder, &review, &|event| {
+    let compare_snapshot = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
+    let result = batch.execute(&mut reporter.recorder, &compare_snapshot, &|event| {
         print_progress(&batch, &event, &completed);
         output.event(&batch, &event);
     });
@@ -89,7 +89,7 @@ pub(super) fn run(
     Ok(())
 }
 
-/// Returns the directory of `--results`, or claims a new one below `runs`.
+/// Returns the `--results` directory, or else creates and locks a new one below `runs`.
 fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBuf> {
     if let Some(requested) = recorder.claimed() {
         return Ok(requested.to_owned());
@@ -158,7 +158,7 @@ fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, F
             Ok(batch_suite) => {
                 let name = batch_suite.suite.suite.clone();
                 let first = *sources.entry(name.clone()).or_insert(source);
-                // Patterns that overlap name a suite twice, which is no error.
+                // Overlapping shell globs may name the same suite twice, which is not an error.
                 if suites.get(&name).is_some_and(|known| known.suite != batch_suite.suite) {
                     failures.push(Failure::usage(anyhow!(
                         "{first} and {source} are both named `{name}`: give one another name with its key `suite`"
@@ -179,9 +179,9 @@ fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, F
 fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
     let suite = arguments.load(source)?;
     preflight::check(&suite, arguments.network_mode)?;
-    let quoted = results::shell_word(source) + &arguments.variables.words();
+    let quoted = results::shell_word(source) + &arguments.variables.flags();
     let control = if arguments.is_control { " --control" } else { "" };
-    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.words());
+    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());
     let record = if arguments.record { " --record" } else { "" };
     let command =
         format!("{} run {quoted}{control}{record}{network_mode}{checkers}", command_name());

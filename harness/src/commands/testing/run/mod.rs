@@ -1,6 +1,7 @@
-//! `schism run` and `demo`: run a suite, and check its history.
+//! `schism run` and `demo`: run a suite (a YAML test definition), and check its history. One suite with one seed runs
+//! in this process. Several suites or seeds, or any option for batches or results, make a batch of child processes.
 //!
-//! Usage errors are reported before the first namespace is created.
+//! Usage errors are reported before any Linux namespace is created.
 
 mod batch;
 mod options;
@@ -53,7 +54,6 @@ pub(crate) struct DemoArguments {
     result: ResultOptions,
 }
 
-/// Runs a suite or a batch.
 pub(crate) fn run(
     RunArguments { options, batch, result, snapshot }: &RunArguments,
 ) -> Result<u8, Failure> {
@@ -101,17 +101,17 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let plan = resolve(source, arguments)?;
     let seed = plan.seed;
     let (command, runs) = (command_name(), runs_option(&arguments.runs));
-    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.words());
+    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());
     let control = if arguments.is_control { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
-    let suite = shell_word(source) + &arguments.variables.words() + &arguments.waive.words();
-    let repeat = format!(
+    let suite = shell_word(source) + &arguments.variables.flags() + &arguments.waive.flags();
+    let repro_command = format!(
         "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
     );
     let directory = create_directory(&plan, &arguments.runs, reporter)?;
     let RunOptions { network_mode, record, checkers, .. } = *arguments;
-    let result = execute(&plan, &directory, network_mode, record, &repeat, checkers);
+    let result = execute(&plan, &directory, network_mode, record, &repro_command, checkers);
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| with_known_failures(code, status))
 }

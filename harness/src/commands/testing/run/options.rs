@@ -46,7 +46,7 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
-    /// Loads the suite `source`, without its bug if that is asked for.
+    /// Loads the suite `source`, and applies the options. `--control` disables the suite's deliberate store bug.
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
