@@ -176,14 +176,6 @@ pub(crate) fn panel(
 }
 
 impl KeyProperty {
-    /// The properties that apply to every workload. All of them are about answers within a time.
-    pub const OF_ANY: [KeyProperty; 4] = [
-        KeyProperty::MajorityAvailability,
-        KeyProperty::TotalAvailability,
-        KeyProperty::Liveness,
-        KeyProperty::Uninterrupted,
-    ];
-
     /// Whether it requires answers within a time. That holds only under the faults and the load of
     /// its suite, so explorations drop it.
     pub(crate) fn is_deadline(self) -> bool {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread;
 
 use bytes::BytesMut;
-use store::client::resp::{Reply, ReplyDecoder};
+use resp::{Reply, ReplyDecoder};
 use tokio_util::codec::Decoder as _;
 
 /// Serves on loopback until the process ends. `answer` gets the words of each request, and returns the reply, or `None`

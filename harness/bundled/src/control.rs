@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use plan::targets::Status;
-use store::client::Endpoint;
-use store::client::resp::Reply;
+use resp::Endpoint;
+use resp::Reply;
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
 

@@ -3,43 +3,43 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use async_trait::async_trait;
 use plan::targets::NodeContext;
 use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use store::client::Endpoint;
+use resp::Endpoint;
+use resp::Reply;
 use store::client::command::ChangeOfMembers;
-use store::client::resp::Reply;
 use store::cluster::map::ClusterMap;
+use workloads::RequestError;
 use workloads::connection::Connection;
-use workloads::{BoxFuture, RequestError};
 
 use super::Bundled;
 use crate::control;
 
+#[async_trait]
 impl MembershipApi for Bundled {
-    fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>> {
-        Box::pin(async move {
-            let mut view = view_of(&control::map(node.address, timeout).await?);
-            let rows = control::request(node.address, &["KV.MEMBERS"], timeout).await?;
-            add_health(&mut view, &rows).context("KV.MEMBERS did not return members")?;
-            let info = control::info(node.address, timeout).await?;
-            let field = |name| control::field(&info, name);
-            view.received_bytes = field("exchange_received_bytes")?;
-            view.backlog = match (field("catching_up")?, field("misplaced_records")?) {
-                (0, 0) => None,
-                (0, records) => Some(format!("has yet to hand over {records} records")),
-                (replicas, _) => Some(format!("has yet to sync with {replicas} replicas")),
-            };
-            Ok(view)
-        })
+    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View> {
+        let mut view = view_of(&control::map(node.address, timeout).await?);
+        let rows = control::request(node.address, &["KV.MEMBERS"], timeout).await?;
+        add_health(&mut view, &rows).context("KV.MEMBERS did not return members")?;
+        let info = control::info(node.address, timeout).await?;
+        let field = |name| control::field(&info, name);
+        view.received_bytes = field("exchange_received_bytes")?;
+        view.backlog = match (field("catching_up")?, field("misplaced_records")?) {
+            (0, 0) => None,
+            (0, records) => Some(format!("has yet to hand over {records} records")),
+            (replicas, _) => Some(format!("has yet to sync with {replicas} replicas")),
+        };
+        Ok(view)
     }
 
-    fn request<'a>(
-        &'a self,
-        via: &'a NodeContext,
-        change: &'a Change,
+    async fn request(
+        &self,
+        via: &NodeContext,
+        change: &Change,
         timeout: Duration,
-    ) -> BoxFuture<'a, Result<(), ChangeError>> {
-        Box::pin(request(via.address.into(), change, timeout))
+    ) -> Result<(), ChangeError> {
+        request(via.address.into(), change, timeout).await
     }
 
     fn exits_when_removed(&self) -> bool {

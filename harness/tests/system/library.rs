@@ -11,7 +11,7 @@ use harness::api::{
 };
 use plan::Plan;
 use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
-use workloads::{BoxFuture, RegisterOptions, Workload, WorkloadOptions};
+use workloads::{RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
 use crate::require;
@@ -64,19 +64,18 @@ impl Replicas for Standalone {
     }
 }
 
+#[async_trait]
 impl MembershipApi for Standalone {
-    fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>> {
-        Box::pin(
-            async move { self.ready(node, timeout).await.map(|()| self.0.lock().unwrap().clone()) },
-        )
+    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View> {
+        self.ready(node, timeout).await.map(|()| self.0.lock().unwrap().clone())
     }
 
-    fn request(
+    async fn request(
         &self,
         _: &NodeContext,
         change: &Change,
         _: Duration,
-    ) -> BoxFuture<'_, Result<(), ChangeError>> {
+    ) -> Result<(), ChangeError> {
         let mut view = self.0.lock().unwrap();
         view.epoch += 1;
         match change {
@@ -87,7 +86,7 @@ impl MembershipApi for Standalone {
             Change::Leave { node } | Change::Remove { node, .. } => view.members.remove(node),
             Change::Reweigh { .. } => unreachable!("{change:?}"),
         };
-        Box::pin(async { Ok(()) })
+        Ok(())
     }
 }
 

@@ -9,9 +9,9 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use clap::error::ContextKind;
-use store::client::{ConnectOptions, Endpoint};
+use resp::Address;
+use resp::{ConnectOptions, Endpoint};
 use store::config::PasswordHash;
-use store::net::Address;
 
 use crate::host::host;
 use crate::{Failure, bail_usage};

@@ -2,10 +2,10 @@
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, Subcommand};
+use resp::Endpoint;
+use resp::Reply;
 use serde::Serialize;
 use store::Level;
-use store::client::Endpoint;
-use store::client::resp::Reply;
 use store::cluster::keyspaces::Keyspaces;
 use store::cluster::topology::DEFAULT_KEYSPACE;
 

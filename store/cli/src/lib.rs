@@ -24,5 +24,5 @@ pub use node::{
     require_planted_bugs, run_node,
 };
 pub use output_guard::OutputGuard;
-pub use store::net::Address;
+pub use resp::Address;
 pub use store_command::{StoreArguments, run_store_command};

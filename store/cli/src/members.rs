@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail};
 use clap::{Args, Subcommand};
 use itertools::Itertools as _;
-use store::client::Endpoint;
-use store::client::resp::Reply;
-use store::client::resp::connection::Connection;
+use resp::Endpoint;
+use resp::Reply;
+use resp::connection::Connection;
 use store::cluster::map::{ClusterMap, KeyspaceChange};
 use tokio::time::sleep;
 

@@ -2,5 +2,3 @@
 
 pub mod command;
 pub mod server;
-
-pub use resp::{self, ConnectOptions, Endpoint};

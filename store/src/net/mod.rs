@@ -3,4 +3,3 @@
 mod lobby;
 
 pub(crate) use lobby::{Lobby, Ticket};
-pub use resp::Address;

@@ -41,7 +41,7 @@ pub struct LoginDriver {
 }
 
 impl LoginDriver {
-    /// Logs in for [`Protocol::standing`].
+    /// Returns what a server says of itself. `None` if its protocol does not tell.
     pub async fn standing(
         &self,
         server: SocketAddr,
@@ -80,7 +80,8 @@ impl LoginDriver {
         redis::parse_standing(&tokio::time::timeout(timeout, request).await??).map(Some)
     }
 
-    /// Logs in for [`Protocol::replica_standing`].
+    /// Returns a server's standing with the progress of its own replica. For NATS this takes more
+    /// requests than [`LoginDriver::standing`], which reports the leader's progress.
     pub async fn replica_standing(
         &self,
         server: SocketAddr,
@@ -93,7 +94,7 @@ impl LoginDriver {
         tokio::time::timeout(timeout, request).await?.map(Some)
     }
 
-    /// Logs in for [`Protocol::greet`].
+    /// Returns an error unless a server accepts clients.
     pub async fn greet(&self, server: SocketAddr) -> io::Result<()> {
         match self.protocol {
             // It accepts connections long before it answers.
@@ -104,7 +105,8 @@ impl LoginDriver {
         }
     }
 
-    /// Logs in for [`Protocol::is_up_to_date`].
+    /// Whether a server proves by a linearizable read that it is up to date. Only etcd can. Its health
+    /// check fails during an alarm, such as a full quota, although the member works.
     pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
         let request = etcd::read_index(server, &self.login);
         matches!(
@@ -113,7 +115,7 @@ impl LoginDriver {
         ) && matches!(tokio::time::timeout(timeout, request).await, Ok(Ok(())))
     }
 
-    /// Logs in for [`Protocol::prepare`].
+    /// Prepares a new cluster for clients, where these need more than its data directories.
     pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> io::Result<()> {
         match self.protocol {
             Protocol::Nats => {
@@ -127,7 +129,8 @@ impl LoginDriver {
         }
     }
 
-    /// Logs in for [`Protocol::probe_cas`].
+    /// Returns why a server cannot compare-and-set, where the protocol makes that optional.
+    /// *Requires* a prepared cluster without faults.
     pub async fn probe_cas(&self, server: SocketAddr) -> io::Result<Option<&'static str>> {
         match self.protocol {
             Protocol::S3 => s3::probe_cas(server, &self.login).await,

@@ -95,7 +95,7 @@ impl Protocol {
         LoginDriver { protocol: self.clone(), login }
     }
 
-    /// Whether [`Protocol::standing`] can tell a server's role and progress.
+    /// Whether [`LoginDriver::standing`] can tell a server's role and progress.
     pub fn has_standing(&self) -> bool {
         self.needs_primary()
             || matches!(
@@ -106,25 +106,6 @@ impl Protocol {
                     | Protocol::EtcdTransactions
                     | Protocol::Nats
             )
-    }
-
-    /// Returns what a server says of itself. `None` if its protocol does not tell.
-    pub async fn standing(
-        &self,
-        server: SocketAddr,
-        timeout: Duration,
-    ) -> std::io::Result<Option<Leadership>> {
-        self.with_login(Login::default()).standing(server, timeout).await
-    }
-
-    /// Returns a server's standing with the progress of its own replica. For NATS this takes more
-    /// requests than [`Protocol::standing`], which reports the leader's progress.
-    pub async fn replica_standing(
-        &self,
-        server: SocketAddr,
-        timeout: Duration,
-    ) -> std::io::Result<Option<Leadership>> {
-        self.with_login(Login::default()).replica_standing(server, timeout).await
     }
 
     /// Returns the clients, these among them, that make other requests and are promised the same.
@@ -156,27 +137,5 @@ impl Protocol {
                 | Protocol::Postgres
                 | Protocol::PostgresImpatient
         )
-    }
-
-    /// Returns an error unless a server accepts clients.
-    pub async fn greet(&self, server: SocketAddr) -> std::io::Result<()> {
-        self.with_login(Login::default()).greet(server).await
-    }
-
-    /// Whether a server proves by a linearizable read that it is up to date. Only etcd can. Its health
-    /// check fails during an alarm, such as a full quota, although the member works.
-    pub async fn is_up_to_date(&self, server: SocketAddr, timeout: Duration) -> bool {
-        self.with_login(Login::default()).is_up_to_date(server, timeout).await
-    }
-
-    /// Prepares a new cluster for clients, where these need more than its data directories.
-    pub async fn prepare(&self, server: SocketAddr, nodes: usize) -> std::io::Result<()> {
-        self.with_login(Login::default()).prepare(server, nodes).await
-    }
-
-    /// Returns why a server cannot compare-and-set, where the protocol makes that optional.
-    /// *Requires* a prepared cluster without faults.
-    pub async fn probe_cas(&self, server: SocketAddr) -> std::io::Result<Option<&'static str>> {
-        self.with_login(Login::default()).probe_cas(server).await
     }
 }

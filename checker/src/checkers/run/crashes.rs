@@ -19,11 +19,6 @@ use crate::verdict::crash_cause::CrashCause;
 pub struct Crashes;
 
 impl Crashes {
-    /// Returns the cause that the explanation of a crash names.
-    pub fn cause_in(because: &str) -> Option<&str> {
-        CrashCause::from_explanation(because)?.message
-    }
-
     /// Returns a text that is the same for crashes with the same cause, or `None` if `because` explains no crash.
     pub fn signature(because: &str) -> Option<String> {
         CrashCause::from_explanation(because).map(CrashCause::words)

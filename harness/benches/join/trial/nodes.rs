@@ -7,8 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use bundled::control;
 use nix::sys::signal::{SIGKILL, SIGTERM};
+use resp::Reply;
 use store::Policy;
-use store::client::resp::Reply;
 use tokio::time::{Instant, sleep};
 use workloads::connection::Connection;
 

@@ -96,11 +96,7 @@ impl Fault for CrashAt {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &CrashSpec,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &CrashSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let points = [path, &["points".into()]].concat();
         if spec.points.is_empty() {
             return Err(ValidationError::at(&points, "names no point"));
@@ -116,16 +112,12 @@ impl Fault for CrashAt {
         Ok(())
     }
 
-    fn draw(
-        spec: &CrashSpec,
-        context: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &CrashSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let power_loss = spec.power_loss;
-        let victims = spec.common().choose_nodes(context, rng).into_iter();
+        let victims = spec.common().choose_nodes(cx, rng).into_iter();
         let crash = |node| {
             let point = *spec.points.choose(rng)?;
-            Some(context.for_whole_period(Crash { node, point, power_loss }))
+            Some(cx.for_whole_period(Crash { node, point, power_loss }))
         };
         victims.filter_map(crash).collect()
     }

@@ -43,20 +43,12 @@ impl Fault for ForeignDisk {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        _: &CommonOptions,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(_: &CommonOptions, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         CommonOptions::validate_disk_loss(suite, path)
     }
 
-    fn draw(
-        spec: &CommonOptions,
-        context: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(context, rng)
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> ForeignDisk {
@@ -66,14 +58,12 @@ impl Fault for ForeignDisk {
 
 #[async_trait]
 impl Nemesis for ForeignDisk {
-    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let node = from_ref(&self.node);
-        let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
-            cx.evidence.note("exit", NOT_RUNNING);
+        if !kill_node(&mut cx, &self.node).await? {
             return Ok(());
-        };
+        }
         self.is_injected = true;
-        cx.evidence.note("exit", exit.to_string());
         let deleted = replace_with_foreign(cx.cluster.disk(&self.node)?).await?;
         cx.evidence.note("keys deleted in the other cluster", deleted);
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);

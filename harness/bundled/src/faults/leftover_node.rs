@@ -42,20 +42,12 @@ impl Fault for LeftoverNode {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        _: &CommonOptions,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(_: &CommonOptions, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         CommonOptions::validate_disk_loss(suite, path)
     }
 
-    fn draw(
-        spec: &CommonOptions,
-        context: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        spec.draw_each(context, rng)
+    fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        spec.draw_each(cx, rng)
     }
 
     fn nemesis(node: String) -> LeftoverNode {
@@ -65,13 +57,11 @@ impl Fault for LeftoverNode {
 
 #[async_trait]
 impl Nemesis for LeftoverNode {
-    async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
+    async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let node = from_ref(&self.node);
-        let Some(exit) = cx.cluster.kill(node).await?.into_values().next().flatten() else {
-            cx.evidence.note("exit", NOT_RUNNING);
+        if !kill_node(&mut cx, &self.node).await? {
             return Ok(());
-        };
-        cx.evidence.note("exit", exit.to_string());
+        }
         let all = cx.cluster.plan.suite.node_names();
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
         let mut disk = cx.cluster.disk(&self.node)?;

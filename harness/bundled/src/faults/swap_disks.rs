@@ -49,25 +49,21 @@ impl Fault for SwapDisks {
         explore_presets: &[("swapped disks", 1, "at: 1s, lasting: 500ms")],
     };
 
-    fn validate(_: &SwapSpec, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(_: &SwapSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if suite.cluster.nodes < 2 {
             return Err(ValidationError::at(path, "needs a cluster of at least two nodes"));
         }
         Ok(())
     }
 
-    fn draw(
-        spec: &SwapSpec,
-        context: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
-        let mut pair = spec.common().choose_nodes(context, rng);
+    fn draw(spec: &SwapSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
+        let mut pair = spec.common().choose_nodes(cx, rng);
         let mut nodes =
-            if spec.nodes.len() < 2 { context.suite.node_names() } else { spec.nodes.clone() };
+            if spec.nodes.len() < 2 { cx.suite.node_names() } else { spec.nodes.clone() };
         nodes.retain(|node| !pair.contains(node));
-        pair.extend(CommonOptions { nodes, ..spec.common() }.choose_nodes(context, rng));
+        pair.extend(CommonOptions { nodes, ..spec.common() }.choose_nodes(cx, rng));
         pair.sort_unstable();
-        if pair.len() == 2 { vec![context.for_whole_period(pair)] } else { Vec::new() }
+        if pair.len() == 2 { vec![cx.for_whole_period(pair)] } else { Vec::new() }
     }
 
     fn nemesis(nodes: Vec<String>) -> SwapDisks {

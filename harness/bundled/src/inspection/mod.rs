@@ -7,51 +7,44 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use async_trait::async_trait;
 use cluster::tasks::join_all;
 use plan::targets::NodeContext;
 use plan::targets::inspection::{Inspector, KeyReport, PeerView};
+use resp::Reply;
 use results::events::{STORE_EVENTS_FILE, STORE_TRACES_FILE};
 use results::marks::{Hits, Marks};
-use store::client::resp::Reply;
 use store::mark::{Mark, hits_in};
 use store::replication::inspection::KeyState;
 use store_cli::{EVENTS_VARIABLE, TRACES_VARIABLE};
-use workloads::BoxFuture;
 
 use self::key_report::NodeReply;
 use crate::{Bundled, control};
 
+#[async_trait]
 impl Inspector for Bundled {
-    fn show_key<'a>(
-        &'a self,
-        nodes: &'a [NodeContext],
-        key: &'a str,
+    async fn show_key(
+        &self,
+        nodes: &[NodeContext],
+        key: &str,
         timeout: Duration,
-    ) -> BoxFuture<'a, Result<KeyReport>> {
-        Box::pin(async move {
-            let requests = nodes.iter().map(|node| async move {
-                NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
-            });
-            key_report::build(key, &join_all(requests).await)
-        })
+    ) -> Result<KeyReport> {
+        let requests = nodes.iter().map(|node| async move {
+            NodeReply { node: node.name.clone(), state: inspect(node, key, timeout).await }
+        });
+        key_report::build(key, &join_all(requests).await)
     }
 
-    fn peer_view<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<PeerView>> {
-        Box::pin(async move {
-            let info = control::info(node.address, timeout).await?;
-            let names = |field: &str| {
-                let list = info.lines().find_map(|it| it.strip_prefix(field)).unwrap_or_default();
-                list.split_terminator(',').map(str::to_owned).collect()
-            };
-            Ok(PeerView {
-                down: names("nodes_down_list:"),
-                suspected: names("nodes_suspected_list:"),
-                hints: control::field(&info, "hints_pending")?,
-            })
+    async fn peer_view(&self, node: &NodeContext, timeout: Duration) -> Result<PeerView> {
+        let info = control::info(node.address, timeout).await?;
+        let names = |field: &str| {
+            let list = info.lines().find_map(|it| it.strip_prefix(field)).unwrap_or_default();
+            list.split_terminator(',').map(str::to_owned).collect()
+        };
+        Ok(PeerView {
+            down: names("nodes_down_list:"),
+            suspected: names("nodes_suspected_list:"),
+            hints: control::field(&info, "hints_pending")?,
         })
     }
 

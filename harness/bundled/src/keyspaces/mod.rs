@@ -13,8 +13,8 @@ use plan::scale::LoadSurvey;
 use plan::targets::NodeContext;
 use plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit, Keyspaces};
 use plan::{Plan, configuration};
+use resp::ConnectOptions;
 use store::Keyspace;
-use store::client::ConnectOptions;
 use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 

@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use plan::scale::{LoadSurvey, Meter, Scaler, ScalingAction};
 use plan::targets::membership::{Change, ChangeError};
-use store::client::ConnectOptions;
+use resp::Address;
+use resp::ConnectOptions;
 use store::cluster::map::ClusterMap;
-use store::net::Address;
 use targets::yaml::YamlTarget;
 use tokio::time::{Instant, sleep_until};
 

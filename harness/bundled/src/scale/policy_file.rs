@@ -18,7 +18,7 @@ const CONFIG_FILE: &str = "node.yaml";
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PolicyFile {
     /// The client addresses of some members, through which the others are discovered.
-    pub(super) cluster: Vec<store::net::Address>,
+    pub(super) cluster: Vec<resp::Address>,
     /// When members are added and removed.
     pub(super) scale: Policy,
     /// The nodes that are added and removed, with their addresses for clients.

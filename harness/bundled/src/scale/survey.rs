@@ -9,9 +9,9 @@ use anyhow::{Context, Result, anyhow};
 use cluster::tasks::join_all;
 use itertools::Itertools as _;
 use plan::scale::{LoadReport, LoadSurvey};
-use store::client::ConnectOptions;
+use resp::Address;
+use resp::ConnectOptions;
 use store::cluster::map::ClusterMap;
-use store::net::Address;
 
 use crate::control;
 

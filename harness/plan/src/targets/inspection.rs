@@ -5,28 +5,25 @@ use std::fmt;
 use std::time::Duration;
 
 use anyhow::Result;
+use async_trait::async_trait;
 use results::marks::Marks;
 use serde::Serialize;
-use workloads::BoxFuture;
 
 use super::NodeContext;
 
 /// Read-only queries of running nodes.
+#[async_trait]
 pub trait Inspector: Send + Sync {
     /// Asks all `nodes` at once for their copy of `key`. Fails only if none of them answers within `timeout`.
-    fn show_key<'a>(
-        &'a self,
-        nodes: &'a [NodeContext],
-        key: &'a str,
+    async fn show_key(
+        &self,
+        nodes: &[NodeContext],
+        key: &str,
         timeout: Duration,
-    ) -> BoxFuture<'a, Result<KeyReport>>;
+    ) -> Result<KeyReport>;
 
     /// Returns the state of the failure detector of `node`.
-    fn peer_view<'a>(
-        &'a self,
-        node: &'a NodeContext,
-        timeout: Duration,
-    ) -> BoxFuture<'a, Result<PeerView>>;
+    async fn peer_view(&self, node: &NodeContext, timeout: Duration) -> Result<PeerView>;
 
     /// Returns the environment variables that make `node` log its events and, if `is_local`, trace its requests.
     fn recording_environment(&self, node: &NodeContext, is_local: bool)

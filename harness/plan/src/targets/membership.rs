@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Result;
-use workloads::BoxFuture;
+use async_trait::async_trait;
 
 use super::NodeContext;
 
@@ -12,17 +12,18 @@ use super::NodeContext;
 ///
 /// The harness starts a joining node with an empty directory, and restarts it whenever it exits with an error. It sends
 /// a request to one member after another until a [`View`] shows the change.
+#[async_trait]
 pub trait MembershipApi: Send + Sync {
     /// Returns the members as `node` sees them.
-    fn view<'a>(&'a self, node: &'a NodeContext, timeout: Duration) -> BoxFuture<'a, Result<View>>;
+    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View>;
 
     /// Asks the member `via` to begin `change`.
-    fn request<'a>(
-        &'a self,
-        via: &'a NodeContext,
-        change: &'a Change,
+    async fn request(
+        &self,
+        via: &NodeContext,
+        change: &Change,
         timeout: Duration,
-    ) -> BoxFuture<'a, Result<(), ChangeError>>;
+    ) -> Result<(), ChangeError>;
 
     /// Whether a former member must exit by itself. Otherwise the harness kills it.
     fn exits_when_removed(&self) -> bool {

@@ -5,12 +5,12 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use async_trait::async_trait;
 use minijinja::context;
 use minijinja::value::Serde;
 use plan::suite::ValidationError;
 use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use plan::targets::{MembershipCommands, NodeContext};
-use workloads::BoxFuture;
 
 use super::{TemplateVariables, Templates, YamlTarget};
 
@@ -89,27 +89,26 @@ fn with_subject(templates: Templates, node: &str, number: usize, ip: IpAddr) -> 
     templates.with(context! { subject => context! { node, number, ip => Serde(ip) } })
 }
 
+#[async_trait]
 impl MembershipApi for YamlTarget {
-    fn view<'a>(&'a self, node: &'a NodeContext, _: Duration) -> BoxFuture<'a, Result<View>> {
-        Box::pin(self.list_members(node))
+    async fn view(&self, node: &NodeContext, _: Duration) -> Result<View> {
+        self.list_members(node).await
     }
 
-    fn request<'a>(
-        &'a self,
-        via: &'a NodeContext,
-        change: &'a Change,
+    async fn request(
+        &self,
+        via: &NodeContext,
+        change: &Change,
         _: Duration,
-    ) -> BoxFuture<'a, Result<(), ChangeError>> {
-        Box::pin(async move {
-            let command = self.next_command(via, change).await;
-            let command = command.map_err(|it| ChangeError::Refused(format!("{it:#}")))?;
-            if command.is_empty() {
-                return Ok(());
-            }
-            // A failed command is indeterminate, because the members may still commit the change.
-            via.run(&command, via.timeouts.command())
-                .await
-                .map_err(|it| ChangeError::Indeterminate(format!("{it:#}")))
-        })
+    ) -> Result<(), ChangeError> {
+        let command = self.next_command(via, change).await;
+        let command = command.map_err(|it| ChangeError::Refused(format!("{it:#}")))?;
+        if command.is_empty() {
+            return Ok(());
+        }
+        // A failed command is indeterminate, because the members may still commit the change.
+        via.run(&command, via.timeouts.command())
+            .await
+            .map_err(|it| ChangeError::Indeterminate(format!("{it:#}")))
     }
 }

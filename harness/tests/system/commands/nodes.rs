@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use store::client::resp::Reply;
+use resp::Reply;
 use workloads::connection::Connection;
 
 use crate::workspace::Workspace;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use store::client::resp::Reply;
+use resp::Reply;
 use tokio::time::{sleep, timeout};
 use workloads::connection::Connection;
 

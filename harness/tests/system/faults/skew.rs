@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use bundled::control;
 use jiff::SignedDuration;
 use plan::skew::{ClockFunction, Skew};
+use resp::Reply;
 use sandbox::clock::{ClockController, Reading, preload, true_micros};
-use store::client::resp::Reply;
 use workloads::connection::Connection;
 
 use crate::require;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow};
 use clap::Args;
+use resp::Endpoint;
 use store::backup::{ArchiveReader, ArchiveWriter, BackupError, Cluster, ClusterSnapshot, Entry};
-use store::client::Endpoint;
 
 use super::files::{AtomicOutput, RereadableInput, is_stdio};
 use super::{count_keys, json_lines, progress_bar, refused, warn_if_incomplete};

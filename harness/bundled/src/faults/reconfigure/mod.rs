@@ -93,11 +93,7 @@ impl Fault for Reconfigure {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ReconfigureSpec,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &ReconfigureSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let ReconfigureSpec { keyspaces, weights, .. } = spec;
         if keyspaces.is_empty() && weights.is_empty() {
             return Err(ValidationError::at(path, "changes neither keyspaces nor weights")
@@ -129,19 +125,15 @@ impl Fault for Reconfigure {
     }
 
     /// Plans no change if another fault holds a node, or if it would invalidate a change that is already planned.
-    fn draw(
-        spec: &ReconfigureSpec,
-        context: &DrawContext<'_>,
-        rng: &mut ChaCha8Rng,
-    ) -> Vec<TimedAct<Self::Act>> {
+    fn draw(spec: &ReconfigureSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         if (CommonOptions { at_once: AtOnce::All, ..spec.common() })
-            .choose_nodes(context, rng)
+            .choose_nodes(cx, rng)
             .is_empty()
         {
             return Vec::new();
         }
-        let timed = context.for_whole_period(spec.change(context.suite));
-        let (at, act) = (context.window.at, Act::new::<Self>(timed.act.clone()));
+        let timed = cx.for_whole_period(spec.change(cx.suite));
+        let (at, act) = (cx.window.at, Act::new::<Self>(timed.act.clone()));
         let lasting = timed.lasting;
         let planned_change = PlannedFault {
             fault: 0,
@@ -153,8 +145,8 @@ impl Fault for Reconfigure {
             role: None,
             act,
         };
-        let planned = [context.planned, &[planned_change]].concat();
-        let is_possible = configuration::sequence(context.suite, &planned).is_ok();
+        let planned = [cx.planned, &[planned_change]].concat();
+        let is_possible = configuration::sequence(cx.suite, &planned).is_ok();
         if is_possible { vec![timed] } else { Vec::new() }
     }
 
@@ -162,7 +154,7 @@ impl Fault for Reconfigure {
         act: &Reconfiguration,
         suite: &Suite,
         path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    ) -> ValidationResult {
         let below = |name: &str| [path, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
             let message = "must name every node of the cluster";

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use itertools::Itertools;
-use store::client::resp::Reply;
+use resp::Reply;
 use store::storage::lsm::{Lsm, Options};
 use xxhash_rust::xxh3::xxh3_128;
 
