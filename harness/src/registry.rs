@@ -49,8 +49,8 @@ static FAULTS: &[FaultKind] = &[
 
 fn built_ins() -> Registry {
     Registry {
-        targets: vec![Arc::new(bundled::Bundled)],
-        ready_made: targets::READY_MADE,
+        targets: vec![Arc::new(bundled::BundledStore)],
+        ready_made: targets::YAML_TARGETS,
         build_target: targets::build,
         faults: FAULTS,
         bugs: bundled::bugs(),

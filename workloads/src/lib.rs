@@ -14,7 +14,8 @@
 //! # Adding a built-in workload
 //!
 //! 1. Copy `objects/unique_ids.rs`, the shortest workload, to `objects/NAME.rs`. Give it its own name,
-//!    options, operations and checkers.
+//!    options, operations and checkers. Keep the derives of the options, and their field `keyspace`, which the
+//!    registry reads. The example in [`registry`] shows the operations of a register.
 //! 2. Add `pub mod NAME;` to `objects/mod.rs`.
 //! 3. Add a line such as `Name(crate::objects::NAME::NameOptions),` at the end of the registry, which is
 //!    the list `built_in!` in `spec.rs`.

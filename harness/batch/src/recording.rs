@@ -9,7 +9,7 @@ use cluster::network_mode::NetworkMode;
 use plan::{Plan, references};
 use results::{RunDirectory, printable};
 use run::checking;
-use run::pipeline::{RunObserver, run_cluster, setup, without_repeated_causes};
+use run::pipeline::{RunObserver, format_error_chain, run_cluster, setup};
 use run::progress::{ProgressDisplay, status_line};
 use vm::{Ending, Recording, StopPoint, Tools};
 
@@ -73,7 +73,7 @@ fn run_guest(
 ) -> Ending {
     let result = watch_signals().and_then(|()| run(&GuestConsole(observer)));
     let mut ending = result.unwrap_or_else(|error| Ending {
-        error: Some(without_repeated_causes(&error)),
+        error: Some(format_error_chain(&error)),
         ..Ending::default()
     });
     // With findings present, the host does not run the plan's checker commands, which belong in the guest.
@@ -94,7 +94,7 @@ pub fn run_in_guest(
     if ending.origin.is_some() && !checking::commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
         ending.command_findings =
-            Some(checking::run_commands(plan, &history, &directory.history()));
+            Some(checking::run_checker_commands(plan, &history, &directory.history()));
     }
     vm::guest::finish(&ending)
 }

@@ -9,7 +9,7 @@ use plan::suite::{ClusterSpec, Suite};
 use plan::targets::{NodeContext, Peer};
 
 /// Returns the configuration with which `node` first starts.
-pub(super) fn of_node(plan: &Plan, node: &NodeContext) -> store::Config {
+pub(super) fn for_node(plan: &Plan, node: &NodeContext) -> store::Config {
     let spec = &plan.suite.cluster;
     store::Config {
         cluster: format!("{}-{}", plan.suite.suite, plan.seed),

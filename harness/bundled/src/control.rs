@@ -25,7 +25,7 @@ pub struct BackgroundWork {
     /// Hints not yet delivered to their owners.
     pub hints_pending: u64,
     /// Requests that still await replies from replicas, which may lead to hints or read repairs.
-    pub late_tasks: u64,
+    pub awaiting_replies: u64,
     /// Members that the node has marked down.
     pub nodes_down: u64,
     /// Replicas with which the node has yet to compare its copies before it answers reads.
@@ -42,7 +42,7 @@ impl BackgroundWork {
     fn of(info: &str) -> Result<BackgroundWork> {
         Ok(BackgroundWork {
             hints_pending: field(info, "hints_pending")?,
-            late_tasks: field(info, "late_tasks")?,
+            awaiting_replies: field(info, "late_tasks")?,
             nodes_down: field(info, "nodes_down")?,
             catching_up: field(info, "catching_up")?,
         })
@@ -52,7 +52,7 @@ impl BackgroundWork {
     pub fn pending(&self) -> Option<String> {
         let kinds = [
             ("has", self.hints_pending, "hints to hand over"),
-            ("waits for", self.late_tasks, "late answers"),
+            ("waits for", self.awaiting_replies, "late answers"),
             ("has marked", self.nodes_down, "nodes down"),
             ("has yet to sync with", self.catching_up, "replicas"),
         ];
@@ -65,7 +65,7 @@ impl BackgroundWork {
 pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status> {
     let info = info(node, timeout).await?;
     // A healthy node under load always waits for some replies.
-    let work = BackgroundWork { late_tasks: 0, ..BackgroundWork::of(&info)? };
+    let work = BackgroundWork { awaiting_replies: 0, ..BackgroundWork::of(&info)? };
     Ok(Status {
         catching_up: work.catching_up,
         peers: field(&info, "nodes_connected").ok().map(|count| count as usize),
@@ -106,7 +106,7 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
     rows.collect::<Option<_>>().context("KV.ROOTS did not return pairs of strings")
 }
 
-pub use cluster::clocks::read_time as clock;
+pub use cluster::clocks::measure_clock_offset as clock;
 
 /// Sends one request on a new connection. An error reply from the node is returned as `Err`.
 pub(crate) async fn request(
@@ -141,7 +141,7 @@ mod tests {
     fn info_without_one_of_the_counters_is_an_error() {
         let info = "hints_pending:1\r\nlate_tasks:2\r\nnodes_down:3\r\ncatching_up:4\r\n";
         let work =
-            BackgroundWork { hints_pending: 1, late_tasks: 2, nodes_down: 3, catching_up: 4 };
+            BackgroundWork { hints_pending: 1, awaiting_replies: 2, nodes_down: 3, catching_up: 4 };
         assert_eq!(BackgroundWork::of(info).expect("whole"), work);
         for line in info.lines() {
             assert!(BackgroundWork::of(&info.replace(line, "")).is_err(), "without {line}");

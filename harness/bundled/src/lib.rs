@@ -1,6 +1,6 @@
 //! Connects the harness to the bundled store, the Dynamo-style database that ships with schism.
 //!
-//! [`Bundled`] is the store as a target, and [`clients`] has its driver. The crate also holds the [`faults`] that need
+//! [`BundledStore`] is the store as a target, and [`clients`] has its driver. The crate also holds the [`faults`] that need
 //! the store's files, the generator of its suites for [`explore`], the [`selftest`] with planted bugs, and the
 //! autoscaler ([`scale`]).
 
@@ -19,7 +19,7 @@ mod target;
 mod validate;
 
 pub use store::Bug;
-pub use target::{Bundled, bugs};
+pub use target::{BundledStore, bugs};
 
 // Fills the registry, so that tests can parse suites.
 #[cfg(test)]

@@ -13,11 +13,11 @@ use store::cluster::map::ClusterMap;
 use workloads::RequestError;
 use workloads::connection::Connection;
 
-use super::Bundled;
+use super::BundledStore;
 use crate::control;
 
 #[async_trait]
-impl MembershipApi for Bundled {
+impl MembershipApi for BundledStore {
     async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View> {
         let mut view = view_of(&control::map(node.address, timeout).await?);
         let rows = control::request(node.address, &["KV.MEMBERS"], timeout).await?;

@@ -40,10 +40,10 @@ pub(crate) const DISK_IDENTITY: Capability =
     Capability::Custom("data directories that identify their node");
 
 /// The bundled store. Its nodes are `schism node` processes.
-pub struct Bundled;
+pub struct BundledStore;
 
 #[async_trait]
-impl Target for Bundled {
+impl Target for BundledStore {
     fn describe(&self, _: &[String]) -> TargetInfo {
         let quorums = Quorums {
             strict: true,
@@ -53,7 +53,7 @@ impl Target for Bundled {
         };
         TargetInfo {
             protocol: Some(Protocol::Resp),
-            environment: Some(Arc::new(Bundled)),
+            environment: Some(Arc::new(BundledStore)),
             ports: vec![CLIENT_PORT, PEER_PORT],
             interactive_port: Some(REDIS_PORT),
             capabilities: vec![
@@ -80,7 +80,7 @@ impl Target for Bundled {
         if let Some(bug) = plan.suite.bug {
             launch.command.extend(["--bug".to_owned(), bug.to_string()]);
         }
-        let config = serde_yaml::to_string(&config::of_node(plan, node));
+        let config = serde_yaml::to_string(&config::for_node(plan, node));
         let config = config.context("failed to write its configuration")?;
         launch.files.insert(CONFIG_FILE.to_owned(), config);
         let mut environment = marks::environment(&node.home);
@@ -105,7 +105,7 @@ impl Target for Bundled {
     }
 }
 
-impl ClientEnvironment for Bundled {
+impl ClientEnvironment for BundledStore {
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
         let member = node.nodes.iter().find(|it| !it.is_spare).context("it has no member")?;
         Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
@@ -113,7 +113,7 @@ impl ClientEnvironment for Bundled {
 }
 
 #[async_trait]
-impl Replicas for Bundled {
+impl Replicas for BundledStore {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
         let busy = control::background_work(node.address, timeout).await?.pending();
         let digests = control::roots(node.address, timeout).await?;

@@ -166,7 +166,7 @@ impl Poller {
 }
 
 /// Waits until all `nodes` are healthy and the restarted node `name` has caught up. Reports progress to `waits_for`.
-pub async fn until_healthy(
+pub async fn await_healthy(
     name: &str,
     nodes: &BTreeMap<String, Probe>,
     waits_for: &watch::Sender<String>,
@@ -232,7 +232,7 @@ mod tests {
     use std::sync::atomic::AtomicUsize;
     use std::sync::atomic::Ordering::Relaxed;
 
-    use bundled::Bundled;
+    use bundled::BundledStore;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
     use workloads::Leadership;
@@ -242,7 +242,7 @@ mod tests {
     /// Starts a node that is at rest. Returns it, and the number of questions it has got.
     async fn node_at_rest() -> (BTreeMap<String, Probe>, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let probe = Probe::at(Arc::new(Bundled), listener.local_addr().unwrap());
+        let probe = Probe::at(Arc::new(BundledStore), listener.local_addr().unwrap());
         let questions = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&questions);
         tokio::spawn(async move {
@@ -281,7 +281,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let nodes = BTreeMap::from([(
             "n1".to_owned(),
-            Probe::at(Arc::new(Bundled), listener.local_addr().unwrap()),
+            Probe::at(Arc::new(BundledStore), listener.local_addr().unwrap()),
         )]);
         let mut watch = RestartWatch::default();
         for fault in 0..50 {
@@ -336,7 +336,7 @@ mod tests {
     #[tokio::test]
     async fn a_wait_in_vain_says_what_it_saw() {
         // Port 1 of this host accepts no connections.
-        let nowhere = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
+        let nowhere = Probe::at(Arc::new(BundledStore), ([127, 0, 0, 1], 1).into());
         let nodes = BTreeMap::from([("n1".to_owned(), nowhere)]);
         let why = wait(&nodes, Duration::ZERO).await.expect_err("no node listens there");
         assert!(why.contains("n1 does not answer"), "{why}");

@@ -96,7 +96,7 @@ pub struct TimedReading {
 }
 
 /// Returns how far a server's clock is from that of this machine. The server must support the Redis command `TIME`.
-pub async fn read_time(server: SocketAddr, timeout: Duration) -> Result<Reading> {
+pub async fn measure_clock_offset(server: SocketAddr, timeout: Duration) -> Result<Reading> {
     let mut stream = tokio::time::timeout(timeout, TcpStream::connect(server)).await??;
     let (sent_micros, start) = (true_micros(), Instant::now());
     stream.write_all(b"*1\r\n$4\r\nTIME\r\n").await?;

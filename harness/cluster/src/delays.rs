@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use super::Cluster;
 use super::hosts::{Agent, NodeCall};
-use super::sync_watch::SyncWatch;
+use super::sync_watch::FsyncWatch;
 use crate::tasks::try_join_all;
 
 /// The longest delays that the test machines have caused. A field is `None` if it was not measured.
@@ -22,7 +22,7 @@ pub struct MachineDelays {
 /// A measurement in progress.
 pub enum DelayWatch {
     /// Times fsyncs on this machine.
-    Local(SyncWatch),
+    Local(FsyncWatch),
     /// Times fsyncs on each remote host, through the agent that runs the node there.
     Hosts(Vec<Agent>),
 }
@@ -32,7 +32,7 @@ impl Cluster {
     pub async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
         let agents = self.links.network.agents();
         if agents.is_empty() {
-            return Ok(DelayWatch::Local(SyncWatch::start(run)));
+            return Ok(DelayWatch::Local(FsyncWatch::start(run)));
         }
         for agent in &agents {
             agent.ask::<()>(NodeCall::WatchDisk).await?;

@@ -31,7 +31,7 @@ impl Disk<'_> {
         let node = &mut *self.node;
         node.has_new_disk = true;
         node.has_corrupted_disk = false;
-        node.keeps_corruption = false;
+        node.runs_on_corrupt_data = false;
         node.is_rolled_back = false;
         node.runner.request(MachineRequest::Erase)
     }
@@ -110,7 +110,7 @@ impl Disk<'_> {
     /// Records that the node has started up. If its disk was erased, makes the files of this first start durable.
     pub fn mark_ready(&mut self) -> Result<()> {
         let node = &mut *self.node;
-        if std::mem::take(&mut node.has_new_disk) && node.settles_new_disks {
+        if std::mem::take(&mut node.has_new_disk) && node.syncs_new_disks {
             node.runner.request::<()>(MachineRequest::Settle)?;
         }
         node.runner.request(MachineRequest::MarkReady)
@@ -182,7 +182,7 @@ impl Disk<'_> {
         let (seed, stream) = (Seed(self.plan.seed), format!("file-corruption/{fault}"));
         let change: Option<String> =
             self.node.runner.request(MachineRequest::Corrupt { files, mode, seed, stream })?;
-        self.node.keeps_corruption |= change.is_some() && is_kept;
+        self.node.runs_on_corrupt_data |= change.is_some() && is_kept;
         self.node.has_corrupted_disk = change.is_some() && !is_kept;
         Ok(change)
     }

@@ -23,16 +23,16 @@ pub type ReportedRoles = BTreeMap<String, Leadership>;
 
 /// Queries the roles of all `nodes` concurrently. Unless a majority answers, retries with `timeouts.connect`.
 pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
-    let roles = ask_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
+    let roles = query_roles_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
     if roles.len() > nodes.len() / 2 {
         roles
     } else {
-        ask_within(nodes, Probe::request_timeout).await
+        query_roles_within(nodes, Probe::request_timeout).await
     }
 }
 
 /// Asks all of `nodes` for their roles once, each with the timeout that `timeout` returns.
-pub async fn ask_within(
+pub async fn query_roles_within(
     nodes: BTreeMap<String, Probe>,
     timeout: fn(&Probe) -> Duration,
 ) -> ReportedRoles {
@@ -47,7 +47,7 @@ pub async fn ask_within(
 pub struct LeaderQuery {
     task: JoinSet<(ReportedRoles, Instant)>,
     /// Whether a query has completed, even if it found no leader.
-    pub has_been_answered: bool,
+    pub has_completed: bool,
     /// All nodes that claimed to lead in the last answer.
     pub leaders: Vec<String>,
 }
@@ -60,14 +60,14 @@ impl LeaderQuery {
     /// Returns the leader among `nodes` if a recent query found one. Otherwise returns why not, and keeps querying.
     pub fn poll(&mut self, cluster: &Cluster, nodes: &[String]) -> Result<String, &'static str> {
         if let Some(Ok((roles, time))) = self.task.try_join_next() {
-            self.has_been_answered = true;
+            self.has_completed = true;
             self.leaders = cluster.leaders(&roles, nodes);
             if let Some(leader) = self.leaders.first().filter(|_| time.elapsed() < Self::AGE_MAX) {
                 return Ok(leader.clone());
             }
         }
         if self.task.is_empty() {
-            let (mut probes, is_retry) = (cluster.probes(), self.has_been_answered);
+            let (mut probes, is_retry) = (cluster.probes(), self.has_completed);
             probes.retain(|name, _| nodes.contains(name));
             self.task.spawn(async move {
                 if is_retry {
@@ -76,7 +76,7 @@ impl LeaderQuery {
                 (ask(probes).await, Instant::now())
             });
         }
-        Err(if self.has_been_answered { "there is no leader" } else { NO_ANSWER })
+        Err(if self.has_completed { "there is no leader" } else { NO_ANSWER })
     }
 }
 

@@ -42,10 +42,10 @@ pub use disks::Disk;
 use futures_util::future::pending;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 pub use instance::DataLocation;
-pub use links::{HeldPackets, Links};
+pub use links::{Links, PacketQueueCounts};
 pub use maintenance::StartOutcome;
 pub use node::has_fatal_signal;
-use node::{Node, NodeRunner, Stopping};
+use node::{Node, NodeRunner, ShutdownScope};
 use plan::Plan;
 use plan::suite::Timeouts;
 use plan::targets::{NodeGroup, ResolvedTarget};
@@ -59,7 +59,7 @@ use crate::instance::{Instance, MachineRequest, ProcessOrder};
 use crate::members::{MemberState, Members};
 pub use crate::network::{DroppedPackets, LinkStatistics};
 use crate::probe::Probe;
-use crate::space::SpaceWatch;
+use crate::space::DiskSpaceWatch;
 use crate::starvation::CpuWaitSample;
 use crate::tasks::join_all;
 
@@ -92,7 +92,7 @@ pub struct Cluster {
     /// The nodes that had a disk fault, and are still watched for reading their data back from outside that disk.
     pub watched_disks: BTreeSet<String>,
     /// Notices when the disk with the run directory is full.
-    pub space: SpaceWatch,
+    pub space: DiskSpaceWatch,
 }
 
 /// A node that exited although no fault made it.
@@ -285,9 +285,9 @@ impl Cluster {
             node.kill().await?;
         }
         let stopping = if self.all_groups.len() > 1 {
-            Stopping::WithDependencies
+            ShutdownScope::WithDependencies
         } else {
-            Stopping::WithPeers
+            ShutdownScope::WithPeers
         };
         let has_peers = self.tested_nodes().count() > 1;
         let stops = self.nodes.iter_mut().map(|(name, node)| async move {

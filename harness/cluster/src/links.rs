@@ -15,7 +15,7 @@ use sandbox::network::nftables::Firewall;
 
 use super::hosts::FirewallCall;
 use super::network::network_faults::NetworkFaults;
-use super::network::{DroppedPackets, LinkStatistics, Network, check_on_relays};
+use super::network::{DroppedPackets, LinkStatistics, Network, check_relay_support};
 
 /// The reserved fault number for *fencing*: the partition that isolates a former primary after a failover.
 const FENCE: u64 = u64::MAX;
@@ -33,7 +33,7 @@ pub struct Links {
 
 /// Running totals of held packets.
 #[derive(Clone, Copy, Default)]
-pub struct HeldPackets {
+pub struct PacketQueueCounts {
     /// Packets that entered the queue of a link. With relays, chunks of data.
     pub queued: u64,
     /// Packets lost to a full queue, a partition or an impairment.
@@ -185,11 +185,11 @@ impl Links {
     }
 
     /// Returns how many packets `links` have queued and dropped since the start of the run.
-    pub fn held_packets(&mut self, links: &Grudge) -> Result<HeldPackets> {
-        let mut total = HeldPackets::default();
+    pub fn held_packets(&mut self, links: &Grudge) -> Result<PacketQueueCounts> {
+        let mut total = PacketQueueCounts::default();
         if !matches!(self.network, Network::Namespaces(_)) {
             let held = self.dropped()?.into_iter().filter(|((from, to), _)| links.cuts(from, to));
-            return Ok(HeldPackets { queued: held.map(|(_, chunks)| chunks).sum(), ..total });
+            return Ok(PacketQueueCounts { queued: held.map(|(_, chunks)| chunks).sum(), ..total });
         }
         for (_, link) in self.carried().iter().filter(|((from, to), _)| links.cuts(from, to)) {
             total.queued += link.packets - link.lost;
@@ -201,7 +201,7 @@ impl Links {
     /// Refuses a fault that this network cannot produce.
     pub fn check_support(&self, act: &Act) -> Result<()> {
         match self.network {
-            Network::Relays(_) => check_on_relays(act, "the fault"),
+            Network::Relays(_) => check_relay_support(act, "the fault"),
             _ => Ok(()),
         }
     }

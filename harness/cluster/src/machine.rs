@@ -45,7 +45,7 @@ impl Machine {
         timeout: Duration,
     ) -> Result<Reading> {
         match self {
-            Machine::Local => clocks::read_time(client, timeout).await,
+            Machine::Local => clocks::measure_clock_offset(client, timeout).await,
             Machine::Host(agent) => agent.ask(NodeCall::ReadClock { client, timeout }).await,
         }
     }

@@ -35,15 +35,15 @@ pub fn environment(home: &Path) -> BTreeMap<String, String> {
 }
 
 /// Scrapes the metrics of all nodes in the background.
-pub struct Scrapers {
+pub struct MetricScrapers {
     tasks: JoinSet<Vec<Counter>>,
     /// Ends the tasks when it is dropped.
     running: watch::Sender<()>,
 }
 
-impl Scrapers {
+impl MetricScrapers {
     /// Starts a task for each node, if marks depend on metrics.
-    pub fn start(suite: &Suite, cluster: &Cluster) -> Scrapers {
+    pub fn start(suite: &Suite, cluster: &Cluster) -> MetricScrapers {
         let sources = suite.cluster.target().info.marks.clone();
         let names = sources.values().filter_map(|source| match source {
             MarkSource::Metric(name) => Some(name),
@@ -56,7 +56,7 @@ impl Scrapers {
                 tasks.spawn(scrape(url.clone(), counters.clone(), running.subscribe()));
             }
         }
-        Scrapers { tasks, running }
+        MetricScrapers { tasks, running }
     }
 
     /// Scrapes a last time, and returns the counters of all nodes.

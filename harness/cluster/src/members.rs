@@ -45,7 +45,7 @@ pub type NodeProbes = BTreeMap<String, Probe>;
 
 /// The views of all nodes at one time.
 #[derive(Clone, Debug)]
-pub struct MembershipSurvey {
+pub struct MembershipViews {
     /// The view with the highest epoch.
     pub latest: View,
     /// The view of each node, or why it gave none.
@@ -134,7 +134,7 @@ impl Members<'_> {
     }
 
     /// Turns refused nodes outside `view` back into spares. Fails if a node outside it is still joining or leaving.
-    pub fn dismiss_refused(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
+    pub fn reset_failed_joins(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
         let is_absent = |name: &str| group.contains(name) && !view.has_member(name);
         for (name, node) in self.0.nodes.iter_mut().filter(|(name, _)| is_absent(name)) {
             match node.state {
@@ -177,11 +177,14 @@ impl Members<'_> {
 
     /// Kills a member and deletes its data for good. Returns `None` if it had ended by itself.
     pub async fn lose(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
-        Ok(self.lose_all(&[name.to_owned()]).await?.remove(name))
+        Ok(self.destroy_nodes(&[name.to_owned()]).await?.remove(name))
     }
 
     /// Kills members concurrently, and deletes their data. Skips nodes that had already exited by themselves.
-    pub async fn lose_all(&mut self, names: &[String]) -> Result<BTreeMap<String, ExitEvidence>> {
+    pub async fn destroy_nodes(
+        &mut self,
+        names: &[String],
+    ) -> Result<BTreeMap<String, ExitEvidence>> {
         let killed = self.0.kill(names).await?.into_iter();
         let exits: BTreeMap<_, _> = killed.filter_map(|(name, exit)| Some((name, exit?))).collect();
         for name in exits.keys() {
@@ -231,13 +234,16 @@ impl Node {
 }
 
 /// Asks all `nodes` for their views. Returns an error if none answers.
-pub async fn survey(nodes: &NodeProbes) -> Result<MembershipSurvey> {
-    survey_during(nodes, None).await
+pub async fn survey(nodes: &NodeProbes) -> Result<MembershipViews> {
+    query_views_during(nodes, None).await
 }
 
 /// Asks all `nodes` for their views while `subject` joins or leaves. If the target has no epochs, the most common view
 /// counts as the latest. The view of `subject` is then ignored, because it may have formed a cluster of its own.
-pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<MembershipSurvey> {
+pub async fn query_views_during(
+    nodes: &NodeProbes,
+    subject: Option<&str>,
+) -> Result<MembershipViews> {
     let queries = nodes.iter().map(async |(name, node)| {
         let view = node.view(REPLY_TIMEOUT).await;
         (name.clone(), view.map_err(|why| format!("{name} does not answer: {why:#}")))
@@ -253,10 +259,10 @@ pub async fn survey_during(nodes: &NodeProbes, subject: Option<&str>) -> Result<
         trusted.iter().max_by_key(|view| view.as_ref().ok().map(|it| (it.epoch, votes(it))));
     let latest = latest.copied().ok_or_else(|| anyhow!("there is no other member"))?;
     let latest = latest.clone().map_err(|why| anyhow!(why))?;
-    Ok(MembershipSurvey { latest, views })
+    Ok(MembershipViews { latest, views })
 }
 
-impl MembershipSurvey {
+impl MembershipViews {
     /// Whether at least one other node lists `member`, and all that do have marked it down.
     pub fn is_down(&self, member: &str) -> bool {
         let others = self.views.iter().filter(|(name, _)| *name != member);
@@ -266,7 +272,7 @@ impl MembershipSurvey {
     }
 
     /// Fails with the reason unless all members agree on the latest view, and have finished the change.
-    pub fn check_settled(&self) -> Result<(), String> {
+    pub fn check_converged(&self) -> Result<(), String> {
         let View { epoch, members, phase, .. } = &self.latest;
         if let Some(phase) = phase {
             return Err(format!("a membership change is in progress (phase `{phase}`)"));

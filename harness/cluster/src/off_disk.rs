@@ -10,17 +10,17 @@ const REMEDY: &str =
 
 /// Returns the message for a node that read such a file only after its disk fault had healed. That happens if a node
 /// loads its data on demand, or has no health check and so counts as ready before it has loaded its data.
-pub fn find_late_recovery(cluster: &mut Cluster) -> Result<Option<String>> {
+pub fn find_late_outside_read(cluster: &mut Cluster) -> Result<Option<String>> {
     for node in cluster.watched_disks.clone() {
         if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
-            return Ok(Some(describe_recovery(cluster, &node, &file)));
+            return Ok(Some(describe_outside_read(cluster, &node, &file)));
         }
     }
     Ok(None)
 }
 
 /// Returns the message for a `node` that has recovered from a `file` outside its disk.
-pub fn describe_recovery(cluster: &mut Cluster, node: &str, file: &str) -> String {
+pub fn describe_outside_read(cluster: &mut Cluster, node: &str, file: &str) -> String {
     let remedy = remedy(cluster, node, Some(file));
     format!(
         "{node} recovered from {file}, which disk faults do not reach; {remedy}. \

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use plan::suite::{Places, Timeouts};
+use plan::suite::{NodesByLocation, Timeouts};
 use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use plan::targets::{Leader, NodeContext, NodeGroup, ReplicaState, ResolvedTarget, Status, Target};
 use results::events::Journal;
@@ -41,10 +41,10 @@ impl Probe {
     /// Fails unless the node's `after-start` command has succeeded and the node passes the target's ready check.
     pub async fn answers(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
-        self.passes_ready_check(timeout).await
+        self.run_ready_check(timeout).await
     }
 
-    pub(super) async fn passes_ready_check(&self, timeout: Duration) -> Result<()> {
+    pub(super) async fn run_ready_check(&self, timeout: Duration) -> Result<()> {
         self.with_timeout(timeout, self.target.ready(&self.node, timeout)).await
     }
 
@@ -53,7 +53,7 @@ impl Probe {
         ensure!(!self.is_stopping.load(Ordering::Relaxed), "it is shutting down");
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
-            return self.passes_ready_check(timeout).await.map(|()| Status::default());
+            return self.run_ready_check(timeout).await.map(|()| Status::default());
         };
         self.with_timeout(timeout, replicas.status(&self.node, timeout)).await
     }
@@ -62,7 +62,7 @@ impl Probe {
     pub async fn replica_state(&self, timeout: Duration) -> Result<ReplicaState> {
         self.after_start.check()?;
         let Some(replicas) = self.target.replicas() else {
-            return self.passes_ready_check(timeout).await.map(|()| ReplicaState::default());
+            return self.run_ready_check(timeout).await.map(|()| ReplicaState::default());
         };
         self.with_timeout(timeout, replicas.state(&self.node, timeout)).await
     }
@@ -152,7 +152,7 @@ impl Probe {
             local_home,
             schism,
             groups,
-            datacentres: Places::new(),
+            datacentres: NodesByLocation::new(),
             timeouts,
             machine,
         };

@@ -90,10 +90,10 @@ mod tests {
     use super::*;
 
     fn reply(
-        [hints_pending, late_tasks, nodes_down, catching_up]: [u64; 4],
+        [hints_pending, awaiting_replies, nodes_down, catching_up]: [u64; 4],
         root: &str,
     ) -> ReplicaState {
-        let quiet = BackgroundWork { hints_pending, late_tasks, nodes_down, catching_up };
+        let quiet = BackgroundWork { hints_pending, awaiting_replies, nodes_down, catching_up };
         let digests = vec![("set/n1,n2".to_owned(), root.to_owned())];
         ReplicaState { busy: quiet.pending(), digests, position: None }
     }

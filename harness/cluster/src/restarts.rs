@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Cluster;
 use super::instance::{MachineRequest, ProcessEnd, ProcessOrder};
-use super::node::Stopping;
+use super::node::ShutdownScope;
 
 const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// `begin_restart` waits this long for the exit, so that a fast server restarts without waiting for the next poll.
@@ -91,7 +91,7 @@ impl Cluster {
         };
         node.record_exit(shutdown.exit);
         if shutdown.killed_after.is_none() && !stops_by_kill {
-            node.check_shutdown(shutdown.exit, log_length, Stopping::Alone)?;
+            node.check_shutdown(shutdown.exit, log_length, ShutdownScope::Alone)?;
         }
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);

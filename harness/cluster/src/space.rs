@@ -53,7 +53,7 @@ fn is_out_of_space(error: &io::Error) -> bool {
 
 /// Watches the disk with the run directory.
 #[derive(Default)]
-pub struct SpaceWatch {
+pub struct DiskSpaceWatch {
     directory: PathBuf,
     checked_at: Option<Instant>,
     /// The length of each node's log at the last check.
@@ -61,9 +61,9 @@ pub struct SpaceWatch {
     full: Option<DiskFull>,
 }
 
-impl SpaceWatch {
-    pub(super) fn new(directory: &Path) -> SpaceWatch {
-        SpaceWatch { directory: directory.to_owned(), ..SpaceWatch::default() }
+impl DiskSpaceWatch {
+    pub(super) fn new(directory: &Path) -> DiskSpaceWatch {
+        DiskSpaceWatch { directory: directory.to_owned(), ..DiskSpaceWatch::default() }
     }
 
     /// Returns the error, if a check has found the disk full.

@@ -13,7 +13,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::targets::{
-    DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, SetupScope, fatal_patterns,
+    DEFAULT_PORT, Launch, NodeContext, NodeGroup, Peer, SetupScope, compile_fatal_patterns,
 };
 use results::RunDirectory;
 use results::events::Journal;
@@ -21,13 +21,13 @@ use sandbox::image::{Guest, Image, Rootfs};
 use workloads::Driver;
 
 use super::hosts::NodeCall;
-use super::instance::{Instance, MachineRequest, disk_of, own_program, write_file};
+use super::instance::{Instance, MachineRequest, disk_of, schism_binary, write_file};
 use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
 use super::node::{Node, NodeRunner, instance_setup};
 use super::probe::Probe;
-use super::space::SpaceWatch;
+use super::space::DiskSpaceWatch;
 use super::{Cluster, Links, catch_up};
 
 /// How much longer than `timeouts.startup` a new cluster may take to catch up, for each pair of nodes.
@@ -62,7 +62,7 @@ impl Cluster {
             timeouts,
             records_events,
             watched_disks: BTreeSet::new(),
-            space: SpaceWatch::new(directory.path()),
+            space: DiskSpaceWatch::new(directory.path()),
         };
         let mut launches = Vec::new();
         for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {
@@ -127,7 +127,7 @@ impl Cluster {
     /// on, this is repeated whenever a node becomes ready on an erased disk.
     pub async fn settle_disks(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
-            node.settles_new_disks = true;
+            node.syncs_new_disks = true;
             node.runner.request::<()>(MachineRequest::Settle)?;
             // Each writeback blocks this thread.
             tokio::task::yield_now().await;
@@ -190,9 +190,9 @@ impl Cluster {
             _ => {}
         }
         let patterns =
-            launch.fail_on_log.into_iter().chain(plan.suite.cluster.own_target().fail_on_log);
+            launch.fail_on_log.into_iter().chain(plan.suite.cluster.target_overrides().fail_on_log);
         launch.fail_on_log = patterns.unique().collect();
-        fatal_patterns(&launch.fail_on_log).with_context(error_context)?;
+        compile_fatal_patterns(&launch.fail_on_log).with_context(error_context)?;
         let setup = instance_setup(plan, &probe, launch.clone()).with_context(error_context)?;
         let runner = if let Network::Hosts(hosts) = &self.links.network {
             for (file, text) in &setup.files {
@@ -240,7 +240,7 @@ impl Cluster {
             let (home, schism) = hosts.paths(name);
             (Machine::Host(hosts.agent(name).clone()), home.to_owned(), schism.to_owned())
         } else {
-            (Machine::Local, local_home.clone(), own_program()?)
+            (Machine::Local, local_home.clone(), schism_binary()?)
         };
 
         let group = |node: &str| self.all_groups.iter().find(|it| it.contains(node));

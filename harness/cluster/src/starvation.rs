@@ -22,17 +22,17 @@ pub(crate) type CpuWaitSample = BTreeMap<String, (i32, Duration)>;
 
 /// Measures the stall time in a period, by which deadlines are extended: the CPU wait of the node that waited longest,
 /// plus the time for which the harness itself did not run.
-pub struct LostTime {
+pub struct StallTimer {
     start: Instant,
     waits: CpuWaits,
     stalls: StallWatch,
 }
 
-impl LostTime {
+impl StallTimer {
     /// Begins a period now.
-    pub fn start(cluster: &Cluster) -> LostTime {
+    pub fn start(cluster: &Cluster) -> StallTimer {
         let waits = CpuWaits { last: cluster.waits(), totals: BTreeMap::new() };
-        LostTime { start: Instant::now(), waits, stalls: StallWatch::start() }
+        StallTimer { start: Instant::now(), waits, stalls: StallWatch::start() }
     }
 
     /// Takes a sample, and returns the stall time so far. It never decreases, and never exceeds the elapsed time.
@@ -78,7 +78,7 @@ pub struct Starvation {
     pub delays: MachineDelays,
     /// The longest time for which the harness did not run.
     pub stall: Option<Duration>,
-    /// The stall time of the sampled period, as [`LostTime`] measures it.
+    /// The stall time of the sampled period, as [`StallTimer`] measures it.
     pub lost: Option<Duration>,
 }
 

@@ -18,16 +18,16 @@ use crate::tasks::{JoinHandle, spawn_blocking};
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// A measurement in progress. Dropping it ends the measurement.
-pub struct SyncWatch {
+pub struct FsyncWatch {
     running: watch::Sender<bool>,
     thread: JoinHandle<Option<Duration>>,
 }
 
-impl SyncWatch {
+impl FsyncWatch {
     /// Begins to measure the disk of `directory`.
-    pub(super) fn start(directory: &Path) -> SyncWatch {
+    pub(super) fn start(directory: &Path) -> FsyncWatch {
         let (directory, (running, stopped)) = (directory.to_owned(), watch::channel(false));
-        SyncWatch { running, thread: spawn_blocking(move || slowest_sync(&directory, &stopped)) }
+        FsyncWatch { running, thread: spawn_blocking(move || slowest_sync(&directory, &stopped)) }
     }
 
     /// Returns the duration of the slowest fsync, or `None` if none succeeded.

@@ -101,7 +101,7 @@ pub struct Command {
     /// The nodes on which `run` has succeeded.
     applied: Vec<String>,
     /// When `run` had ended on all nodes.
-    ran_at: Option<Instant>,
+    run_ended_at: Option<Instant>,
     /// The exit status of each node that has exited as `may-exit` allows.
     exits: BTreeMap<String, String>,
 }
@@ -162,7 +162,7 @@ impl Fault for Command {
         let mut commands = spec.commands(cx.suite);
         commands.shuffle(rng);
         let run = commands.pop().unwrap_or_default();
-        spec.common().draw_group(cx, rng, |nodes| spec.act(run, nodes))
+        spec.common().draw_group_act(cx, rng, |nodes| spec.act(run, nodes))
     }
 
     fn describe_act(act: &CommandAct) -> ActInfo {
@@ -172,7 +172,15 @@ impl Fault for Command {
 
     fn nemesis(act: CommandAct) -> Command {
         let (task, applied, exits) = Default::default();
-        Command { act, stage: Stage::Over, is_ending: false, task, applied, ran_at: None, exits }
+        Command {
+            act,
+            stage: Stage::Over,
+            is_ending: false,
+            task,
+            applied,
+            run_ended_at: None,
+            exits,
+        }
     }
 }
 
@@ -225,7 +233,7 @@ impl Command {
             return Ok(());
         }
         if self.stage == Stage::Running {
-            self.ran_at = Some(Instant::now());
+            self.run_ended_at = Some(Instant::now());
             self.applied.clone_from(&succeeded);
             if !self.act.evidence.is_empty() && !succeeded.is_empty() {
                 return self.start(Stage::CheckingEvidence, cx);
@@ -257,7 +265,7 @@ impl Command {
                 self.exits.insert(node.clone(), exit.to_string());
                 cx.evidence.note_each("exit", &self.exits);
                 if self.applied.contains(node)
-                    || self.ran_at.is_none_or(|it| it.elapsed() < EXIT_DELAY_MAX)
+                    || self.run_ended_at.is_none_or(|it| it.elapsed() < EXIT_DELAY_MAX)
                 {
                     cx.evidence.set_effective(true);
                 } else {
@@ -306,7 +314,7 @@ impl Nemesis for Command {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         self.is_ending = true;
         self.poll(cx).await?;
-        Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
+        Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
     }
 
     fn progress(&self) -> FaultProgress {

@@ -42,7 +42,7 @@ impl Fault for CrashLoop {
     }
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_each(cx, rng)
+        spec.draw_act_per_node(cx, rng)
     }
 
     fn nemesis(node: String) -> CrashLoop {

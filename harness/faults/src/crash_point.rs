@@ -130,7 +130,7 @@ impl CrashPointAct {
     }
 
     /// Makes a power loss leave disk state `number`, of those that the file system `model` allows. Kills ignore this.
-    pub fn select_state(&mut self, model: Model, number: usize) {
+    pub fn select_crash_state(&mut self, model: Model, number: usize) {
         if self.by == CrashKind::PowerLoss {
             (self.state, self.model) = (Some(number), Some(model));
         }

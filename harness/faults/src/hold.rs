@@ -1,6 +1,6 @@
 //! The `hold` fault: queues the packets between a node and its peers, and delivers them all when it heals.
 
-use cluster::HeldPackets;
+use cluster::PacketQueueCounts;
 use plan::fault::direction::Direction;
 use plan::suite::require_distinct_nodes;
 
@@ -51,7 +51,7 @@ pub struct Hold {
     /// The directed links whose packets are queued, in the form of Jepsen's grudge.
     links: Grudge,
     /// The counters of queued and dropped packets when the fault began.
-    before: HeldPackets,
+    before: PacketQueueCounts,
 }
 
 impl Fault for Hold {
@@ -102,7 +102,7 @@ impl Fault for Hold {
     }
 
     fn nemesis(act: HoldAct) -> Hold {
-        Hold { links: act.held_links(), before: HeldPackets::default() }
+        Hold { links: act.held_links(), before: PacketQueueCounts::default() }
     }
 }
 

@@ -34,7 +34,7 @@ impl Fault for Kill {
     };
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_group(cx, rng, |nodes| nodes)
+        spec.draw_group_act(cx, rng, |nodes| nodes)
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {

@@ -3,11 +3,11 @@
 //!
 //! To add a built-in fault:
 //!
-//! 1. Copy `pause.rs`, or `hold.rs` if the fault has options of its own, to a new file here. It    implements
-//! [`Fault`](prelude::Fault), which names the fault and draws its acts for the plan,    and
-//! [`Nemesis`](prelude::Nemesis), which injects and heals an act, and records evidence. 2. Add its `pub mod` line
-//! below. 3. Add `kind::<faults::my_fault::MyFault>()` at the end of `FAULTS` in `harness/src/registry.rs`.    Seeds
-//! depend on the order of that list.
+//! 1. Copy `pause.rs`, or `reset.rs` if the fault has options of its own, to a new file here. It implements
+//!    [`Fault`](prelude::Fault), which names the fault and draws its acts for the plan, and
+//!    [`Nemesis`](prelude::Nemesis), which injects and heals an act, and records evidence.
+//! 2. Add its `pub mod` line below.
+//! 3. Add `kind::<faults::name::Name>()` at the end of `FAULTS` in `harness/src/registry.rs`. Seeds depend on its order.
 
 mod custom;
 

@@ -15,10 +15,10 @@
 
 use std::collections::VecDeque;
 
-use cluster::members::{self, MembershipSurvey, NodeProbes};
+use cluster::members::{self, MembershipViews, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 use plan::configuration::Configuration;
-use plan::fault::members::keeps_majority;
+use plan::fault::members::require_majority_without;
 use plan::suite::{Load, require_datacentre};
 use plan::targets::NodeGroup;
 use plan::targets::membership::View;
@@ -65,7 +65,7 @@ impl DatacentreSpec {
 /// some writes would be gone.
 fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     let nodes = &suite.cluster.datacentres[datacentre];
-    if let Err(why) = keeps_majority(suite.member_names().iter(), nodes) {
+    if let Err(why) = require_majority_without(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
     }
     let has_all =
@@ -172,7 +172,7 @@ impl Fault for LoseDatacentre {
         act: &LostDatacentre,
         members: &MembershipSnapshot,
     ) -> Result<LostDatacentre, String> {
-        keeps_majority(members.weights.keys(), &act.nodes).map(|()| act.clone())
+        require_majority_without(members.weights.keys(), &act.nodes).map(|()| act.clone())
     }
 
     fn describe_act(act: &LostDatacentre) -> ActInfo {
@@ -187,7 +187,7 @@ impl Fault for LoseDatacentre {
 
 enum Stage {
     /// The members are being asked for their view of the membership, before any node is killed.
-    Surveying(JoinHandle<Result<MembershipSurvey, String>>),
+    Surveying(JoinHandle<Result<MembershipViews, String>>),
     /// The other members remove the lost ones.
     Removing(JoinHandle<View>),
     /// One node joins with an empty directory. The evidence of that join is kept apart from the fault's.
@@ -212,9 +212,9 @@ impl LoseDatacentre {
     }
 
     /// Kills all nodes of the data centre at once, deletes their data, and starts their removal.
-    async fn lose(&mut self, before: &MembershipSurvey, cx: &mut FaultContext<'_>) -> Result<()> {
+    async fn lose(&mut self, before: &MembershipViews, cx: &mut FaultContext<'_>) -> Result<()> {
         self.started_at = Instant::now();
-        let exits = cx.cluster.members().lose_all(&self.act.nodes).await?;
+        let exits = cx.cluster.members().destroy_nodes(&self.act.nodes).await?;
         if exits.is_empty() {
             cx.evidence.note("not applied", "none of its nodes was running");
             self.stage = Stage::Over;
@@ -293,7 +293,7 @@ impl Nemesis for LoseDatacentre {
             self.stage = Stage::Over;
             cx.evidence.note("not applied", &*self.waits_for.borrow());
         }
-        Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
+        Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
     }
 
     fn progress(&self) -> FaultProgress {
@@ -349,7 +349,7 @@ async fn remove_lost_members(
                         Err(why) => why.to_string(),
                     }
                 }
-                None => match survey.check_settled() {
+                None => match survey.check_converged() {
                     Ok(()) if !lost.iter().any(|node| survey.latest.has_member(node)) => {
                         return survey.latest;
                     }
@@ -364,7 +364,7 @@ async fn remove_lost_members(
 }
 
 /// Returns the first of the `lost` members that was not declared dead yet.
-fn next_to_remove<'l>(survey: &MembershipSurvey, lost: &'l [String]) -> Option<&'l String> {
+fn next_to_remove<'l>(survey: &MembershipViews, lost: &'l [String]) -> Option<&'l String> {
     lost.iter().find(|node| survey.latest.members.get(*node).is_some_and(|it| !it.is_dead))
 }
 

@@ -36,7 +36,7 @@ impl Fault for OutOfFiles {
     };
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_each(cx, rng)
+        spec.draw_act_per_node(cx, rng)
     }
 
     fn nemesis(node: String) -> OutOfFiles {

@@ -188,13 +188,18 @@ impl Nemesis for Partition {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         cx.cluster.links().heal(cx.fault)?;
-        note_dropped(&self.grudge, &self.before, &cx.cluster.links().dropped()?, cx.evidence);
+        record_dropped_packets(
+            &self.grudge,
+            &self.before,
+            &cx.cluster.links().dropped()?,
+            cx.evidence,
+        );
         Ok(Healed::Over)
     }
 }
 
 /// Records the packets that `links` have dropped between two readings of the counters.
-pub(super) fn note_dropped(
+pub(super) fn record_dropped_packets(
     links: &Grudge,
     before: &DroppedPackets,
     after: &DroppedPackets,
@@ -228,11 +233,11 @@ fn dropped_by(
 mod tests {
     use std::collections::BTreeSet;
 
-    use bundled::Bundled;
+    use bundled::BundledStore;
     use plan::Plan;
     use plan::schedule::PlannedFault;
     use plan::seed::Seed;
-    use plan::suite::{EMBEDDED, EmbeddedSuite, Suite, smoke_with};
+    use plan::suite::{EMBEDDED, EmbeddedSuite, Suite, smoke_suite_with};
     use plan::targets::keyspaces::Keyspaces;
 
     use super::*;
@@ -274,7 +279,8 @@ mod tests {
             }
         }
         assert_eq!(Vec::from_iter(cut_off), ["n1 n2", "n3 n4", "n5 n6"]);
-        let refused = smoke_with("", &["partition: { shapes: [datacentre], at: 1s, lasting: 1s }"]);
+        let refused =
+            smoke_suite_with("", &["partition: { shapes: [datacentre], at: 1s, lasting: 1s }"]);
         let refused = refused.expect_err("there is one data centre");
         assert!(refused.contains("shapes[0]: needs at least two data centres"), "{refused}");
     }
@@ -283,11 +289,11 @@ mod tests {
     fn the_primaries_of_a_key_are_those_the_store_asks() {
         let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
         let configuration = configuration::at(&suite, &[], Duration::ZERO);
-        let primaries = Bundled.primaries(&configuration, "register:7");
+        let primaries = BundledStore.primaries(&configuration, "register:7");
         assert_eq!(primaries.len(), 3);
         assert_ne!(
             primaries,
-            Bundled.primaries(&configuration, "register:8"),
+            BundledStore.primaries(&configuration, "register:8"),
             "two keys, two lists"
         );
     }

@@ -21,6 +21,7 @@ impl Fault for Pause {
         about: "Nodes are paused (SIGSTOP), and later resumed (SIGCONT).",
         evidence: "the state of every thread, as the kernel reports it",
         example: "pause: { nodes: [n1, n2], after-operations: 500, lasting: 1s }",
+        // The planner keeps other faults off the nodes, but the steps of a scenario may share them.
         tags: &[FaultTag::ReservesNodes, FaultTag::SharesNodes, FaultTag::CausesTimeouts],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("pause", 2, "every: 700ms, lasting: 1200ms")],
@@ -28,7 +29,7 @@ impl Fault for Pause {
     };
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_group(cx, rng, |nodes| nodes)
+        spec.draw_group_act(cx, rng, |nodes| nodes)
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {

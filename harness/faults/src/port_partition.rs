@@ -9,7 +9,7 @@ use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, Shape};
 use rand::seq::IndexedRandom;
 
-use super::partition::{Partition, note_dropped};
+use super::partition::{Partition, record_dropped_packets};
 use super::prelude::*;
 
 fault_options! {
@@ -111,7 +111,7 @@ impl Nemesis for PortPartition {
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let PortPartitionAct { links, port } = &self.0;
         let dropped = cx.cluster.links().unblock_port(cx.fault, links)?;
-        note_dropped(links, &DroppedPackets::new(), &dropped, cx.evidence);
+        record_dropped_packets(links, &DroppedPackets::new(), &dropped, cx.evidence);
         if !cx.evidence.shows_effect() {
             let why = format!("the nodes sent each other nothing on port {port}");
             cx.evidence.note(FaultWindow::REASON, why);

@@ -40,7 +40,7 @@ impl Fault for PowerLoss {
     };
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_group(cx, rng, |nodes| nodes)
+        spec.draw_group_act(cx, rng, |nodes| nodes)
     }
 
     fn nemesis(nodes: Vec<String>) -> PowerLoss {

@@ -3,7 +3,7 @@
 use std::slice;
 
 use itertools::Itertools as _;
-use plan::fault::members::keeps_majority;
+use plan::fault::members::require_majority_without;
 
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
@@ -59,13 +59,13 @@ impl Fault for Replace {
     fn choose(act: &Replacement, members: &MembershipSnapshot) -> Result<Replacement, String> {
         let Replacement { lost, by } = act;
         members.spare(by)?;
-        members.free_members(lost).next().ok_or("no member can be lost now")?;
+        members.available_members(lost).next().ok_or("no member can be lost now")?;
         let spares = by.iter().filter(|node| members.spares.contains_key(*node));
-        let mut pairs = members.free_members(lost).cartesian_product(spares);
+        let mut pairs = members.available_members(lost).cartesian_product(spares);
         let (lost, by) = pairs.find(|(lost, by)| members.can_replace(lost, by)).ok_or(
             "each spare node has weight 0 or is in another data centre, so too few would hold keys",
         )?;
-        keeps_majority(members.weights.keys(), slice::from_ref(lost))?;
+        require_majority_without(members.weights.keys(), slice::from_ref(lost))?;
         Ok(Replacement { lost: vec![lost.clone()], by: vec![by.clone()] })
     }
 

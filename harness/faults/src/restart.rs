@@ -71,7 +71,7 @@ impl Fault for RollingRestart {
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
         // Rejects the option `at-once`, with this message.
-        selects: NodeSelection::Together(
+        selects: NodeSelection::FaultDecides(
             "has no effect, because a rolling restart takes one node after the other",
         ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
@@ -176,7 +176,7 @@ impl RollingRestart {
         }
         let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
         let health_check =
-            spawn(async move { catch_up::until_healthy(&name, &nodes, &waits_for).await });
+            spawn(async move { catch_up::await_healthy(&name, &nodes, &waits_for).await });
         self.recovering = Some(RecoveringNode { node, began_at, health_check });
         Ok(())
     }
@@ -243,11 +243,11 @@ mod tests {
     use std::collections::BTreeSet;
 
     use plan::Plan;
-    use plan::suite::smoke_with;
+    use plan::suite::smoke_suite_with;
 
     #[test]
     fn all_nodes_are_restarted_in_an_order_that_the_seed_chooses() {
-        let suite = smoke_with("", &["restart: { at: 1s, lasting: 5s }"]).expect("valid");
+        let suite = smoke_suite_with("", &["restart: { at: 1s, lasting: 5s }"]).expect("valid");
         let orders = (0..20).flat_map(|seed| Plan::resolve(suite.clone(), seed).faults);
         let orders: BTreeSet<String> = orders.map(|fault| fault.act.to_string()).collect();
         assert!(orders.len() > 10, "{orders:?}");

@@ -72,7 +72,7 @@ impl Fault for Reweigh {
         let is_possible = |node: &&String| {
             members.weights[*node] != weight && members.has_enough_replicas_with(node, weight)
         };
-        let node = members.free_members(&act.nodes).find(is_possible);
+        let node = members.available_members(&act.nodes).find(is_possible);
         let node = node.ok_or_else(|| format!("no member can get the weight {weight} now"))?;
         Ok(Reweighing { nodes: vec![node.clone()], weight })
     }

@@ -37,7 +37,7 @@ impl Fault for Rollback {
     }
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_each(cx, rng)
+        spec.draw_act_per_node(cx, rng)
     }
 
     fn nemesis(node: String) -> Rollback {

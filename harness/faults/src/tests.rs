@@ -2,7 +2,7 @@
 
 use std::sync::Once;
 
-use bundled::Bundled;
+use bundled::BundledStore;
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::registry::built_in_faults;
@@ -22,7 +22,7 @@ struct Universal;
 
 impl Target for Universal {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
-        let mut info = Bundled.describe(nodes);
+        let mut info = BundledStore.describe(nodes);
         info.name = "universal".to_owned();
         info.needs_sandbox = true;
         if nodes.len() >= SHARD.len() + 2 {
@@ -45,7 +45,7 @@ impl Target for Universal {
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
-        Some(&Bundled)
+        Some(&BundledStore)
     }
 }
 
@@ -63,7 +63,7 @@ impl Replicas for Universal {
     }
 
     fn keyspaces(&self) -> Option<&dyn Keyspaces> {
-        Some(&Bundled)
+        Some(&BundledStore)
     }
 }
 

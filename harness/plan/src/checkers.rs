@@ -29,7 +29,7 @@ pub fn applicable_checkers(
         }
     }
     checkers.push(Box::new(checker::Crashes));
-    if target.info.needs_sandbox || !suite.cluster.own_target().fail_on_log.is_empty() {
+    if target.info.needs_sandbox || !suite.cluster.target_overrides().fail_on_log.is_empty() {
         checkers.push(Box::<checker::Assertions>::default());
     }
     if suite.election_deadline().is_some() {

@@ -167,7 +167,7 @@ impl Plan {
         let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
         validate::validate(&plan).map_err(|error| SuiteError::meaning(name, text, error))?;
-        references::register_names(&plan.suite);
+        references::exempt_names_from_masking(&plan.suite);
         Ok(plan)
     }
 
@@ -241,7 +241,7 @@ pub fn shuffled(items: &[String], rng: &mut ChaCha8Rng) -> Vec<String> {
 }
 
 /// Returns a random duration between half of `mean` and one and a half times `mean`.
-pub(crate) fn random_around(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
+pub(crate) fn jittered(mean: Duration, rng: &mut ChaCha8Rng) -> Duration {
     let micros = mean.as_micros() as u64;
     Duration::from_micros(rng.random_range(micros / 2..=micros + micros / 2))
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::schedule::PlannedFault;
 use crate::suite::{
-    ValidationError, bail_at, known_nodes, roles, steps, validate_with_optional_workloads,
+    ValidationError, bail_at, require_known_nodes, roles, steps, validate_with_optional_workloads,
 };
 use crate::{Plan, configuration};
 
@@ -78,7 +78,7 @@ fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
         if client.nodes.is_empty() {
             bail_at!(path, "names no node");
         }
-        known_nodes(&plan.suite, &client.nodes, path)?;
+        require_known_nodes(&plan.suite, &client.nodes, path)?;
         roles::require_client_nodes(&client_nodes, &client.nodes, path)?;
     }
     Ok(())

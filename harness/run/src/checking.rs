@@ -13,8 +13,8 @@ use workloads::CheckerCommand;
 
 use crate::clients::local_reads;
 use crate::evidence;
-use crate::final_reads::unconfirmed::withdraw_unconfirmed_losses;
-use crate::full_disk::withdraw_failed_commands;
+use crate::final_reads::unconfirmed::downgrade_unconfirmed_losses;
+use crate::full_disk::downgrade_full_disk_failures;
 pub use crate::history::notes::read_history;
 
 /// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
@@ -33,8 +33,8 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     let without_local_reads = local_reads::unsupported_keyspaces(history);
     let checkers = applicable_checkers(&suite, budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
-    withdraw_unconfirmed_losses(history, &checkers, &mut findings);
-    withdraw_failed_commands(history, &mut findings);
+    downgrade_unconfirmed_losses(history, &checkers, &mut findings);
+    downgrade_full_disk_failures(history, &mut findings);
     // Report on Antithesis assertions exactly if a node recorded some. Only the history tells that, not the plan.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
@@ -78,7 +78,7 @@ pub fn commands(plan: &Plan) -> Vec<CheckerCommand> {
 }
 
 /// Runs the checker commands of a plan that the user trusts. `file` holds `history`.
-pub fn run_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding> {
+pub fn run_checker_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding> {
     commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 

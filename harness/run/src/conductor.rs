@@ -3,7 +3,7 @@
 use anyhow::Result;
 use checker::Reason;
 use checker::notes::{MarkHits, Marks};
-use cluster::off_disk::find_late_recovery;
+use cluster::off_disk::find_late_outside_read;
 use cluster::{Cluster, marks};
 use results::events::Journal;
 use workloads::{Invocation, RunHooks, Workload};
@@ -14,7 +14,7 @@ use crate::final_reads::read_final_state;
 use crate::history::log_patterns::search_logs;
 use crate::probes::probe_availability;
 use crate::quiesce::await_quiescence;
-use crate::quiesce::slow_start::await_answers;
+use crate::quiesce::slow_start::await_responsive_nodes;
 use crate::supervisor::{
     LeaderChanges, MachineLoad, RunContext, Supervisor, assertions, await_ready_nodes,
     await_stable_nodes, idle_replicas,
@@ -46,14 +46,14 @@ impl<'r> Conductor<'r> {
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
         let Conductor { supervisor, machine, leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
-        if plan.suite.cluster.settles() {
+        if plan.suite.cluster.syncs_first_start() {
             supervisor.cluster.settle_disks().await?;
         }
         containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
         let target = &supervisor.cluster.target;
         target.info.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
         idle_replicas::record_backends(supervisor)?;
-        let client_process = clients.keep_process();
+        let client_process = clients.keep_process_alive();
         supervisor.cluster.supervising(clients.await_connectable()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
@@ -61,14 +61,14 @@ impl<'r> Conductor<'r> {
         let (generators, mut timer) = run_timeline(supervisor, machine, leaders).await?;
         // Restart the shared client process, so that a timed-out request cannot take effect during the final reads.
         drop(client_process);
-        let _client_process = clients.keep_process();
+        let _client_process = clients.keep_process_alive();
         if plan.suite.workloads.is_empty() {
             await_ready_nodes(supervisor).await?;
-            supervisor.elections.record_remaining()?;
+            supervisor.elections.record_open_periods()?;
             return await_stable_nodes(supervisor).await;
         }
         if !containers.has_workload_exited(supervisor) {
-            await_answers(supervisor, &mut timer, &generators).await?;
+            await_responsive_nodes(supervisor, &mut timer, &generators).await?;
         }
         let mut target = await_quiescence(supervisor, &mut timer).await?;
 
@@ -91,7 +91,7 @@ impl<'r> Conductor<'r> {
         }
         await_stable_nodes(supervisor).await?;
         idle_replicas::record(supervisor)?;
-        if let Some(reason) = find_late_recovery(&mut supervisor.cluster)? {
+        if let Some(reason) = find_late_outside_read(&mut supervisor.cluster)? {
             recorder.gap(Reason::DataOutsideDisk.because(&reason))?;
         }
         if let Some(changes) = leaders.note(&supervisor.cluster).await {
@@ -108,7 +108,7 @@ impl<'r> Conductor<'r> {
     }
 
     /// Stops the cluster, and completes the history with assertions and coverage marks.
-    pub async fn stop(mut self, scrapers: marks::Scrapers) -> Result<()> {
+    pub async fn stop(mut self, scrapers: marks::MetricScrapers) -> Result<()> {
         let run = self.supervisor.run;
         run.progress.phase("stopping");
         let counters = scrapers.finish().await;
@@ -151,7 +151,7 @@ impl Drop for Conductor<'_> {
             return;
         }
         let _ = self.machine.record_if_missing(recorder);
-        let _ = self.supervisor.elections.record_remaining();
+        let _ = self.supervisor.elections.record_open_periods();
         let _ = self.record_log_matches();
         let _ = assertions::record(recorder, &self.supervisor.cluster.local_assertions(), clients);
     }
@@ -174,7 +174,7 @@ async fn invoke_serially(
         let connector = run.clients.connector(&**workload);
         let mut client = connector.connect(address, run.clients.timeout).await?;
         for invocation in invocations {
-            let mut event = invoked(run.recorder.fresh_process(), &node, &invocation);
+            let mut event = invoked(run.recorder.next_process_id(), &node, &invocation);
             run.recorder.record(&mut event)?;
             complete(&mut event, supervisor.cluster.supervising(client.invoke(&invocation)).await?);
             run.recorder.record(&mut event)?;

@@ -8,7 +8,7 @@ use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
 /// How long the disk may have been full before the harness noticed.
 const MARGIN_NANOS: u64 = 2_000_000_000;
 
-pub(super) fn withdraw_failed_commands(history: &History, findings: &mut [Finding]) {
+pub(super) fn downgrade_full_disk_failures(history: &History, findings: &mut [Finding]) {
     let full = history.nemesis().iter().find_map(|event| {
         let mut gaps = Limits::from_event(event)?.undecided.into_iter();
         Some((event.time, gaps.find(|it| it.reason == Reason::ResultsDiskFull)?))
@@ -46,7 +46,7 @@ mod tests {
             );
             let history = History::parse(lines.as_bytes()).unwrap();
             let mut findings = [Commands.check(&history)];
-            withdraw_failed_commands(&history, &mut findings);
+            downgrade_full_disk_failures(&history, &mut findings);
             assert_eq!(findings[0].verdict(), expected);
         }
     }

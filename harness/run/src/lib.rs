@@ -54,12 +54,12 @@ use sandbox::disk;
 
 use crate::clients::Clients;
 use crate::conductor::Conductor;
-use crate::evidence::service_log::ServiceLog;
+use crate::evidence::service_log::AvailabilityTracker;
 use crate::history::clock::RunClock;
 use crate::history::recorder::Recorder;
 use crate::nemesis::control::LiveSession;
 use crate::progress::ProgressDisplay;
-use crate::supervisor::{Captures, RunContext};
+use crate::supervisor::{PacketCaptures, RunContext};
 use crate::timeline::container_workloads::ContainerWorkloads;
 
 /// Interval between two polls of the cluster while a phase waits.
@@ -78,7 +78,7 @@ async fn execute(
     progress.phase("starting");
     let mut cluster = Cluster::create(plan, directory).await?;
     let journal = start_journal(plan, directory, &mut cluster)?;
-    let captures = Captures::start(&mut cluster, directory)?;
+    let captures = PacketCaptures::start(&mut cluster, directory)?;
     cluster.launch().await?;
     let agents = cluster.agents();
     let result = tokio::select! {
@@ -89,7 +89,7 @@ async fn execute(
     };
     captures.finish(progress);
     if result.is_err()
-        && let Err(error) = lost_host::end_history(&agents, progress)
+        && let Err(error) = lost_host::truncate_history(&agents, progress)
     {
         ProgressDisplay::warn(&format!("{error:#}"));
     }
@@ -120,8 +120,8 @@ async fn run_phases(
 ) -> Result<()> {
     let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
     let plan = containers.plan.as_ref().unwrap_or(plan);
-    let clients = await_service(plan, &mut cluster).await?;
-    let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
+    let clients = await_available(plan, &mut cluster).await?;
+    let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
     for hooks in clients.workloads.iter().filter_map(|it| it.hooks()) {
         hooks.keep_output_in(&directory.outputs());
     }
@@ -129,7 +129,7 @@ async fn run_phases(
     journal.record_origin(clock.beginning().into_std(), clock.origin);
     let recorder = Recorder::create(&directory.history(), clock)?;
     progress.follow(recorder.clone());
-    let service = ServiceLog::new(&clients.workloads);
+    let service = AvailabilityTracker::new(&clients.workloads);
     let run = RunContext {
         plan,
         clients: &clients,
@@ -154,7 +154,7 @@ async fn run_phases(
 }
 
 /// Waits until the cluster is available, and returns the means to connect its clients.
-pub async fn await_service(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
+pub async fn await_available(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
     if let Err(error) = cluster.supervising(cluster.caught_up()).await? {
         cluster.check_exits()?;
         return Err(error);

@@ -20,7 +20,7 @@ const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
 const UNTRUNCATED: &str = "history-untruncated.jsonl";
 
 /// Finishes and truncates the history of a failed run. Does nothing without `agents`, which run on remote hosts.
-pub(super) fn end_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
+pub(super) fn truncate_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
     let Some(until) = agents.iter().filter_map(Agent::worked_until).min() else { return Ok(()) };
     let Some(recorder) = progress.recorder() else { return Ok(()) };
     progress.finish_history();

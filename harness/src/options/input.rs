@@ -14,7 +14,7 @@ use store_cli::{Failure, bail_usage};
 use super::compose;
 
 /// Returns the text of an embedded suite or of a file.
-pub(crate) fn suite_text(name: &str) -> Result<String> {
+pub(crate) fn read_suite_text(name: &str) -> Result<String> {
     match EmbeddedSuite::named(name) {
         Some(embedded) => Ok(embedded.text.to_owned()),
         None => decoding::read_text(Path::new(name))
@@ -65,7 +65,7 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
         return compose::default_suite(name).map_err(Failure::usage);
     }
     let parsed = Suite::parse_with(name, &text, values).and_then(|suite| {
-        let checked = store_options::refuse_ignored(&text, &suite.cluster);
+        let checked = store_options::reject_ignored_options(&text, &suite.cluster);
         checked.map(|()| suite).map_err(|error| SuiteError::meaning(name, &text, error))
     });
     // No context is added, because a `SuiteError` names the file and shows the line itself.

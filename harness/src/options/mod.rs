@@ -16,7 +16,7 @@ pub(crate) mod waive;
 
 pub(crate) use self::check::CheckerOptions;
 pub(crate) use self::execution::{ExecutorOptions, conclude};
-pub(crate) use self::input::{load_suite, load_suite_with, read_plan, seed, suite_text};
-pub(crate) use self::reproduction::{Reproduction, UnpackLocation};
+pub(crate) use self::input::{load_suite, load_suite_with, read_plan, read_suite_text, seed};
+pub(crate) use self::reproduction::{RecordedRun, UnpackLocation};
 pub(crate) use self::variables::VariableOptions;
-pub(crate) use self::waive::{WaiveOption, refuse_known_gaps};
+pub(crate) use self::waive::{WaiveOption, ensure_gaps_waived};

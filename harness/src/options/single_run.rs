@@ -18,9 +18,9 @@ use store_cli::Failure;
 use vm::Ending;
 
 use super::check::CheckerOptions;
-use crate::output::{Reporter, Terminal, command_name, exit_code, print_header, print_verdict};
+use crate::output::{Reporter, Terminal, exit_code, print_run_header, print_verdict, program_name};
 
-pub(crate) fn plan_text(plan: &Plan) -> Result<String, Failure> {
+pub(crate) fn plan_yaml(plan: &Plan) -> Result<String, Failure> {
     plan::references::to_yaml(plan).context("failed to write the plan").map_err(Failure::harness)
 }
 
@@ -31,7 +31,7 @@ pub(crate) fn create_directory(
     reporter: &mut Reporter,
 ) -> Result<RunDirectory, Failure> {
     let directory = reporter.run_directory(runs, &plan.suite.suite, plan.seed)?;
-    results::write_atomically(&directory.plan(), plan_text(plan)?.as_bytes())
+    results::write_atomically(&directory.plan(), plan_yaml(plan)?.as_bytes())
         .map_err(Failure::usage)?;
     Ok(directory)
 }
@@ -45,7 +45,7 @@ pub(crate) fn execute(
     repro: &str,
     checkers: CheckerOptions,
 ) -> Result<u8, Failure> {
-    print_header(plan, directory, repro);
+    print_run_header(plan, directory, repro);
     if !is_recorded {
         return with_pipeline(plan, directory, repro, checkers, |it| it.execute(network_mode));
     }
@@ -53,7 +53,7 @@ pub(crate) fn execute(
         recording::record(plan, directory, network_mode, &Terminal).map_err(Failure::harness)?;
     // For a recorded run, the repro command is the exact replay.
     let path = shell_word(directory.path());
-    let repro = format!("{} replay --exact {path}{}", command_name(), checkers.flags());
+    let repro = format!("{} replay --exact {path}{}", program_name(), checkers.flags());
     check_run(plan, directory, &outcome, &repro, checkers, None)
 }
 
@@ -94,7 +94,7 @@ fn with_pipeline(
 
 /// Adjusts the verdict's exit `code` by the run's `status`. It becomes 0 if all failures are known ones, or if the run
 /// only had a user's command (`schism up`) and that succeeded. It becomes 2 if the run is undecided or interrupted.
-pub(crate) fn with_known_failures(code: u8, status: Option<Status>) -> u8 {
+pub(crate) fn adjust_exit_code(code: u8, status: Option<Status>) -> u8 {
     match status {
         Some(Status::Known | Status::Passed) => exit_code(Verdict::Valid),
         Some(Status::Unknown | Status::CutShort) => exit_code(Verdict::Unknown),

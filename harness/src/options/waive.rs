@@ -26,7 +26,7 @@ impl WaiveOption {
 }
 
 /// Fails early if some of the `gaps` that are known in advance are not waived, because the test could never pass.
-pub(crate) fn refuse_known_gaps(
+pub(crate) fn ensure_gaps_waived(
     gaps: impl IntoIterator<Item = Undecided>,
     waivers: &[Waiver],
 ) -> Result<(), Failure> {

@@ -15,8 +15,8 @@ use store_cli::Failure;
 
 static IS_STDOUT_FOR_JSON: AtomicBool = AtomicBool::new(false);
 
-/// Sends all further text to standard error, except that of [`print_data`].
-pub(crate) fn reserve_standard_output() {
+/// Sends all further text to standard error, except that of [`print_stdout`].
+pub(crate) fn reserve_stdout_for_json() {
     IS_STDOUT_FOR_JSON.store(true, Relaxed);
 }
 
@@ -27,13 +27,13 @@ fn buffered_text() -> MutexGuard<'static, Option<Vec<String>>> {
     BUFFERED_TEXT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Buffers the output of [`print_text`] until [`release_text`].
-pub(crate) fn hold_text() {
+/// Buffers the output of [`print_text`] until [`end_buffering`].
+pub(crate) fn buffer_stdout() {
     *buffered_text() = Some(Vec::new());
 }
 
 /// Stops buffering, and prints or discards the buffered text.
-pub(crate) fn release_text(should_print: bool) -> Result<(), Failure> {
+pub(crate) fn end_buffering(should_print: bool) -> Result<(), Failure> {
     let texts = buffered_text().take().filter(|_| should_print);
     texts.iter().flatten().try_for_each(|it| print_text(it))
 }
@@ -60,7 +60,7 @@ pub(crate) fn style() -> Style {
     if supports_colours() { style.coloured() } else { style }
 }
 
-/// Prints text as [`print_data`] does, or to standard error if standard output is reserved.
+/// Prints text as [`print_stdout`] does, or to standard error if standard output is reserved.
 pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
     if let Some(texts) = &mut *buffered_text() {
         texts.push(text.to_owned());
@@ -70,16 +70,16 @@ pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
         print_error(text);
         return Ok(());
     }
-    print_data(text)
+    print_stdout(text)
 }
 
 /// Prints `text`, which ends with a line break, and then the path of the full `report`.
-pub(crate) fn print_with_report(text: &str, report: &Path) -> Result<(), Failure> {
+pub(crate) fn print_with_report_path(text: &str, report: &Path) -> Result<(), Failure> {
     print_text(&format!("{text}Report  {}", report.display()))
 }
 
 /// Prints to standard output, and escapes terminal control sequences and CI workflow commands.
-pub(crate) fn print_data(text: &str) -> Result<(), Failure> {
+pub(crate) fn print_stdout(text: &str) -> Result<(), Failure> {
     print_verbatim(&printable::for_log(text, supports_colours()))
 }
 

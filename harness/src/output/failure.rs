@@ -2,14 +2,14 @@
 
 use checker::Verdict;
 use plan::suite::SuiteError;
-use run::pipeline::without_repeated_causes;
+use run::pipeline::format_error_chain;
 use store_cli::Failure;
 
 pub(crate) fn failure_text(failure: &Failure) -> String {
     match failure.error.downcast_ref::<SuiteError>() {
         // A `SuiteError` renders itself with a header and the line of the error.
         Some(error) => error.to_string(),
-        None => format!("error: {}", without_repeated_causes(&failure.error)),
+        None => format!("error: {}", format_error_chain(&failure.error)),
     }
 }
 

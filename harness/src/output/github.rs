@@ -54,7 +54,7 @@ pub(crate) fn publish_failure(failure: &Failure) {
     let mut annotation =
         Annotation::new(Severity::Error, "schism", &secrets::mask(&failure_text(failure)));
     if let Some(error) = failure.error.downcast_ref::<SuiteError>() {
-        (annotation.file, annotation.line) = (suite_file(error.file()), error.line());
+        (annotation.file, annotation.line) = (suite_path_in_repo(error.file()), error.line());
     }
     status_line::print_above(&annotation.to_string());
     add_to_summary(&annotation.markdown(), "schism failed.");
@@ -62,7 +62,7 @@ pub(crate) fn publish_failure(failure: &Failure) {
 
 /// Returns the path of the suite `source` for annotations, which on GitHub is relative to the repository's root.
 /// Returns `None` for an embedded suite, and for a file outside the repository.
-pub(crate) fn suite_file(source: &str) -> Option<String> {
+pub(crate) fn suite_path_in_repo(source: &str) -> Option<String> {
     if EmbeddedSuite::named(source).is_some() || !Path::new(source).is_file() {
         return None;
     }

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use batch::runs::without_results;
+use batch::runs::without_results_option;
 use itertools::Itertools as _;
 use results::shell_word;
 
@@ -26,8 +26,8 @@ pub(crate) fn command_line_with(options: &[String]) -> String {
         }
     }
     args.splice(end..end, options.iter().map(OsString::from));
-    let args = without_results(args);
-    format!("{} {}", command_name(), quote(args.into_iter())).trim_end().to_owned()
+    let args = without_results_option(args);
+    format!("{} {}", program_name(), quote(args.into_iter())).trim_end().to_owned()
 }
 
 /// Registers the secrets in `./.env` and in this process's arguments, so that all output masks them.
@@ -67,7 +67,7 @@ pub(crate) fn default_runs() -> PathBuf {
 }
 
 /// Returns how the user started this program, so that printed commands can be copied.
-pub(crate) fn command_name() -> String {
+pub(crate) fn program_name() -> String {
     match std::env::var_os("CARGO") {
         Some(_) if IS_OPTIMIZED => "cargo run --release --".to_owned(),
         Some(_) => "cargo run --".to_owned(),
@@ -76,6 +76,6 @@ pub(crate) fn command_name() -> String {
 }
 
 /// Returns the option `--runs` for the command that repeats a run, or nothing for the default.
-pub(crate) fn runs_option(runs: &Path) -> String {
+pub(crate) fn runs_flag(runs: &Path) -> String {
     if runs == default_runs() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
 }

@@ -14,11 +14,12 @@ mod terminal;
 mod withhold;
 
 pub(crate) use self::console::{
-    hold_text, print_data, print_error, print_text, print_verbatim, print_with_report, style,
+    buffer_stdout, print_error, print_stdout, print_text, print_verbatim, print_with_report_path,
+    style,
 };
 pub(crate) use self::failure::{exit_code, failure_text};
-pub(crate) use self::invocation::{command_line, command_name, default_runs, runs_option};
+pub(crate) use self::invocation::{command_line, default_runs, program_name, runs_flag};
 pub(crate) use self::result::{Reporter, ResultFormat, ResultOptions, SnapshotForm};
 pub(crate) use self::snapshot::{FindingsOrigin, SnapshotDirectory, SnapshotOptions};
-pub(crate) use self::terminal::{Terminal, print_header, print_verdict};
-pub(crate) use self::withhold::protect_results;
+pub(crate) use self::terminal::{Terminal, print_run_header, print_verdict};
+pub(crate) use self::withhold::withhold_secrets;

@@ -7,7 +7,7 @@ use super::console::print_error;
 pub(crate) const IS_OPTIMIZED: bool = !matches!(env!("SCHISM_OPT_LEVEL").as_bytes(), b"0");
 
 /// Warns that latencies and throughput say little, unless this binary is optimized.
-pub(crate) fn warn_about_measurements() {
+pub(crate) fn warn_if_unoptimized() {
     warn("the latencies and throughput that it measures are not representative");
 }
 

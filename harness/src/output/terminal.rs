@@ -18,7 +18,7 @@ impl RunObserver for Terminal {
     }
 }
 
-pub(crate) fn print_header(plan: &Plan, directory: &RunDirectory, repeat: &str) {
+pub(crate) fn print_run_header(plan: &Plan, directory: &RunDirectory, repeat: &str) {
     print_error(&format!("suite   {}: {}", plan.suite.suite, plan.headline()));
     print_error(&format!("seed    {}", plan.seed));
     print_error(&format!("repeat  {repeat}"));

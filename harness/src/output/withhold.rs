@@ -10,7 +10,7 @@ use store_cli::Failure;
 use super::console::print_error;
 
 /// Masks secrets in the logs. Moves other files with secrets to a directory below `runs`, unless `include_secrets`.
-pub(crate) fn protect_results(
+pub(crate) fn withhold_secrets(
     results: &Path,
     runs: &Path,
     include_secrets: bool,

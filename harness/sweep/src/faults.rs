@@ -97,6 +97,7 @@ impl Fault {
         // Most servers tolerate losing a follower, so a few seeds could miss every weakness.
         let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
+                && !targets.is_empty()
                 && targets.iter().all(|it| it.supports(Capability::Leader));
         let (nodes, leader_note) =
             if targets_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };

@@ -67,7 +67,7 @@ impl Grid {
     }
 
     /// Returns a name for the next cell's suite and directory. The leading number makes it unique.
-    pub(super) fn next_name(&self, row: &str, column: &str) -> String {
+    pub(super) fn next_cell_name(&self, row: &str, column: &str) -> String {
         format!("{}-{}-{}", self.cells.len() + 1, slug(row), slug(column))
     }
 

@@ -41,7 +41,7 @@ pub(crate) fn parse(
     names: &BTreeMap<String, String>,
     available: &[String],
 ) -> Result<Vec<Prediction>, String> {
-    refuse_mistyped(cell, names)?;
+    reject_mistyped_marks(cell, names)?;
     let mut predictions = Vec::new();
     let mut words = cell.split_whitespace().peekable();
     while let Some(word) = words.next() {
@@ -66,7 +66,7 @@ pub(crate) fn parse(
 }
 
 /// Refuses a word that is meant as a prediction, but would be read as part of a reason.
-fn refuse_mistyped(cell: &str, names: &BTreeMap<String, String>) -> Result<(), String> {
+fn reject_mistyped_marks(cell: &str, names: &BTreeMap<String, String>) -> Result<(), String> {
     let words = std::iter::once("").chain(cell.split_whitespace()).tuple_windows();
     for (previous, word) in words.filter(|(_, word): &(_, &str)| !word.ends_with(MARKS)) {
         // A violation needs a reason, which may begin with any plain word.

@@ -71,7 +71,7 @@ impl Table {
         let columns = self.all_columns(faults)?;
         let mut grid = Grid::default();
         for (row, column) in self.rows.iter().cartesian_product(&columns) {
-            let name = grid.next_name(row.0, column.0);
+            let name = grid.next_cell_name(row.0, column.0);
             let cell =
                 add_cell(&mut grid, name, row, column).map_err(|it| self.locate_error(it))?;
             let predicted_cell =

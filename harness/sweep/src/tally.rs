@@ -56,7 +56,7 @@ impl<'c> CellTally<'c> {
     /// unless the reason may be a bug in the server.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let is_counted = |run: &&CellRun| {
-            let mut reasons = run.findings_for(keyspace, checkers).flat_map(|it| &it.undecided);
+            let mut reasons = run.checker_findings(keyspace, checkers).flat_map(|it| &it.undecided);
             run.verdict(keyspace, checkers) != Verdict::Unknown
                 || reasons.any(Undecided::may_be_a_bug)
         };
@@ -76,7 +76,7 @@ impl<'c> CellTally<'c> {
             run.directory.strip_prefix(output_dir).unwrap_or(&run.directory).display().to_string()
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
-        let findings = self.runs.values().flat_map(|run| run.findings_about(Some(keyspace)));
+        let findings = self.runs.values().flat_map(|run| run.keyspace_findings(Some(keyspace)));
         let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
         let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
@@ -164,7 +164,7 @@ fn is_listed(finding: &Finding) -> bool {
 
 impl CellRun {
     /// Returns the findings about the whole run, and about one keyspace or all.
-    fn findings_about(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
+    fn keyspace_findings(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
         let findings = self.findings.iter();
         findings.filter(move |it| {
             keyspace.zip(it.keyspace.as_deref()).is_none_or(|(one, other)| one == other)
@@ -173,21 +173,24 @@ impl CellRun {
 
     /// Returns the verdict of `checkers`, which is unknown at best if the run was inconclusive.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
-        Verdict::worst(self.findings_for(keyspace, checkers).map(Finding::verdict))
+        Verdict::worst(self.checker_findings(keyspace, checkers).map(Finding::verdict))
     }
 
-    fn findings_for(
+    fn checker_findings(
         &self,
         keyspace: Option<&str>,
         checkers: &[String],
     ) -> impl Iterator<Item = &Finding> {
-        self.findings_about(keyspace)
+        self.keyspace_findings(keyspace)
             .filter(|it| checkers.contains(&it.checker) || !is_property(it))
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.findings_about(Some(keyspace)).map(Finding::verdict));
-        (verdict, self.findings_about(Some(keyspace)).map(|finding| finding.anomalies.len()).sum())
+        let verdict = Verdict::worst(self.keyspace_findings(Some(keyspace)).map(Finding::verdict));
+        (
+            verdict,
+            self.keyspace_findings(Some(keyspace)).map(|finding| finding.anomalies.len()).sum(),
+        )
     }
 }
 

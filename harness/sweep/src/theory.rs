@@ -80,18 +80,18 @@ impl Case {
         match self.write_loss() {
             // A read shows the loss only if it comes before the next write of its key.
             Some(Breaks(why) | MayBreak(why)) => MayBreak(why),
-            _ => self.why_quorums_miss().map_or(Holds, |why| MayBreak(why.into())),
+            _ => self.non_overlap_reason().map_or(Holds, |why| MayBreak(why.into())),
         }
     }
 
     fn lost_writes(&self) -> Expected {
-        let is_outranked = self.policy == Policy::Register && self.why_quorums_miss().is_some();
+        let is_outranked = self.policy == Policy::Register && self.non_overlap_reason().is_some();
         let outranked =
             MayBreak("a write that reads a stale version loses to an older write".into());
         self.write_loss().unwrap_or(if is_outranked { outranked } else { Holds })
     }
 
-    fn why_quorums_miss(&self) -> Option<&'static str> {
+    fn non_overlap_reason(&self) -> Option<&'static str> {
         let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
         (self.quorum.miss() > 0.0).then_some("R + W ≤ N").or(sloppy)
     }

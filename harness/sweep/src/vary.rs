@@ -53,7 +53,7 @@ pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -
         let row = heading(&name, &suite.about);
         for (fault, column) in &columns {
             let suite = Suite {
-                suite: grid.next_name(&name, fault),
+                suite: grid.next_cell_name(&name, fault),
                 phases: Phases {
                     warm_up: column.phases.warm_up.max(suite.phases.warm_up),
                     quiesce: column.phases.quiesce.max(suite.phases.quiesce),
@@ -72,11 +72,11 @@ pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -
             } else {
                 heading("suite faults", &format!("The faults and phases of {file}."))
             };
-            let suite = Suite { suite: grid.next_name(&name, &column.name), ..suite };
+            let suite = Suite { suite: grid.next_cell_name(&name, &column.name), ..suite };
             grid.push(&row, &column, suite);
         }
     }
-    refuse_equal_rows(&grid)?;
+    ensure_distinct_rows(&grid)?;
     Ok(grid)
 }
 
@@ -102,7 +102,7 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Vari
 }
 
 /// Fails if two rows have the same suite, because the sweep would compare a configuration with itself.
-fn refuse_equal_rows(grid: &Grid) -> Result<()> {
+fn ensure_distinct_rows(grid: &Grid) -> Result<()> {
     let mut rows: Vec<Variant> = Vec::new();
     for cell in grid.cells.iter().step_by(grid.faults.len()) {
         let suite = Suite { suite: String::new(), about: String::new(), ..cell.suite.clone() };

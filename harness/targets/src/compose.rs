@@ -42,7 +42,7 @@ impl ComposeTarget {
         compose: &Compose,
         config: &Description,
     ) -> Result<ComposeTarget, ValidationError> {
-        refuse_launch_keys(config)?;
+        reject_launch_keys(config)?;
         let project = Arc::clone(compose.project());
         let roles = project.roles(config.client.is_some() || config.leader.is_some());
         let mut serving = roles.iter().filter(|it| config.client.is_some() && it.serves_clients);
@@ -53,7 +53,7 @@ impl ComposeTarget {
                 .help("if it serves no clients, list the services that do as `compose.servers`"));
         }
         let description = Description {
-            roles: roles.into_iter().map(|it| NodeRole::of_services(it, config)).collect(),
+            roles: roles.into_iter().map(|it| NodeRole::from_compose(it, config)).collect(),
             ready: None,
             leader: None,
             volume: None,
@@ -90,7 +90,7 @@ impl ComposeTarget {
     }
 }
 
-fn refuse_launch_keys(config: &Description) -> Result<(), ValidationError> {
+fn reject_launch_keys(config: &Description) -> Result<(), ValidationError> {
     let keys = [
         ("like", config.like.is_some()),
         ("program", config.program.is_some()),

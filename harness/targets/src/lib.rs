@@ -1,12 +1,13 @@
-//! The *targets* (adapters for a system under test) that need no Rust code: servers in YAML, and Compose files.
+//! The *targets* (adapters for a system under test) other than the bundled store: YAML and Compose files.
 //!
 //! To add a built-in target:
 //!
-//! - **In YAML**, which suffices for most servers: copy `yaml/built-in/nats.yaml` or `etcd.yaml` to
-//!   `yaml/built-in/NAME.yaml`, and add one line to [`READY_MADE`].
+//! - **In YAML**, which suffices for most servers: copy `yaml/built-in/etcd.yaml` to
+//!   `yaml/built-in/NAME.yaml`, and add one line to [`YAML_TARGETS`].
 //! - **In Rust**: implement `describe` and `launch` of [`Target`] in a new file here, add its
 //!   `pub mod` line below, and add `Arc::new(targets::name::Name)` to `targets` in
-//!   `harness/src/registry.rs`. Copy the example of `register_target` in that file.
+//!   `harness/src/registry.rs`. Copy the example of `register_target` in that file, but import
+//!   from `plan::Plan`, `plan::targets` and `workloads::Protocol`, because this crate is below `harness::api`.
 
 mod compose;
 
@@ -31,7 +32,7 @@ macro_rules! yaml {
 }
 
 /// The built-in YAML targets, each with installation advice and the Python package that its client needs.
-pub const READY_MADE: &[ReadyMadeTarget] = &[
+pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
     yaml!("etcd", "Debian: apt-get install etcd-server"),
     yaml!("redis", "Debian: apt-get install redis-server"),
     yaml!("postgres", "Debian: apt-get install postgresql"),

@@ -20,9 +20,6 @@ mod redis_cluster;
 mod s3;
 mod transactions;
 
-use std::net::SocketAddr;
-use std::time::Duration;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -199,7 +199,7 @@ impl Executor {
     pub fn run_plan(&self, plan: &Plan, directory: &Path) -> Result<RunOutcome> {
         let mut plan = plan.clone();
         plan.suite.waive.extend_from_slice(&self.waivers);
-        self.run(&Job::of_plan(&plan, directory, "")?)?.outcome()
+        self.run(&Job::from_plan(&plan, directory, "")?)?.outcome()
     }
 
     /// Runs `plan` `times` times concurrently below `scratch`, and counts the runs with the anomaly `signature`.

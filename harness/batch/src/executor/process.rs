@@ -64,7 +64,7 @@ pub struct ProcessOutput {
 impl Job {
     /// Writes `plan` into the new run directory `directory`, and returns the job that runs it. Its reports show
     /// `repro_command` as the way to reproduce it, or `schism replay` if that is empty.
-    pub(crate) fn of_plan(plan: &Plan, directory: &Path, repro_command: &str) -> Result<Job> {
+    pub(crate) fn from_plan(plan: &Plan, directory: &Path, repro_command: &str) -> Result<Job> {
         // The prefix keeps a relative path from being taken for an option.
         let file = Path::new(".").join(directory).join("plan.yaml");
         write_yaml(plan, &file)?;

@@ -42,7 +42,7 @@ pub fn claim(directory: &Path) -> Result<File> {
             "another schism writes its results to {shown}: name another directory with --results"
         );
     }
-    if !holds_only_wrong_usage(directory) {
+    if !has_only_usage_error(directory) {
         BatchRecord::FILES.into_iter().try_for_each(|name| ensure_unused(directory, name))?;
     }
     Ok(lock)
@@ -60,7 +60,7 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
 }
 
 /// Whether `directory` only records a usage error. Nothing was tested then, so the record may be overwritten.
-fn holds_only_wrong_usage(directory: &Path) -> bool {
+fn has_only_usage_error(directory: &Path) -> bool {
     let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
     let text = String::from_utf8_lossy(&text);
     BatchRecord::parse(&text, directory).is_ok_and(|BatchRecord { merged, calls, .. }| {

@@ -92,7 +92,10 @@ impl Invocation {
 
     /// Returns its test cases, unless one of the `merged` explorations replaces them. If it ran to completion, its
     /// unknown cases are returned even then, so that the results of other shards cannot hide them.
-    pub(super) fn own_cases(&self, merged: &[MergedExploration]) -> impl Iterator<Item = &Run> {
+    pub(super) fn unmerged_cases(
+        &self,
+        merged: &[MergedExploration],
+    ) -> impl Iterator<Item = &Run> {
         let is_merged = self.is_merged_into(merged);
         let is_undecided =
             |run: &Run| self.ending == InvocationEnd::Complete && run.status == Status::Unknown;
@@ -101,7 +104,8 @@ impl Invocation {
 
     /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
     pub(super) fn was_rerun_in(&self, all: &[Invocation]) -> bool {
-        let arguments_of = |it: &Invocation| shlex::split(&it.arguments).map(without_results);
+        let arguments_of =
+            |it: &Invocation| shlex::split(&it.arguments).map(without_results_option);
         let is_rerun = |it: &Invocation| {
             it.ending == InvocationEnd::Complete
                 && it.started > self.started
@@ -192,13 +196,13 @@ impl Invocation {
             && self.runs.iter().map(|it| it.status).eq(other.runs.iter().map(|it| it.status))
     }
 
-    pub(super) fn kept_runs(&self) -> usize {
+    pub(super) fn kept_run_count(&self) -> usize {
         self.runs.iter().filter(|run| run.directory.is_some()).count()
     }
 }
 
 /// Removes `--results` from the arguments of an invocation.
-pub fn without_results<W: AsRef<OsStr>>(mut arguments: Vec<W>) -> Vec<W> {
+pub fn without_results_option<W: AsRef<OsStr>>(mut arguments: Vec<W>) -> Vec<W> {
     let mut options = arguments.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
     if let Some(index) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {
         let length = if arguments[index].as_ref() == "--results" { 2 } else { 1 };

@@ -24,7 +24,7 @@ use clap::ValueEnum;
 use directory::{attempt_directory, run_directory};
 pub use directory::{claim, ensure_unused, records};
 pub use exploration::{ExplorationShard, MergedExploration};
-pub use invocation::{InvocationEnd, without_results};
+pub use invocation::{InvocationEnd, without_results_option};
 use plan::Plan;
 use plan::suite::Suite;
 pub use record::BatchRecord;
@@ -93,12 +93,12 @@ pub enum BatchEvent<'e> {
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped. `review` may change each result while the run's files exist.
+    /// Runs the batch until it is complete or stopped. `compare_run` may change each result while the run's files exist.
     /// Fails, and stops the active runs, if the record cannot be saved or the remote hosts are down.
     pub fn execute(
         &self,
         recorder: &mut BatchRecorder,
-        review: &dyn Fn(&mut Run) -> Result<()>,
+        compare_run: &dyn Fn(&mut Run) -> Result<()>,
         on_event: &dyn Fn(BatchEvent<'_>),
     ) -> Result<()> {
         recorder.call.selection = Some(self.selection.clone());
@@ -123,7 +123,7 @@ impl Batch {
                 let is_host_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
                 host_errors = if is_host_error { host_errors + 1 } else { 0 };
                 recorder.call.runs[index] = run;
-                let reviewed = review(&mut recorder.call.runs[index]);
+                let reviewed = compare_run(&mut recorder.call.runs[index]);
                 self.finish_run(recorder, index).and(reviewed)?;
                 on_event(BatchEvent::RunEnded(&recorder.call.runs[index]));
                 ensure!(
@@ -170,14 +170,14 @@ impl Batch {
         let mut retried = Vec::new();
         loop {
             let output =
-                Job::of_plan(&plan, &directory, repeat).and_then(|it| self.executor.run(&it));
-            let may_retry = retried.len() < self.retries.into()
+                Job::from_plan(&plan, &directory, repeat).and_then(|it| self.executor.run(&it));
+            let wait_to_retry = retried.len() < self.retries.into()
                 && self.executor.stopped().is_none()
                 && output.as_ref().is_ok_and(|it| self.is_transient(suite, it));
             let mut run = unfinished.clone();
             fill_in_result(&mut run, output, self.keep);
             let number = retried.len() + 1;
-            if !may_retry || self.archive_attempt(&mut run, &directory, number).is_err() {
+            if !wait_to_retry || self.archive_attempt(&mut run, &directory, number).is_err() {
                 return Run { retried, ..run };
             }
             retried.push(Run { details: String::new(), ..run });

@@ -72,7 +72,7 @@ impl BatchRecord {
         let of_invocations = self.calls.iter().flat_map(|invocation| {
             let was_rerun = invocation.was_rerun_in(&self.calls);
             let counts = move |run: &&Run| !was_rerun || run.status != Status::CutShort;
-            let cases = invocation.own_cases(&self.explorations).filter(counts);
+            let cases = invocation.unmerged_cases(&self.explorations).filter(counts);
             cases.map(move |run| (run, Some(invocation)))
         });
         let explored = self.explorations.iter().flat_map(|it| &it.cases).map(|run| (run, None));
@@ -119,7 +119,7 @@ fn choose_attempts<'r>(
         }
     };
     for &MissingShards { sibling, ref numbers, .. } in missing_shards {
-        for key in sibling.runs_of(|number| numbers.contains(&number)) {
+        for key in sibling.runs_of_shards(|number| numbers.contains(&number)) {
             consider((key, &sibling.variables), Status::Missing, None, None);
         }
     }

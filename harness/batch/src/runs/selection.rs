@@ -50,7 +50,7 @@ impl Shard {
     }
 
     /// Returns how many runs in the range `numbers` (run numbers counted from 1, not seeds) belong to this shard.
-    pub fn share_of(self, numbers: Seeds) -> u64 {
+    pub fn count_runs_in(self, numbers: Seeds) -> u64 {
         let skipped = numbers.iter().take_while(|it| !self.has_run(it.wrapping_sub(1))).count();
         (numbers.count() - skipped as u64).div_ceil(self.count.into())
     }
@@ -109,11 +109,11 @@ impl Selection {
     /// Returns the suite and seed of each run of this shard, in starting order. All suites run with one seed before the
     /// next seed, so that a time limit affects all suites equally.
     pub fn runs(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.runs_of(|number| number == self.shard.number)
+        self.runs_of_shards(|number| number == self.shard.number)
     }
 
     /// Returns the runs of the shards whose number `is_wanted`. *Requires* a valid selection.
-    pub(super) fn runs_of(
+    pub(super) fn runs_of_shards(
         &self,
         is_wanted: impl Fn(u16) -> bool,
     ) -> impl Iterator<Item = (&str, u64)> {

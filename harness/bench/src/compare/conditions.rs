@@ -59,7 +59,7 @@ impl Conditions {
         Conditions { load, ..Conditions::default() }
     }
 
-    pub(super) fn of_bench(bench: &Bench) -> Conditions {
+    pub(super) fn from_bench(bench: &Bench) -> Conditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
         let failed = bench.checks.iter().find(|it| !it.is_met);
         let failed = failed.map_or("", |it| it.summary.trim_end_matches('.'));
@@ -109,12 +109,12 @@ impl Conditions {
     }
 }
 
-/// Returns the gaps of a comparison. If the sides ran alternately (`are_pairs`), their machines are not compared.
-pub fn gaps(before: &[Conditions], after: &[Conditions], are_pairs: bool) -> Vec<Undecided> {
+/// Returns the gaps of a comparison. If the sides ran alternately (`are_paired`), their machines are not compared.
+pub fn gaps(before: &[Conditions], after: &[Conditions], are_paired: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|it| it.failure.as_ref());
     let between_sides = [
         load_mismatch(before, after),
-        machine_mismatch(before, after).filter(|_| !are_pairs),
+        machine_mismatch(before, after).filter(|_| !are_paired),
         failure.map(|it| Reason::FailedBaseline.because(format!("in the baseline, {it}"))),
     ];
     let within_sides = [gaps_of_side(before, "baseline"), gaps_of_side(after, "new")];

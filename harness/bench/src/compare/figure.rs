@@ -18,12 +18,12 @@ pub struct ComparedMetric {
     /// What was measured: a workload (`register`), one of its operations (`register.read`), or a benchmark's step.
     pub of: String,
     /// Which statistic this is.
-    pub quantity: Quantity,
+    pub quantity: Statistic,
 }
 
 /// The statistics that are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Quantity {
+pub enum Statistic {
     /// Operations a second that ended `ok` while clients worked.
     Throughput,
     /// The percentage of operations that ended `ok`. Scheduled operations that were never sent count as failed.
@@ -34,26 +34,26 @@ pub enum Quantity {
     P99,
 }
 
-impl Quantity {
+impl Statistic {
     pub(crate) fn is_latency(self) -> bool {
-        matches!(self, Quantity::Median | Quantity::P99)
+        matches!(self, Statistic::Median | Statistic::P99)
     }
 }
 
-impl fmt::Display for Quantity {
+impl fmt::Display for Statistic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Quantity::Throughput => "ok/s",
-            Quantity::SuccessRate => "ok",
-            Quantity::Median => "p50",
-            Quantity::P99 => "p99",
+            Statistic::Throughput => "ok/s",
+            Statistic::SuccessRate => "ok",
+            Statistic::Median => "p50",
+            Statistic::P99 => "p99",
         })
     }
 }
 
 /// Whether metrics include the time for which the load generator itself was behind its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum DelayAccounting {
+pub(super) enum GeneratorDelay {
     Included,
     Removed,
 }
@@ -61,7 +61,7 @@ pub(super) enum DelayAccounting {
 /// Returns the metrics of a test run. Percentiles for which it has too few operations are left out.
 pub(super) fn run_metrics(
     summary: &Summary,
-    delays: DelayAccounting,
+    delays: GeneratorDelay,
 ) -> BTreeMap<ComparedMetric, f64> {
     let mut metrics = BTreeMap::new();
     let seconds = working_seconds(summary);
@@ -74,10 +74,10 @@ pub(super) fn run_metrics(
         let mut add = |of: &str, quantity, value: f64| {
             metrics.insert(ComparedMetric { of: of.to_owned(), quantity }, value);
         };
-        add(workload, Quantity::Throughput, ok / seconds);
-        add(workload, Quantity::SuccessRate, ok * 100.0 / all as f64);
+        add(workload, Statistic::Throughput, ok / seconds);
+        add(workload, Statistic::SuccessRate, ok * 100.0 / all as f64);
         let is_late =
-            delays == DelayAccounting::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
+            delays == GeneratorDelay::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
         for (name, function) in functions() {
             let latency = function.service_us.filter(|_| is_late).or(function.latency_us);
             for (quantity, value) in percentiles(latency) {
@@ -91,31 +91,31 @@ pub(super) fn run_metrics(
 /// Returns a benchmark's highest sustained rate, and the metrics of each step (a period at one request rate).
 pub(super) fn bench_metrics(
     steps: &[Step],
-    delays: DelayAccounting,
+    delays: GeneratorDelay,
 ) -> BTreeMap<ComparedMetric, f64> {
     let throughput = |step: &Step| match delays {
-        DelayAccounting::Included => step.throughput().max(COUNT_FLOOR),
-        DelayAccounting::Removed => step.undelayed_throughput(step.throughput()).max(COUNT_FLOOR),
+        GeneratorDelay::Included => step.throughput().max(COUNT_FLOOR),
+        GeneratorDelay::Removed => step.undelayed_throughput(step.throughput()).max(COUNT_FLOOR),
     };
     let mut metrics = BTreeMap::new();
     let mut add = |of, quantity, value| metrics.insert(ComparedMetric { of, quantity }, value);
     // Unless some step saturated the server, the highest rate is only the requested one.
     if !steps.iter().all(Step::is_sustained) {
         let highest = Step::sustained(steps).map(throughput).fold(COUNT_FLOOR, f64::max);
-        add("highest sustained".to_owned(), Quantity::Throughput, highest);
+        add("highest sustained".to_owned(), Statistic::Throughput, highest);
     }
-    let latencies = [(Quantity::Median, Percentile::P50), (Quantity::P99, Percentile::P99)];
+    let latencies = [(Statistic::Median, Percentile::P50), (Statistic::P99, Percentile::P99)];
     for step in steps {
-        add(step.name(), Quantity::Throughput, throughput(step));
+        add(step.name(), Statistic::Throughput, throughput(step));
         let success_rate =
             (step.latency_us.count as f64).max(COUNT_FLOOR) * 100.0 / step.due.max(1) as f64;
-        add(step.name(), Quantity::SuccessRate, success_rate);
+        add(step.name(), Statistic::SuccessRate, success_rate);
         for (kind, latency) in &step.operations {
             for (quantity, percentile) in latencies {
                 let Some(us) = latency.at(percentile) else { continue };
                 let share = match delays {
-                    DelayAccounting::Included => 1.0,
-                    DelayAccounting::Removed => step.undelayed_share(percentile),
+                    GeneratorDelay::Included => 1.0,
+                    GeneratorDelay::Removed => step.undelayed_share(percentile),
                 };
                 add(format!("{} {kind}", step.name()), quantity, us as f64 * share);
             }
@@ -129,11 +129,11 @@ pub(crate) fn is_open_loop(workload: &WorkloadSummary) -> bool {
     workload.functions.values().any(|function| function.service_us.is_some())
 }
 
-fn percentiles(latency: Option<Quantiles>) -> Vec<(Quantity, u64)> {
+fn percentiles(latency: Option<Quantiles>) -> Vec<(Statistic, u64)> {
     let Some(latency) = latency else { return Vec::new() };
     let percentiles = [
-        (Quantity::Median, latency.p50, Percentile::P50),
-        (Quantity::P99, latency.p99, Percentile::P99),
+        (Statistic::Median, latency.p50, Percentile::P50),
+        (Statistic::P99, latency.p99, Percentile::P99),
     ];
     let known = percentiles.into_iter().filter(|(.., it)| latency.count >= it.samples_needed());
     known.map(|(quantity, value, _)| (quantity, value.max(1))).collect()

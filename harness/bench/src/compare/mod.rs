@@ -23,7 +23,7 @@ use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
 pub use self::alternating::AlternatingRuns;
 pub use self::conditions::{Conditions, flatten};
-pub(crate) use self::figure::{ComparedMetric, Quantity};
+pub(crate) use self::figure::{ComparedMetric, Statistic};
 pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
@@ -59,7 +59,7 @@ pub struct PropertyChange {
 
 /// How a metric that all runs have differs between the sides.
 #[derive(Clone, Debug)]
-pub struct FigureChange {
+pub struct MetricChange {
     /// What was measured.
     pub figure: ComparedMetric,
     /// The median before and after.
@@ -85,14 +85,14 @@ pub struct Comparison {
     /// The properties that were violated on either side.
     pub promises: Vec<PropertyChange>,
     /// The metrics that both sides have.
-    pub figures: Vec<FigureChange>,
+    pub figures: Vec<MetricChange>,
     /// The metrics that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_metrics: BTreeSet<ComparedMetric>,
 }
 
 impl Comparison {
     /// Compares the runs, benchmarks or sweeps in two directories. Alternating runs are compared in pairs.
-    pub fn of_directories(before: &Path, after: &Path) -> Result<Comparison> {
+    pub fn from_directories(before: &Path, after: &Path) -> Result<Comparison> {
         for latest in [before, after].map(|side| side.join("latest")) {
             ensure!(!sweeps::is_sweep(&latest), "name one sweep, such as {}", latest.display());
         }
@@ -108,7 +108,7 @@ impl Comparison {
         let are_paired = retain_paired_runs(&mut before, &mut after);
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
-        let comparison = Comparison::with_gaps(&before, &after, are_paired);
+        let comparison = Comparison::with_validity_checks(&before, &after, are_paired);
         let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
@@ -162,11 +162,11 @@ impl Comparison {
         });
         let confidence = 1.0 - alpha / common.len().max(1) as f64;
         let figures = common.iter().map(|(figure, before, after)| {
-            let compare = if are_paired { Ratio::of_pairs } else { Ratio::of_unpaired };
+            let compare = if are_paired { Ratio::from_paired } else { Ratio::from_unpaired };
             let ratio = compare(before, after, confidence);
             let change = ratio.map_or(Difference::None, |ratio| compare_metric(figure, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
-            FigureChange { figure: figure.clone(), medians, ratio, change }
+            MetricChange { figure: figure.clone(), medians, ratio, change }
         });
         let (promises, figures) = (promises.collect(), figures.collect());
         let empty = Comparison::default();
@@ -183,8 +183,8 @@ impl Comparison {
 
 /// Returns the metrics of `run`, and for each median the corresponding p99.
 fn expected_metrics(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
-    let medians = run.metrics.keys().filter(|it| it.quantity == Quantity::Median);
-    let p99s = medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Quantity::P99 });
+    let medians = run.metrics.keys().filter(|it| it.quantity == Statistic::Median);
+    let p99s = medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Statistic::P99 });
     run.metrics.keys().cloned().chain(p99s)
 }
 
@@ -207,9 +207,11 @@ fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -
 }
 
 fn compare_metric(figure: &ComparedMetric, ratio: Ratio) -> Difference {
-    match (ratio.is_higher(), ratio.is_lower()) {
+    match (ratio.is_significant_rise(), ratio.is_significant_drop()) {
         (false, false) => Difference::None,
-        (is_higher, _) if is_higher != figure.quantity.is_latency() => Difference::Better,
+        (is_significant_rise, _) if is_significant_rise != figure.quantity.is_latency() => {
+            Difference::Better
+        }
         _ => Difference::Worse,
     }
 }

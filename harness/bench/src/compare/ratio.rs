@@ -35,7 +35,7 @@ impl Ratio {
     /// Returns the ratio of two sides that alternated. `None` with fewer than three pairs.
     ///
     /// *Requires* positive values, and as many on each side.
-    pub fn of_pairs(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
+    pub fn from_paired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         assert_eq!(before.len(), after.len(), "paired sides must have the same number of runs");
         let differences = before.iter().zip(after).map(|(before, after)| (after / before).ln());
         let Moments { mean, variance, count } = Moments::of(&differences.collect::<Vec<_>>())?;
@@ -45,7 +45,7 @@ impl Ratio {
     /// Returns the ratio of two sides that were measured independently. `None` with fewer than three runs on a side.
     ///
     /// *Requires* positive values.
-    pub(crate) fn of_unpaired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
+    pub(crate) fn from_unpaired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         let logarithms = |side: &[f64]| side.iter().map(|value| value.ln()).collect::<Vec<f64>>();
         let (before, after) = (Moments::of(&logarithms(before))?, Moments::of(&logarithms(after))?);
         let variance = before.variance + after.variance;
@@ -57,12 +57,12 @@ impl Ratio {
     }
 
     /// Whether all of the interval is above one, by more than a negligible difference.
-    pub(crate) fn is_higher(&self) -> bool {
+    pub(crate) fn is_significant_rise(&self) -> bool {
         self.low > 1.0 && self.value > 1.0 + NEGLIGIBLE
     }
 
     /// Whether all of the interval is below one, by more than a negligible difference.
-    pub(crate) fn is_lower(&self) -> bool {
+    pub(crate) fn is_significant_drop(&self) -> bool {
         self.high < 1.0 && self.value < 1.0 - NEGLIGIBLE
     }
 
@@ -98,20 +98,20 @@ mod tests {
     fn the_interval_is_that_of_the_textbook() {
         // Logarithms of the ratios: 0.1, 0.2, 0.3. Their mean has the error 0.1 / √3, and t(0.975; 2) = 4.303.
         let after = [0.1_f64, 0.2, 0.3].map(f64::exp);
-        let ratio = Ratio::of_pairs(&[1.0; 3], &after, 0.95).unwrap();
+        let ratio = Ratio::from_paired(&[1.0; 3], &after, 0.95).unwrap();
         let half_width = 4.3027 * 0.1 / 3_f64.sqrt();
         assert!((ratio.value.ln() - 0.2).abs() < 1e-9);
         assert!((ratio.high.ln() - 0.2 - half_width).abs() < 1e-4, "{ratio:?}");
         assert!((ratio.low.ln() - 0.2 + half_width).abs() < 1e-4, "{ratio:?}");
-        assert_eq!(Ratio::of_pairs(&[1.0; 2], &[2.0; 2], 0.95), None);
-        assert_eq!(Ratio::of_unpaired(&[1.0; 3], &[2.0; 2], 0.95), None);
+        assert_eq!(Ratio::from_paired(&[1.0; 2], &[2.0; 2], 0.95), None);
+        assert_eq!(Ratio::from_unpaired(&[1.0; 3], &[2.0; 2], 0.95), None);
     }
 
     #[test]
     fn equal_values_differ_only_by_more_than_a_rounding() {
-        let same = Ratio::of_unpaired(&[100.0; 3], &[100.1; 3], 0.95).unwrap();
-        assert!(!same.is_higher() && !same.is_lower(), "{same:?}");
-        let twice = Ratio::of_unpaired(&[100.0; 3], &[200.0; 3], 0.95).unwrap();
-        assert!(twice.is_higher() && !twice.is_lower(), "{twice:?}");
+        let same = Ratio::from_unpaired(&[100.0; 3], &[100.1; 3], 0.95).unwrap();
+        assert!(!same.is_significant_rise() && !same.is_significant_drop(), "{same:?}");
+        let twice = Ratio::from_unpaired(&[100.0; 3], &[200.0; 3], 0.95).unwrap();
+        assert!(twice.is_significant_rise() && !twice.is_significant_drop(), "{twice:?}");
     }
 }

@@ -4,7 +4,7 @@
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
 
-use super::{ComparedMetric, Comparison, ComparisonSide, Difference, FigureChange, conditions};
+use super::{ComparedMetric, Comparison, ComparisonSide, Difference, MetricChange, conditions};
 
 /// A latency or throughput ratio (after / before) beyond these limits is a gap even if it is not significant.
 const LATENCY_RATIO_MAX: f64 = 3.0;
@@ -12,7 +12,7 @@ const RATE_RATIO_MIN: f64 = 2.0 / 3.0;
 /// The most metrics that one message names.
 const NAMES_MAX: usize = 6;
 
-impl FigureChange {
+impl MetricChange {
     /// Whether the estimated ratio is so bad that it must not be reported as "no difference", however uncertain it is.
     fn may_be_much_worse(&self) -> bool {
         let is_latency = self.figure.quantity.is_latency();
@@ -24,7 +24,7 @@ impl FigureChange {
 
 impl Comparison {
     /// Compares two sides, and collects the gaps that make their measurements unreliable.
-    pub(super) fn with_gaps(
+    pub(super) fn with_validity_checks(
         before: &ComparisonSide,
         after: &ComparisonSide,
         are_paired: bool,
@@ -39,7 +39,7 @@ impl Comparison {
         let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), are_paired);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
-            let worse = names(both.flat_map(|it| it.with_change(Difference::Worse)));
+            let worse = names(both.flat_map(|it| it.metrics_with_change(Difference::Worse)));
             let detail = format!("the generator's delays decide whether these are worse: {worse}");
             gaps.push(Reason::LateGenerator.because(detail));
         }
@@ -73,12 +73,12 @@ impl Comparison {
         ruling
     }
 
-    fn with_change(&self, change: Difference) -> impl Iterator<Item = &ComparedMetric> {
+    fn metrics_with_change(&self, change: Difference) -> impl Iterator<Item = &ComparedMetric> {
         self.figures.iter().filter(move |it| it.change == change).map(|it| &it.figure)
     }
 
     fn is_slower(&self) -> bool {
-        self.with_change(Difference::Worse).next().is_some()
+        self.metrics_with_change(Difference::Worse).next().is_some()
     }
 
     fn lacks_runs(&self) -> bool {
@@ -89,7 +89,7 @@ impl Comparison {
     fn unclear(&self) -> impl Iterator<Item = Undecided> {
         let properties = self.promises.iter().filter(|it| it.change == Difference::Unclear);
         let properties = properties.map(|it| &it.promise).join(", ");
-        let metrics = names(self.with_change(Difference::Unclear));
+        let metrics = names(self.metrics_with_change(Difference::Unclear));
         let details = [
             ("violated more often, which may be chance", properties),
             ("much worse, but the runs vary too much", metrics),

@@ -15,7 +15,7 @@ use walkdir::{DirEntry, WalkDir};
 
 use super::AlternatingRuns;
 use super::conditions::Conditions;
-use super::figure::{ComparedMetric, DelayAccounting, bench_metrics, is_open_loop, run_metrics};
+use super::figure::{ComparedMetric, GeneratorDelay, bench_metrics, is_open_loop, run_metrics};
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
 const DEPTH: usize = 6;
@@ -74,7 +74,7 @@ impl BenchRound {
     }
 
     fn conditions(&self) -> Conditions {
-        let mut conditions = Conditions::of_bench(&self.bench);
+        let mut conditions = Conditions::from_bench(&self.bench);
         conditions.failure = conditions.failure.or_else(|| self.failed_gate.clone());
         conditions
     }
@@ -174,8 +174,8 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         directory,
         is_unknown: summary.verdict == Verdict::Unknown,
         violated: violated_properties(&findings),
-        metrics: run_metrics(&summary, DelayAccounting::Included),
-        undelayed: run_metrics(&summary, DelayAccounting::Removed),
+        metrics: run_metrics(&summary, GeneratorDelay::Included),
+        undelayed: run_metrics(&summary, GeneratorDelay::Removed),
         conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
         workloads,
     };
@@ -190,8 +190,8 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         directory,
         violated: bench.ruling.is_violated.then(|| "thresholds".to_owned()).into_iter().collect(),
         is_unknown: bench.ruling.verdict() == Verdict::Unknown,
-        metrics: bench_metrics(&bench.steps, DelayAccounting::Included),
-        undelayed: bench_metrics(&bench.steps, DelayAccounting::Removed),
+        metrics: bench_metrics(&bench.steps, GeneratorDelay::Included),
+        undelayed: bench_metrics(&bench.steps, GeneratorDelay::Removed),
         conditions,
         workloads: [("a benchmark".to_owned(), true)].into(),
     };

@@ -24,11 +24,11 @@ fn turns(random: &mut ChaCha8Rng, slower: f64) -> [ComparisonSide; 2] {
             let mut value = |factor: f64| 100.0 * factor * (0.03 * normal(random)).exp();
             let of = |name: &str, quantity| ComparedMetric { of: name.to_owned(), quantity };
             let metrics = [
-                (of("r", Quantity::Throughput), value(1.0 / (machine * factor))),
-                (of("r.read", Quantity::Median), value(machine * factor)),
-                (of("r.read", Quantity::P99), value(machine * factor)),
-                (of("r.write", Quantity::Median), value(machine * factor)),
-                (of("r.write", Quantity::P99), value(machine * factor)),
+                (of("r", Statistic::Throughput), value(1.0 / (machine * factor))),
+                (of("r.read", Statistic::Median), value(machine * factor)),
+                (of("r.read", Statistic::P99), value(machine * factor)),
+                (of("r.write", Statistic::Median), value(machine * factor)),
+                (of("r.write", Statistic::P99), value(machine * factor)),
             ];
             side.runs.push(ComparedRun { metrics: metrics.into(), ..ComparedRun::default() });
         }
@@ -87,7 +87,7 @@ fn unknown_runs_are_no_evidence_for_a_side() {
 /// Returns three runs with this median, and with the second one without the generator's delays.
 fn side([measured, undelayed]: [f64; 2]) -> ComparisonSide {
     let median =
-        |us: f64| [(ComparedMetric { of: "r".to_owned(), quantity: Quantity::Median }, us)].into();
+        |us: f64| [(ComparedMetric { of: "r".to_owned(), quantity: Statistic::Median }, us)].into();
     let run = |factor| ComparedRun {
         metrics: median(measured * factor),
         undelayed: median(undelayed * factor),
@@ -103,7 +103,7 @@ fn rule(
     waived: Option<Reason>,
 ) -> (Verdict, Vec<Reason>) {
     let waivers = Vec::from_iter(waived.map(|it| format!("{it}=a test").parse().unwrap()));
-    let ruling = Comparison::with_gaps(before, after, false).ruling(&waivers);
+    let ruling = Comparison::with_validity_checks(before, after, false).ruling(&waivers);
     (ruling.verdict(), ruling.undecided.iter().map(|it| it.reason).collect())
 }
 

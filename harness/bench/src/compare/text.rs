@@ -7,7 +7,7 @@ use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
 use results::{Style, align_columns, gaps};
 
-use super::{Comparison, Difference, FigureChange, PropertyChange, Quantity};
+use super::{Comparison, Difference, MetricChange, PropertyChange, Statistic};
 
 /// Formats the whole report: the headline, both tables, and the gaps.
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
@@ -71,18 +71,18 @@ fn property_row(property: &PropertyChange) -> [String; 4] {
 }
 
 /// Formats a metric's name, such as `register.read p99`, and its medians before and after.
-pub fn figure_cells(metric: &FigureChange) -> [String; 3] {
+pub fn metric_cells(metric: &MetricChange) -> [String; 3] {
     let name = format!("{} {}", metric.figure.of, metric.figure.quantity);
     let [before, after] = metric.medians.map(|value| match metric.figure.quantity {
-        Quantity::Throughput => format!("{value:.0}"),
-        Quantity::SuccessRate => format!("{value:.1} %"),
-        Quantity::Median | Quantity::P99 => format!("{:.2} ms", value / 1e3),
+        Statistic::Throughput => format!("{value:.0}"),
+        Statistic::SuccessRate => format!("{value:.1} %"),
+        Statistic::Median | Statistic::P99 => format!("{:.2} ms", value / 1e3),
     });
     [name, before, after]
 }
 
-fn metric_row(metric: &FigureChange) -> [String; 5] {
-    let [name, before, after] = figure_cells(metric);
+fn metric_row(metric: &MetricChange) -> [String; 5] {
+    let [name, before, after] = metric_cells(metric);
     let ratio = metric.ratio.map_or_else(String::new, |ratio| {
         format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
     });

@@ -82,7 +82,7 @@ impl Document {
         let suite = self.suite();
         validate_cluster(&suite)?;
         suite.timeouts.validate()?;
-        if suite.cluster.own_target().login.is_some() {
+        if suite.cluster.target_overrides().login.is_some() {
             let path = steps!["cluster", "target", "login"];
             return Err(ValidationError::at(path, "is not supported in a benchmark"));
         }

@@ -123,12 +123,12 @@ impl Benchmark {
     }
 
     /// Whether the benchmark has faults or a spike, and so periods.
-    pub fn has_periods(&self) -> bool {
+    pub fn has_faults_or_spike(&self) -> bool {
         self.spike.is_some() || !self.suite.faults.is_empty()
     }
 
     /// Returns a reason for an unknown verdict if the lowest fixed rate gives too few samples for a percentile.
-    pub fn lack_of_samples(
+    pub fn sample_shortfall(
         &self,
         percentiles: impl Iterator<Item = Percentile>,
     ) -> Option<Undecided> {
@@ -167,7 +167,9 @@ impl Benchmark {
             _ if options.is_external && has_faults => {
                 refuse("address", "faults need a cluster that the benchmark starts")
             }
-            _ if !self.has_periods() && self.thresholds.iter().any(Threshold::needs_periods) => {
+            _ if !self.has_faults_or_spike()
+                && self.thresholds.iter().any(Threshold::needs_periods) =>
+            {
                 refuse("thresholds", "periods and `recovery` need faults or a spike")
             }
             (&[Pace::Rate(rate)], Some(spike))
@@ -176,7 +178,7 @@ impl Benchmark {
                 refuse("spike", &why)
             }
             ([Pace::Rate(_)], _) => Ok(()),
-            _ if self.has_periods() => {
+            _ if self.has_faults_or_spike() => {
                 refuse("rates", "faults and a spike need exactly one rate, such as 1000")
             }
             _ => Ok(()),

@@ -108,16 +108,17 @@ mod tests {
     #[test]
     fn a_ramp_finds_any_capacity_to_an_eighth_in_few_steps() {
         for capacity in (0..160).map(|step| 1.1_f64.powi(step) as u32) {
-            let (mut ramp, mut steps) = (Ramp::default(), 0);
-            while let Some(rate) = ramp.rate() {
-                ramp.advance(rate <= capacity);
+            let (mut run_ramp, mut steps) = (Ramp::default(), 0);
+            while let Some(rate) = run_ramp.rate() {
+                run_ramp.advance(rate <= capacity);
                 steps += 1;
-                assert!(steps <= 16, "{capacity}: {ramp:?}");
+                assert!(steps <= 16, "{capacity}: {run_ramp:?}");
             }
             let near = capacity.min(RATE_MAX) * 7 / 8..=capacity;
-            let is_found =
-                ramp.highest_passed().map_or(capacity <= RAMP_RATE_MIN, |it| near.contains(&it));
-            assert!(is_found, "{capacity}: {ramp:?}");
+            let is_found = run_ramp
+                .highest_passed()
+                .map_or(capacity <= RAMP_RATE_MIN, |it| near.contains(&it));
+            assert!(is_found, "{capacity}: {run_ramp:?}");
         }
     }
 
@@ -125,16 +126,16 @@ mod tests {
     fn no_single_noisy_step_changes_the_result_of_a_ramp() {
         for capacity in [100, 1500, 2300, 9000, 70_000] {
             for noisy in 0..16 {
-                let mut ramp = Ramp::default();
+                let mut run_ramp = Ramp::default();
                 for step in 0.. {
-                    let Some(rate) = ramp.rate() else { break };
-                    ramp.advance((rate <= capacity) != (step == noisy));
-                    assert!(step < 30, "{capacity}, {noisy}: {ramp:?}");
+                    let Some(rate) = run_ramp.rate() else { break };
+                    run_ramp.advance((rate <= capacity) != (step == noisy));
+                    assert!(step < 30, "{capacity}, {noisy}: {run_ramp:?}");
                 }
-                let found = ramp.highest_passed().unwrap();
+                let found = run_ramp.highest_passed().unwrap();
                 assert!(
                     (capacity * 7 / 8..=capacity).contains(&found),
-                    "{capacity}, {noisy}: {ramp:?}"
+                    "{capacity}, {noisy}: {run_ramp:?}"
                 );
             }
         }

@@ -98,12 +98,12 @@ impl Threshold {
     }
 
     /// Whether it sets a minimum throughput for the whole step, or for the period before the faults.
-    pub(crate) fn limits_throughput(&self) -> bool {
+    pub(crate) fn is_throughput_limit(&self) -> bool {
         matches!(self.limit, Limit::Throughput(_))
             && self.period.is_none_or(|it| it == Period::Before)
     }
 
-    pub(crate) fn limits_recovery(&self) -> bool {
+    pub(crate) fn is_recovery_limit(&self) -> bool {
         matches!(self.limit, Limit::Recovery(_))
     }
 

@@ -74,7 +74,7 @@ impl Connection {
         server: Server,
     ) -> io::Result<Connection> {
         let (protocol, depth) = (benchmark.protocol.clone(), benchmark.pipeline as usize);
-        let opened = protocol.clone().connect(server.known_address().await?, benchmark.timeout);
+        let opened = protocol.clone().connect(server.cached_address().await?, benchmark.timeout);
         let state = State::Open(timeout(CONNECT_TIMEOUT, opened).await??);
         let free = (0..depth).map(|ticket| (ticket, Instant::now())).collect();
         let (timeout, slots) = (benchmark.timeout, vec![None; depth]);
@@ -208,7 +208,7 @@ impl Connection {
         let opened = Box::pin(async move {
             sleep(pause).await;
             loop {
-                if let Ok(address) = server.current_address().await
+                if let Ok(address) = server.resolve_address().await
                     && let Ok(Ok(pipeline)) =
                         timeout(limit, protocol.clone().connect(address, request_timeout)).await
                 {

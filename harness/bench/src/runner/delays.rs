@@ -39,7 +39,7 @@ impl GeneratorDelays {
 
     /// Records a delay if an action scheduled for `expected` happens too late, at `now`. Returns whether it did.
     #[inline]
-    pub(super) fn note_action(&mut self, expected: Instant, now: Instant) -> bool {
+    pub(super) fn record_if_late(&mut self, expected: Instant, now: Instant) -> bool {
         let is_late = now > expected + LATENESS_MAX;
         if is_late {
             self.add(expected..now);
@@ -47,8 +47,8 @@ impl GeneratorDelays {
         is_late
     }
 
-    pub(super) fn note_tick(&mut self, now: Instant) {
-        self.note_action(self.next_tick, now);
+    pub(super) fn record_tick(&mut self, now: Instant) {
+        self.record_if_late(self.next_tick, now);
         self.next_tick = now + TICK;
         while self.recent.pop_front_if(|(delay, _)| delay.end + self.horizon < now).is_some() {}
     }
@@ -56,7 +56,7 @@ impl GeneratorDelays {
     /// Returns for how long the generator was delayed from `start` until `now`.
     #[inline]
     pub(super) fn since(&mut self, start: Instant, now: Instant) -> Duration {
-        self.note_action(self.next_tick, now);
+        self.record_if_late(self.next_tick, now);
         let Some((last, before_last)) = self.recent.back().filter(|(last, _)| last.end > start)
         else {
             return Duration::ZERO;
@@ -93,11 +93,11 @@ mod tests {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
         let mut delays = GeneratorDelays::new(start, at(20)..at(1000), Duration::from_secs(1));
-        assert!(delays.note_action(at(5), at(50)) && !delays.note_action(at(46), at(50)));
+        assert!(delays.record_if_late(at(5), at(50)) && !delays.record_if_late(at(46), at(50)));
         for ms in [50, 60, 74, 184] {
-            delays.note_tick(at(ms));
+            delays.record_tick(at(ms));
         }
-        delays.note_action(at(80), at(184));
+        delays.record_if_late(at(80), at(184));
         assert_eq!(delays.total.as_millis(), 30 + 104);
         assert_eq!(
             [0, 40, 60, 100, 184].map(|ms| delays.since(at(ms), at(190)).as_millis()),

@@ -46,7 +46,10 @@ fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
 
 /// Applies the default limit for `errors`. Reports mention it only if it is not met.
 fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
-    if benchmark.has_periods() || limits_errors(benchmark, Period::Before) || recording.due() == 0 {
+    if benchmark.has_faults_or_spike()
+        || limits_errors(benchmark, Period::Before)
+        || recording.due() == 0
+    {
         return None;
     }
     let checked = Threshold::DEFAULT_ERRORS.check(recording);
@@ -61,7 +64,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     }
     let timeline = recording.timeline.as_ref()?;
     let is_limited = |period| limits_errors(benchmark, period);
-    let must_recover = benchmark.thresholds.iter().any(Threshold::limits_recovery);
+    let must_recover = benchmark.thresholds.iter().any(Threshold::is_recovery_limit);
     let missing = recording.troubles.missing;
     let detail = if timeline.fails_before() && !is_limited(Period::Before) {
         "over 1% of the operations failed or were shed before the first fault or spike".to_owned()
@@ -102,7 +105,7 @@ fn missed_rate(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Opt
         )));
     }
     let growth = recording.lag().filter(|_| {
-        step.saturated && !benchmark.thresholds.iter().any(Threshold::limits_throughput)
+        step.saturated && !benchmark.thresholds.iter().any(Threshold::is_throughput_limit)
     })?;
     let is_generator_limit = step.is_generator_busy() || recording.generator_delay >= growth;
     let reason = if is_generator_limit { Reason::LateGenerator } else { Reason::RateNotReached };

@@ -19,7 +19,7 @@ use run::checking::{derive_findings, read_history};
 use run::clients::Clients;
 use run::conductor::Conductor;
 use run::evidence::fault_checker;
-use run::evidence::service_log::ServiceLog;
+use run::evidence::service_log::AvailabilityTracker;
 use run::history::clock::RunClock;
 use run::history::recorder::{Observer, Recorder};
 use run::progress::ProgressDisplay;
@@ -47,7 +47,7 @@ pub(super) enum FaultEvent {
 }
 
 /// The generator's ends of the channels to the nemesis. It signals `loaded` once the initial records are stored.
-pub(super) struct FaultLink {
+pub(super) struct NemesisChannels {
     pub(super) loaded: oneshot::Sender<()>,
     pub(super) events: mpsc::UnboundedReceiver<FaultEvent>,
 }
@@ -95,11 +95,12 @@ impl FaultRun<'_> {
         let FaultRun { plan, directory, journal, clients } = *self;
         let (loaded, has_loaded) = oneshot::channel();
         let (sender, events) = mpsc::unbounded_channel();
-        let measurement = session.start_generator(servers, Some(FaultLink { loaded, events }));
+        let measurement =
+            session.start_generator(servers, Some(NemesisChannels { loaded, events }));
         if cluster.supervising(has_loaded).await?.is_err() {
             return measurement.await;
         }
-        let scrapers = marks::Scrapers::start(&plan.suite, &cluster);
+        let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
         let leader_watch = cluster.watch_leaders();
         let clock = RunClock::start();
         journal.record_origin(clock.beginning().into_std(), clock.origin);
@@ -108,7 +109,7 @@ impl FaultRun<'_> {
         recorder.observe(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
         let progress = ProgressDisplay::new(plan.faults.len());
         progress.set_hidden(true);
-        let service = ServiceLog::new(&clients.workloads);
+        let service = AvailabilityTracker::new(&clients.workloads);
         let run = RunContext {
             plan,
             clients,

@@ -40,7 +40,7 @@ impl Generator {
         servers: &[Server],
         seed: Seed,
     ) -> Result<Generator> {
-        let first = servers[0].known_address().await?;
+        let first = servers[0].cached_address().await?;
         let prepared = async { timeout(CONNECT_TIMEOUT, benchmark.protocol.prepare(first)).await? };
         prepared.await.with_context(|| format!("failed to prepare {}", servers[0].name()))?;
         let servers = servers.iter().enumerate().cycle().take(benchmark.connections as usize);

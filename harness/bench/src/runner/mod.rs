@@ -38,7 +38,7 @@ use tokio::time::Instant;
 use workloads::bench::{Kind, Operations};
 
 pub use self::checks::BenchChecks;
-use self::faults::{FaultEvent, FaultLink, FaultRun};
+use self::faults::{FaultEvent, FaultRun, NemesisChannels};
 use self::generator::Generator;
 use self::loading::Loading;
 pub use self::servers::Servers;
@@ -78,7 +78,11 @@ struct LoadState {
 
 impl BenchSession {
     /// Starts the cluster of `plan`, and measures it under the plan's faults.
-    pub async fn on_cluster(self, plan: &Plan, directory: &RunDirectory) -> Result<BenchChecks> {
+    pub async fn run_on_cluster(
+        self,
+        plan: &Plan,
+        directory: &RunDirectory,
+    ) -> Result<BenchChecks> {
         let (mut cluster, journal) = if plan.faults.is_empty() {
             (Cluster::start(plan, directory).await?, None)
         } else {
@@ -87,7 +91,7 @@ impl BenchSession {
             cluster.launch().await?;
             (cluster, Some(journal))
         };
-        let clients = run::await_service(plan, &mut cluster).await?;
+        let clients = run::await_available(plan, &mut cluster).await?;
         let members = plan.suite.member_names().into_iter();
         let nodes = members.filter_map(|name| Some((name.clone(), *clients.nodes.get(&name)?)));
         let avoids_replicas = self.benchmark.client_protocol.needs_primary();
@@ -96,7 +100,7 @@ impl BenchSession {
             let run = FaultRun { plan, directory, journal, clients: &clients };
             return Box::pin(run.measure(cluster, self, servers)).await;
         }
-        let mut outcome = cluster.supervising(self.on_servers(servers)).await??;
+        let mut outcome = cluster.supervising(self.run_on_servers(servers)).await??;
         for (name, node) in cluster.nodes() {
             // No fault caused this restart, and the measurements include the outage.
             if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
@@ -119,7 +123,7 @@ impl BenchSession {
     }
 
     /// Measures servers that are already running.
-    pub async fn on_servers(self, servers: Servers) -> Result<BenchChecks> {
+    pub async fn run_on_servers(self, servers: Servers) -> Result<BenchChecks> {
         self.start_generator(servers, None).await
     }
 
@@ -127,7 +131,7 @@ impl BenchSession {
     fn start_generator(
         self,
         servers: Servers,
-        faults: Option<FaultLink>,
+        faults: Option<NemesisChannels>,
     ) -> impl Future<Output = Result<BenchChecks>> {
         let measured = spawn_blocking(move || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -136,11 +140,15 @@ impl BenchSession {
         async { measured.await.context("the generator panicked")? }
     }
 
-    async fn measure(&self, servers: &Servers, faults: Option<FaultLink>) -> Result<BenchChecks> {
+    async fn measure(
+        &self,
+        servers: &Servers,
+        faults: Option<NemesisChannels>,
+    ) -> Result<BenchChecks> {
         let mut load = self.connect_and_load(servers).await?;
-        if let Some(FaultLink { loaded, mut events }) = faults {
-            let has_started = loaded.send(()).is_ok() && events.recv().await.is_some();
-            ensure!(has_started, "the benchmark was interrupted");
+        if let Some(NemesisChannels { loaded, mut events }) = faults {
+            let has_injected = loaded.send(()).is_ok() && events.recv().await.is_some();
+            ensure!(has_injected, "the benchmark was interrupted");
             load.faults = Some(events);
         }
         let (mut steps, mut generator_limit) = (Vec::new(), None);
@@ -149,7 +157,7 @@ impl BenchSession {
                 Pace::Rate(rate) => self.step(&mut load, Some(*rate)).await?,
                 Pace::ClosedLoop => self.step(&mut load, None).await?,
                 Pace::Ramp => {
-                    let (highest, next_higher) = self.ramp(&mut load).await?;
+                    let (highest, next_higher) = self.run_ramp(&mut load).await?;
                     let next_higher = next_higher.filter(|it| self.is_limited_by_generator(it));
                     generator_limit = next_higher.and_then(|it| it.asked_per_second);
                     highest
@@ -205,18 +213,18 @@ impl BenchSession {
     }
 
     /// Returns the steps at the highest rate that passed (or else the lowest tried), and at the lowest that failed.
-    async fn ramp(&self, load: &mut LoadState) -> Result<(Recording, Option<Recording>)> {
-        let mut ramp = Ramp::default();
+    async fn run_ramp(&self, load: &mut LoadState) -> Result<(Recording, Option<Recording>)> {
+        let mut run_ramp = Ramp::default();
         let mut last_steps = BTreeMap::new();
-        while let Some(rate) = ramp.rate() {
+        while let Some(rate) = run_ramp.rate() {
             let recording = self.step(load, Some(rate)).await?;
-            ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
+            run_ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
             last_steps.insert(rate, recording);
         }
         // If a rate was repeated, its last step is the one that agrees with the majority.
-        let rate = ramp.highest_passed().or(ramp.lowest_failed());
+        let rate = run_ramp.highest_passed().or(run_ramp.lowest_failed());
         let highest = rate.and_then(|it| last_steps.remove(&it)).expect("a ramp has a first rate");
-        Ok((highest, ramp.lowest_failed().and_then(|it| last_steps.remove(&it))))
+        Ok((highest, run_ramp.lowest_failed().and_then(|it| last_steps.remove(&it))))
     }
 
     /// Whether the load generator, and not the server, may have been the bottleneck in `step`.

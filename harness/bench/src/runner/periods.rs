@@ -11,7 +11,7 @@ use super::faults::FaultEvent;
 use super::step::thread_cpu_time;
 use crate::definition::Spike;
 
-pub(super) struct Periods {
+pub(super) struct PeriodTracker {
     /// The end of the warm-up, from which the times in `timeline` count.
     start: Instant,
     pub(super) timeline: Timeline,
@@ -29,14 +29,14 @@ enum SpikeState {
     Over(f64),
 }
 
-impl Periods {
+impl PeriodTracker {
     pub(super) fn new(
         session: &BenchSession,
         rate: u32,
         start: Instant,
         events: Option<UnboundedReceiver<FaultEvent>>,
-    ) -> Periods {
-        Periods {
+    ) -> PeriodTracker {
+        PeriodTracker {
             start,
             timeline: Timeline::new(session.benchmark.duration, rate),
             events,

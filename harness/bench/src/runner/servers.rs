@@ -81,7 +81,7 @@ impl Server {
     }
 
     /// Returns the address that was last known.
-    pub(super) async fn known_address(&self) -> io::Result<SocketAddr> {
+    pub(super) async fn cached_address(&self) -> io::Result<SocketAddr> {
         match self {
             Server::Node { address, .. } => Ok(*address),
             Server::Primary(primary) => {
@@ -92,7 +92,7 @@ impl Server {
     }
 
     /// Returns the address to reconnect to. Searches for the primary again if the cached result is too old.
-    pub(super) async fn current_address(&self) -> io::Result<SocketAddr> {
+    pub(super) async fn resolve_address(&self) -> io::Result<SocketAddr> {
         if let Server::Primary(primary) = self {
             let mut found = primary.found.lock().await;
             if found.0.elapsed() > SEARCH_AGE_MAX {
@@ -100,7 +100,7 @@ impl Server {
                 *found = (Instant::now(), address);
             }
         }
-        self.known_address().await
+        self.cached_address().await
     }
 }
 

@@ -84,7 +84,7 @@ impl Stalls {
 
     /// Ends the stall of `lane`, and that of the shed operations, because the lane has answered.
     #[inline]
-    pub(super) fn note_answer(&mut self, lane: Lane, now: Instant) {
+    pub(super) fn record_reply(&mut self, lane: Lane, now: Instant) {
         if !self.is_empty() {
             self.estimate(Some(lane), now);
             self.estimate(None, now);
@@ -157,7 +157,7 @@ impl OperationSource for StallProbes<'_> {
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {
         self.probed.remove(&in_flight.node);
         if !matches!(response, Response::Failed(error) if reports_no_reply(&error)) {
-            self.stalls.note_answer(Lane::of(in_flight), now);
+            self.stalls.record_reply(Lane::of(in_flight), now);
         }
     }
 

@@ -22,7 +22,7 @@ use super::BenchSession;
 use super::connection::{InFlight, OperationSource};
 use super::delays::GeneratorDelays;
 use super::faults::FaultEvent;
-use super::periods::Periods;
+use super::periods::PeriodTracker;
 use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
 use crate::definition::{Benchmark, Intervals};
@@ -50,7 +50,7 @@ pub(super) struct Measurement<'s> {
     last_answers: Vec<(Instant, u64)>,
     queue: QueueGrowth,
     delays: GeneratorDelays,
-    periods: Option<Periods>,
+    periods: Option<PeriodTracker>,
 }
 
 impl<'s> Measurement<'s> {
@@ -77,7 +77,7 @@ impl<'s> Measurement<'s> {
         };
         let start = Instant::now();
         let measured = start + warm_up..start + warm_up + duration;
-        let with_periods = rate.filter(|_| session.benchmark.has_periods());
+        let with_periods = rate.filter(|_| session.benchmark.has_faults_or_spike());
         Measurement {
             session,
             operations,
@@ -92,7 +92,8 @@ impl<'s> Measurement<'s> {
             last_answers: vec![(start + warm_up, 0); nodes.len()],
             queue: QueueGrowth::new(duration),
             delays: GeneratorDelays::new(start, measured, session.benchmark.timeout),
-            periods: with_periods.map(|rate| Periods::new(session, rate, start + warm_up, faults)),
+            periods: with_periods
+                .map(|rate| PeriodTracker::new(session, rate, start + warm_up, faults)),
             recording: Recording {
                 asked_per_second: rate,
                 spike_operations: spike
@@ -111,7 +112,7 @@ impl<'s> Measurement<'s> {
     /// Records the load generator's CPU utilization. Called when the last operation has ended.
     pub(super) fn stop(&mut self) {
         let busy = thread_cpu_time().saturating_sub(self.cpu_time_at_start);
-        let in_spike = self.periods.as_ref().map_or(0.0, Periods::generator_busy);
+        let in_spike = self.periods.as_ref().map_or(0.0, PeriodTracker::generator_busy);
         self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(in_spike);
     }
 
@@ -150,14 +151,14 @@ impl<'s> Measurement<'s> {
     }
 
     #[inline]
-    fn note_effect(&mut self, in_flight: InFlight, has_effect: bool) {
+    fn record_effect(&mut self, in_flight: InFlight, has_effect: bool) {
         *self.recording.has_succeeded[in_flight.operation.kind as usize].get_or_insert(false) |=
             has_effect;
     }
 
     /// Saves the answer counts when a request from a fault ends. Until then, it blocked a connection to `node`.
     #[inline]
-    fn note_connection_freed(&mut self, node: usize, period: Period) {
+    fn record_connection_freed(&mut self, node: usize, period: Period) {
         if period == Period::During && !self.session.benchmark.suite.faults.is_empty() {
             let nodes = &mut self.recording.nodes;
             let after = |it: &NodeShare| it.answered[Period::After as usize];
@@ -167,10 +168,10 @@ impl<'s> Measurement<'s> {
 
     fn count_failure(&mut self, in_flight: InFlight, error: &str, now: Instant) {
         self.operations.complete(in_flight.operation, false);
-        self.note_effect(in_flight, false);
+        self.record_effect(in_flight, false);
         if in_flight.due >= self.measured.start {
             let period = self.add_to_period(in_flight.due, Outcome::Unsuccessful, now);
-            self.note_connection_freed(in_flight.node, period);
+            self.record_connection_freed(in_flight.node, period);
             self.recording.troubles.failed += 1;
             self.recording.troubles.first_error.get_or_insert_with(|| error.to_owned());
         }
@@ -204,7 +205,7 @@ impl OperationSource for Measurement<'_> {
             (now < self.measured.end).then_some(now)?
         };
         let is_late =
-            self.delays.note_action(due.max(free_since), now) && self.measured.contains(&due);
+            self.delays.record_if_late(due.max(free_since), now) && self.measured.contains(&due);
         self.recording.troubles.late += u64::from(is_late);
         let mut operation = self.operations.draw();
         if matches!(self.session.benchmark.protocol, BenchProtocol::Siblings(_)) {
@@ -219,22 +220,22 @@ impl OperationSource for Measurement<'_> {
             if reports_no_reply(error) {
                 return self.abandon(in_flight, error, now);
             }
-            self.stalls.note_answer(Lane::of(in_flight), now);
+            self.stalls.record_reply(Lane::of(in_flight), now);
             return self.count_failure(in_flight, error, now);
         }
-        self.stalls.note_answer(Lane::of(in_flight), now);
+        self.stalls.record_reply(Lane::of(in_flight), now);
         if response == Response::Missing {
             self.recording.troubles.missing += u64::from(in_flight.due >= self.measured.start);
             return self.count_failure(in_flight, "a record was not found", now);
         }
         self.operations.complete(in_flight.operation, true);
-        self.note_effect(in_flight, response == Response::Done);
+        self.record_effect(in_flight, response == Response::Done);
         self.recording.completed += u64::from(self.measured.contains(&now));
         let Some(interval) = self.interval_of(in_flight.due) else { return };
         self.last_answers[in_flight.node] = (now, self.recording.completed);
         let latency = now - in_flight.due;
         let period = self.add_to_period(in_flight.due, Outcome::Answered(latency), now);
-        self.note_connection_freed(in_flight.node, period);
+        self.record_connection_freed(in_flight.node, period);
         self.queue.record(in_flight.operation.kind, in_flight.due - self.measured.start, latency);
         let Recording { nodes, intervals, service_times, undelayed, .. } = &mut self.recording;
         let delay = self.delays.since(in_flight.due, now);
@@ -260,7 +261,7 @@ impl OperationSource for Measurement<'_> {
     }
 
     fn tick(&mut self, now: Instant) {
-        self.delays.note_tick(now);
+        self.delays.record_tick(now);
         self.shed(now);
         self.update_periods(now);
         let expected = SILENT_OPERATIONS_MAX * self.last_answers.len() as u64;

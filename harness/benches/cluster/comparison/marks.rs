@@ -77,7 +77,7 @@ pub(crate) async fn run(arguments: &Arguments, systems: &[System]) -> Result<Str
                 with.push(answers[WITH] as f64);
                 hits += round.hits as f64;
             }
-            let Ratio { value, low, high } = Ratio::of_pairs(&without, &with, CONFIDENCE)
+            let Ratio { value, low, high } = Ratio::from_paired(&without, &with, CONFIDENCE)
                 .context("the cost of marks needs at least three rounds")?;
             // Hits of the warm-up are counted, and its answers are not.
             let hits = hits / with.iter().sum::<f64>() * TURN.div_duration_f64(TURN + WARM_UP);

@@ -48,7 +48,7 @@ impl Fault for ForeignDisk {
     }
 
     fn draw(spec: &CommonOptions, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        spec.draw_each(cx, rng)
+        spec.draw_act_per_node(cx, rng)
     }
 
     fn nemesis(node: String) -> ForeignDisk {

@@ -41,7 +41,7 @@ impl Fault for SwapDisks {
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
         requires: &[DISK_IDENTITY],
-        selects: NodeSelection::Together(
+        selects: NodeSelection::FaultDecides(
             "has no effect, because exactly two nodes swap their disks",
         ),
         nodes_help: "Two of these, or a single one and any other; default: any two.",
@@ -129,12 +129,12 @@ fn describe(start: StartOutcome) -> String {
 #[cfg(test)]
 mod tests {
     use plan::Plan;
-    use plan::suite::smoke_with;
+    use plan::suite::smoke_suite_with;
 
     use super::*;
 
     fn read(swap: &str) -> Result<Suite, String> {
-        smoke_with("", &[&format!("swap-disks: {{ {swap} lasting: 1s }}")])
+        smoke_suite_with("", &[&format!("swap-disks: {{ {swap} lasting: 1s }}")])
     }
 
     #[test]

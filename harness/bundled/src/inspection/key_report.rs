@@ -75,8 +75,8 @@ impl<'a> Actors<'a> {
 
     fn name(&self, actor: &str) -> String {
         let node = actor.split('/').next().unwrap_or(actor);
-        let mut of_node = self.0.iter().filter(|it| it.split('/').next() == Some(node));
-        match of_node.position(|it| *it == actor) {
+        let mut for_node = self.0.iter().filter(|it| it.split('/').next() == Some(node));
+        match for_node.position(|it| *it == actor) {
             None | Some(0) => node.to_owned(),
             Some(index) => format!("{node}#{}", index + 1),
         }

@@ -19,10 +19,10 @@ use store::replication::inspection::KeyState;
 use store_cli::{EVENTS_VARIABLE, TRACES_VARIABLE};
 
 use self::key_report::NodeReply;
-use crate::{Bundled, control};
+use crate::{BundledStore, control};
 
 #[async_trait]
-impl Inspector for Bundled {
+impl Inspector for BundledStore {
     async fn show_key(
         &self,
         nodes: &[NodeContext],

@@ -19,11 +19,11 @@ use store::cluster::ring::{NodeId, Ring, Site, Token};
 use workloads::BoxFuture;
 
 use crate::scale::survey;
-use crate::{Bundled, config, control};
+use crate::{BundledStore, config, control};
 
-impl Keyspaces for Bundled {
+impl Keyspaces for BundledStore {
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String> {
-        summary::of_keyspaces(plan)
+        summary::describe_keyspaces(plan)
     }
 
     fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String> {

@@ -9,7 +9,7 @@ use store::config::overlap;
 
 /// Returns the replication settings of each keyspace for the header of the report. If faults of the
 /// plan reconfigure a keyspace, its settings are listed in order.
-pub(super) fn of_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
+pub(super) fn describe_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
     let sequence = configuration::sequence(&plan.suite, &plan.faults).unwrap_or_default();
     let describe = |name: &String| {
         let settings = sequence.iter().filter_map(|(_, configuration)| {

@@ -1,4 +1,4 @@
-//! The control loop of `schism scale`: polls the members' load, lets `Scaler` decide, and adds or removes a node.
+//! The control loop of `schism scale`: polls the members' load, lets `Autoscaler` decide, and adds or removes a node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use plan::scale::{LoadSurvey, Meter, Scaler, ScalingAction};
+use plan::scale::{Autoscaler, LoadSurvey, Meter, ScalingAction};
 use plan::targets::membership::{Change, ChangeError};
 use resp::Address;
 use resp::ConnectOptions;
@@ -36,7 +36,7 @@ pub struct ScaleController {
     directory: PathBuf,
     interval: Duration,
     meter: Meter,
-    scaler: Scaler,
+    scaler: Autoscaler,
     log: DecisionLog,
     is_dry_run: bool,
     /// The node that was started last, until it has joined.
@@ -63,7 +63,7 @@ impl ScaleController {
             interval: scale.every,
             meter: Meter::new(nodes.keys().cloned()),
             nodes,
-            scaler: Scaler::new(scale),
+            scaler: Autoscaler::new(scale),
             log: DecisionLog::open(log, print)?,
             is_dry_run,
             joining: None,

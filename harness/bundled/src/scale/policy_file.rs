@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plan::scale::Policy;
-use plan::suite::{Places, SuiteError, ValidationError, steps};
+use plan::suite::{NodesByLocation, SuiteError, ValidationError, steps};
 use plan::targets::Description;
 use serde::Deserialize;
 use targets::yaml::{Addresses, TemplateNode, TemplateVariables, YamlTarget};
@@ -125,7 +125,7 @@ pub(super) fn variables(
 
     TemplateVariables {
         support_nodes: Vec::new(),
-        datacentres: Places::new(),
+        datacentres: NodesByLocation::new(),
         node: node.to_owned(),
         number,
         ip: client.ip(),

@@ -135,7 +135,7 @@ impl Agent {
 
     /// Sends `call` and blocks until the reply arrives, as file I/O for a local node would. *Requires* a multi-threaded
     /// runtime and a caller outside its worker threads, so that the connection and the clients keep running.
-    pub(crate) fn ask_blocking<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
+    pub(crate) fn call_node_blocking<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.send(AgentCall::Node(call))?.wait()
     }
 

@@ -14,7 +14,7 @@ const ATTEMPTS: usize = 5;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Fails if a round trip to `client`, the still closed client port of `node`, takes too long. Blocks its thread.
-pub(super) fn ensure_near(node: &str, client: SocketAddr) -> Result<()> {
+pub(super) fn ensure_low_latency(node: &str, client: SocketAddr) -> Result<()> {
     // If a firewall drops the attempts, the check passes. Should it block the open port too, the node's start fails.
     let shortest = (0..ATTEMPTS).map_while(|_| round_trip(client)).min().unwrap_or_default();
     ensure!(

@@ -55,7 +55,7 @@ impl Hosts {
             let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };
             let welcome: Welcome = connection.agent.call(AgentCall::Hello(hello)).await?;
             let (name, client) = (node.clone(), (welcome.address, ports[0]).into());
-            spawn_blocking(move || distance::ensure_near(&name, client)).await??;
+            spawn_blocking(move || distance::ensure_low_latency(&name, client)).await??;
             anyhow::Ok((node.clone(), (connection, welcome)))
         });
         let all = try_join_all(connected.collect()).await?.into_iter().collect();

@@ -185,6 +185,6 @@ fn evidence_unless_exited(
 }
 
 /// Returns the path of this process's binary.
-pub(super) fn own_program() -> Result<PathBuf> {
+pub(super) fn schism_binary() -> Result<PathBuf> {
     std::env::current_exe().context("failed to find the schism binary")
 }

@@ -16,7 +16,7 @@ use workloads::antithesis::AssertionLog;
 
 use super::clock::ClockRequest;
 use super::setup::ensure_installed;
-use super::{Instance, evidence_unless_exited, own_program};
+use super::{Instance, evidence_unless_exited, schism_binary};
 
 /// An operation on a node. The reply is `()` unless the variant says what it returns.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -111,7 +111,7 @@ impl Instance {
                 json!(self.assertions.as_ref().map(AssertionLog::read).transpose()?)
             }
             MachineRequest::SetProgram(program) => {
-                self.start.program = program.map_or_else(own_program, |it| Ok(it.into()))?;
+                self.start.program = program.map_or_else(schism_binary, |it| Ok(it.into()))?;
                 Value::Null
             }
             MachineRequest::SetCommand { command, environment, program } => {
@@ -140,7 +140,7 @@ impl Instance {
                 )
             }
             MachineRequest::Clock(request) => self.handle_clock_request(&request)?,
-            MachineRequest::OrderDisk(orders) => json!(self.order_disk(&orders)?),
+            MachineRequest::OrderDisk(orders) => json!(self.set_disk_faults(&orders)?),
             MachineRequest::MarkReady => json!(self.footprint.mark_ready()),
             MachineRequest::SurveyFiles => json!(self.survey_files()),
             MachineRequest::LocateData => json!(self.footprint.locate(&self.data)),
@@ -194,7 +194,7 @@ impl Instance {
         })
     }
 
-    fn order_disk(&self, orders: &Orders) -> Result<()> {
+    fn set_disk_faults(&self, orders: &Orders) -> Result<()> {
         let directory = self.fault_dir.as_deref();
         let directory = directory
             .context("the plan has no disk faults, so the node runs without the fault layer")?;

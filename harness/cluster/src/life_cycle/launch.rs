@@ -268,7 +268,7 @@ impl Node {
         ensure!(node.group().kind != NodeKind::Job, "it is a job, and has not completed");
         if *stage <= Stage::Healthy {
             ensure!(uptime >= self.launch.min_uptime, "it keeps exiting");
-            self.probe.passes_ready_check(READY_CHECK_TIMEOUT).await?;
+            self.probe.run_ready_check(READY_CHECK_TIMEOUT).await?;
             *stage = Stage::Answering(self.probe.after_start.failures());
         }
         // If `after-start` fails twice on an answering node, it may need variables from `setup`, so stop waiting.

@@ -60,7 +60,7 @@ pub struct UnplannedExit {
     pub uptime: Duration,
     pub is_during_test: bool,
     /// Whether the node had been asked to stop.
-    pub(crate) is_shutdown: bool,
+    pub(crate) is_during_shutdown: bool,
 }
 
 impl Cluster {
@@ -89,7 +89,7 @@ impl Cluster {
     pub fn is_running_or_restarting(&mut self, name: &str) -> bool {
         self.node(name).is_ok_and(|node| {
             node.is_running()
-                || node.is_started && node.has_policy()
+                || node.is_started && node.has_restart_policy()
                 || node.supervision.backoff.is_some()
         })
     }
@@ -109,12 +109,12 @@ impl Cluster {
             if node.is_started {
                 node.handle_exit()?;
             }
-            for UnplannedExit { status, ending, is_shutdown, .. } in
+            for UnplannedExit { status, ending, is_during_shutdown, .. } in
                 node.supervision.crashes.drain(..)
             {
                 // The file only helps people who read the logs, so an error is ignored. The history records the crash.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
-                let when = if is_shutdown { " during its shutdown" } else { "" };
+                let when = if is_during_shutdown { " during its shutdown" } else { "" };
                 crashes.push(notes::Crash {
                     node: name.clone(),
                     status: format!("{status}{when}"),
@@ -129,7 +129,7 @@ impl Cluster {
 }
 
 impl Node {
-    fn has_policy(&self) -> bool {
+    fn has_restart_policy(&self) -> bool {
         self.launch.restart != RestartPolicy::Never
     }
 
@@ -153,7 +153,7 @@ impl Node {
     /// that caused it, and the caller must start the node.
     pub(crate) fn suspend_restarts(&mut self) -> Result<Option<ExitEvidence>> {
         self.supervision.after_start = JoinSet::default();
-        if self.has_policy() {
+        if self.has_restart_policy() {
             self.handle_exit()?;
         }
         Ok(self.supervision.backoff.take().map(|it| it.exit))
@@ -168,7 +168,7 @@ impl Node {
     }
 
     pub(super) async fn supervise(&mut self) -> Result<()> {
-        if self.has_policy() {
+        if self.has_restart_policy() {
             self.handle_exit()?;
         }
         if self.supervision.backoff.as_ref().is_some_and(|it| it.until <= Instant::now()) {
@@ -209,7 +209,7 @@ impl Node {
             time: Instant::now(),
             uptime,
             is_during_test,
-            is_shutdown: false,
+            is_during_shutdown: false,
         };
         let is_allowed = status.code.is_some_and(|code| self.launch.may_exit.allows(code));
         if is_restarting && (is_allowed || !is_during_test) {

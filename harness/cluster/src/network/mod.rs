@@ -44,7 +44,7 @@ pub fn ports(suite: &Suite) -> Vec<u16> {
 }
 
 /// Fails if relays cannot produce the fault `act`. `name` describes the fault in the error message.
-pub(super) fn check_on_relays(act: &Act, name: &str) -> Result<()> {
+pub(super) fn check_relay_support(act: &Act, name: &str) -> Result<()> {
     ensure!(
         !act.has(FaultTag::NeedsNamespaces),
         "`{}`{} needs network namespaces, not relays; see `schism doctor`",
@@ -116,7 +116,7 @@ impl Network {
             visible.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
         for fault in &plan.faults {
-            check_on_relays(&fault.act, &format!("fault {}", fault.fault))?;
+            check_relay_support(&fault.act, &format!("fault {}", fault.fault))?;
         }
         Ok(Network::Relays(Relays::build(&nodes, seed)?))
     }

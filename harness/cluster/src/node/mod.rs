@@ -22,7 +22,7 @@ use sandbox::disk::Hits;
 use sandbox::process::ExitEvidence;
 pub(super) use server::instance_setup;
 pub use shutdown::has_fatal_signal;
-pub(super) use shutdown::{PANIC_EXIT_CODE, Stopping};
+pub(super) use shutdown::{PANIC_EXIT_CODE, ShutdownScope};
 
 use crate::instance::{MachineRequest, ProcessEnd, ProcessOrder, write_file};
 use crate::life_cycle::Supervision;
@@ -51,7 +51,7 @@ pub struct Node {
     /// Whether the disk was erased, and the node has not been ready since.
     pub(super) has_new_disk: bool,
     /// Whether an erased disk is made durable once the node is ready on it.
-    pub(super) settles_new_disks: bool,
+    pub(super) syncs_new_disks: bool,
     /// Set while the node shuts down for a graceful restart. `is_started` is false during that time.
     pub(super) restart: Option<PendingRestart>,
     /// The results of graceful shutdowns by fault number, until each fault collects its own.
@@ -61,13 +61,13 @@ pub struct Node {
     /// Whether a fault has corrupted the disk, and will replace it when it heals.
     pub(super) has_corrupted_disk: bool,
     /// Whether the node keeps running on a corrupted file. Its disk is replaced only if it exits.
-    pub keeps_corruption: bool,
+    pub runs_on_corrupt_data: bool,
     /// Whether its data was replaced with an old copy, and it has not caught up since.
     pub(super) is_rolled_back: bool,
     /// The exit status of the last process, if it rejected rolled-back or corrupted data.
     pub(super) exit_on_old_copy: Option<ExitEvidence>,
     /// The disk fault counters when the current process was started.
-    pub(super) hits_at_start: Hits,
+    pub(super) fault_counts_at_start: Hits,
     /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
     pub(super) state: MemberState,
@@ -108,15 +108,15 @@ impl Node {
             identification: JoinSet::default(),
             log_start: 0,
             has_new_disk: false,
-            settles_new_disks: false,
+            syncs_new_disks: false,
             restart: None,
             shutdowns: BTreeMap::new(),
             unclean_shutdowns: Vec::new(),
             has_corrupted_disk: false,
-            keeps_corruption: false,
+            runs_on_corrupt_data: false,
             is_rolled_back: false,
             exit_on_old_copy: None,
-            hits_at_start: Hits::default(),
+            fault_counts_at_start: Hits::default(),
             is_started: false,
             state: MemberState::default(),
             faults_allowing_exit: BTreeSet::new(),
@@ -128,7 +128,7 @@ impl Node {
     /// Starts the process, without waiting for it to answer.
     pub(super) async fn start(&mut self) -> Result<()> {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
-        self.hits_at_start = self.hits().unwrap_or_default();
+        self.fault_counts_at_start = self.hits().unwrap_or_default();
         self.log_start = self.log_length();
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
@@ -178,12 +178,12 @@ impl Node {
         if !self.is_started {
             return self.suspend_restarts();
         }
-        let ProcessEnd { was_running, exit } = self.shut_down(Stopping::WithPeers).await?;
+        let ProcessEnd { was_running, exit } = self.shut_down(ShutdownScope::WithPeers).await?;
         self.is_started = !was_running;
         Ok(self.suspend_restarts()?.or(was_running.then_some(exit)))
     }
 
-    async fn shut_down(&mut self, stopping: Stopping) -> Result<ProcessEnd> {
+    async fn shut_down(&mut self, stopping: ShutdownScope) -> Result<ProcessEnd> {
         let log_length = self.log_length();
         let ended = self.end_process(ProcessOrder::Terminate).await?;
         if ended.was_running {
@@ -206,7 +206,7 @@ impl Node {
         &mut self,
         order: ProcessOrder,
     ) -> Result<Option<ExitEvidence>> {
-        if !self.is_started || self.hits()?.crashes <= self.hits_at_start.crashes {
+        if !self.is_started || self.hits()?.crashes <= self.fault_counts_at_start.crashes {
             return Ok(None);
         }
         let ProcessEnd { exit, .. } = self.end_process(order).await?;
@@ -221,13 +221,13 @@ impl Node {
     /// is irrelevant: it may heal just before the node exits, or be active without any effect.
     pub(super) fn classify_exit(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
-        if is_killed && self.hits()?.crashes > self.hits_at_start.crashes {
+        if is_killed && self.hits()?.crashes > self.fault_counts_at_start.crashes {
             return Ok(Some(ExpectedExit::CrashPoint));
         }
         // Some targets reject bad data with code 254 or 255. For others any exit counts, because etcd, for one, panics.
         let is_refusal =
             !self.probe.target.info.refuses_foreign_data || matches!(exit.code, Some(254 | 255));
-        if (self.is_rolled_back || self.keeps_corruption) && is_refusal {
+        if (self.is_rolled_back || self.runs_on_corrupt_data) && is_refusal {
             self.exit_on_old_copy = Some(exit);
             return Ok(Some(ExpectedExit::BadDisk));
         }
@@ -241,7 +241,7 @@ impl Node {
 
     /// Returns whether a fault has made a file operation fail since the process was started.
     pub(super) fn has_disk_failed(&mut self) -> Result<bool> {
-        Ok(self.hits()?.failures() > self.hits_at_start.failures())
+        Ok(self.hits()?.failures() > self.fault_counts_at_start.failures())
     }
 
     /// Returns the disk fault counters since the start of the run. They are zero if the plan has no disk faults.
@@ -250,7 +250,7 @@ impl Node {
     }
 
     /// Shuts the node down for good, and writes how it ended beside its log.
-    pub(super) async fn stop(&mut self, stopping: Stopping) -> Result<()> {
+    pub(super) async fn stop(&mut self, stopping: ShutdownScope) -> Result<()> {
         if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
             let ProcessEnd { exit, .. } = self.shut_down(stopping).await?;
             let result = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
@@ -299,7 +299,7 @@ mod tests {
     use std::path::Path;
     use std::sync::Arc;
 
-    use bundled::Bundled;
+    use bundled::BundledStore;
     use sandbox::process::Start;
 
     use super::*;
@@ -324,7 +324,7 @@ mod tests {
             has_disk_faults: true,
         };
         let runner = NodeRunner::Local(Box::new(Instance::create(instance, None, None).unwrap()));
-        let probe = Probe::at(Arc::new(Bundled), ([127, 0, 0, 1], 1).into());
+        let probe = Probe::at(Arc::new(BundledStore), ([127, 0, 0, 1], 1).into());
         let mut node = Node::new(probe, Launch::new(["sh"]), runner, home.to_owned());
         node.start().await.unwrap();
         node
@@ -341,11 +341,11 @@ mod tests {
         let reached = Hits { crashes: 1, slow_syncs: 9, ..Hits::default() };
         reached.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::CrashPoint), None]);
-        node.hits_at_start = reached;
+        node.fault_counts_at_start = reached;
         assert_eq!(excuses(&mut node), [None, None], "the point was reached by an earlier process");
         Hits { full: 1, ..reached }.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
-        node.hits_at_start = Hits { full: 1, ..reached };
+        node.fault_counts_at_start = Hits { full: 1, ..reached };
         assert_eq!(excuses(&mut node), [None, None], "an earlier process was refused the write");
         node.has_corrupted_disk = true;
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);

@@ -25,7 +25,7 @@ impl NodeRunner {
     pub(crate) fn request<T: DeserializeOwned>(&mut self, request: MachineRequest) -> Result<T> {
         let answer = match self {
             NodeRunner::Local(instance) => instance.handle_request(request),
-            NodeRunner::Remote(agent) => agent.ask_blocking(NodeCall::Request(request)),
+            NodeRunner::Remote(agent) => agent.call_node_blocking(NodeCall::Request(request)),
         };
         Ok(serde_json::from_value(answer?)?)
     }

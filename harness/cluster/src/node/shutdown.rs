@@ -19,7 +19,7 @@ pub(crate) const PANIC_EXIT_CODE: i32 = 101;
 
 /// Which other nodes stop at the same time. The more do, the more errors are tolerated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stopping {
+pub(crate) enum ShutdownScope {
     /// No other node stops, because a fault tests this node's shutdown.
     Alone,
     /// Other nodes of the same server may stop too.
@@ -69,10 +69,10 @@ pub fn has_fatal_signal(exit: ExitEvidence) -> bool {
     )
 }
 
-fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> ShutdownOutcome {
+fn classify(exit: ExitEvidence, logged: Logged, stopping: ShutdownScope) -> ShutdownOutcome {
     use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-    let is_alone = stopping == Stopping::Alone;
-    let logged = if stopping == Stopping::WithDependencies { Logged::Nothing } else { logged };
+    let is_alone = stopping == ShutdownScope::Alone;
+    let logged = if stopping == ShutdownScope::WithDependencies { Logged::Nothing } else { logged };
     match (exit_signal(exit), exit.code) {
         _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
         // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
@@ -87,7 +87,7 @@ fn classify(exit: ExitEvidence, logged: Logged, stopping: Stopping) -> ShutdownO
         // The harness sent the signal: a wrapper died of the stop signal, or a slow node got SIGKILL.
         (Some(_), _) => ShutdownOutcome::Clean,
         (None, _) if logged != Logged::Nothing => ShutdownOutcome::Crash,
-        (None, Some(PANIC_EXIT_CODE)) if stopping != Stopping::WithDependencies => {
+        (None, Some(PANIC_EXIT_CODE)) if stopping != ShutdownScope::WithDependencies => {
             ShutdownOutcome::Crash
         }
         // Many servers and wrappers exit with 1 after SIGTERM.
@@ -103,7 +103,7 @@ impl Node {
         &mut self,
         exit: ExitEvidence,
         log_length: u64,
-        stopping: Stopping,
+        stopping: ShutdownScope,
     ) -> Result<()> {
         let is_expected_code = exit.code.is_some_and(|code| {
             self.launch.stop_exit_code.is_some_and(|it| i32::from(it) == code)
@@ -127,7 +127,7 @@ impl Node {
                 time,
                 uptime,
                 is_during_test: true,
-                is_shutdown: true,
+                is_during_shutdown: true,
             };
             self.supervision.crashes.push(crash);
         } else {
@@ -141,7 +141,8 @@ impl Node {
 
     /// Whether an active fault or a membership change explains a failed shutdown.
     fn is_failure_expected(&mut self, exit: ExitEvidence) -> Result<bool> {
-        let has_bad_disk = self.has_corrupted_disk || self.keeps_corruption || self.is_rolled_back;
+        let has_bad_disk =
+            self.has_corrupted_disk || self.runs_on_corrupt_data || self.is_rolled_back;
         Ok(has_bad_disk
             || !self.faults_allowing_exit.is_empty()
             || self.state != MemberState::Member && !has_fatal_signal(exit)
@@ -185,8 +186,9 @@ mod tests {
             (code(3), None, [Unclean; 3]),
             (code(255), None, [Unclean; 3]),
         ] {
-            let outcomes = [Stopping::Alone, Stopping::WithPeers, Stopping::WithDependencies]
-                .map(|it| classify(exit, Logged::from_cause(cause), it));
+            let outcomes =
+                [ShutdownScope::Alone, ShutdownScope::WithPeers, ShutdownScope::WithDependencies]
+                    .map(|it| classify(exit, Logged::from_cause(cause), it));
             assert_eq!(outcomes, expected, "{exit}, {cause:?}");
         }
     }

@@ -170,7 +170,7 @@ impl<T: CustomFault> Fault for Custom<T> {
 
     fn draw(spec: &CustomSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         spec.common()
-            .draw_group(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
+            .draw_group_act(cx, rng, |nodes| CustomAct { nodes, options: spec.options.clone() })
     }
 
     fn validate_act(act: &CustomAct, _: &Suite, path: &[PathSegment]) -> ValidationResult {

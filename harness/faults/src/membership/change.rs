@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cluster::members;
-use cluster::members::{MembershipSurvey, NodeProbes};
+use cluster::members::{MembershipViews, NodeProbes};
 use plan::targets::membership::{Change, ChangeError};
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -30,41 +30,42 @@ pub(super) struct ChangeMonitor {
 impl ChangeMonitor {
     /// Requests the change until it begins, and waits until it is complete. Returns the members' views afterwards (a
     /// *survey*), or why the change was given up.
-    pub(super) async fn run(self) -> Result<MembershipSurvey, String> {
+    pub(super) async fn run(self) -> Result<MembershipViews, String> {
         // The members agree on changes by consensus, so a later ballot can complete a change whose request timed out.
         // If the harness had given up by then, it would report the exit of the leaving member as a crash.
         let mut may_have_begun = matches!(self.change, Change::Join { .. });
         // Rotate through the members, because a paused or partitioned member cannot get a change decided.
         for (name, node) in self.nodes.iter().cycle() {
             let should_give_up = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
-            let wait_reason = match members::survey_during(&self.nodes, Some(self.change.node()))
-                .await
-            {
-                Err(wait_reason) => format!("{wait_reason:#}"),
-                Ok(survey) if self.change.is_in(&survey.latest) => {
-                    self.has_begun.store(true, Ordering::Relaxed);
-                    match survey.check_settled() {
-                        Ok(()) => return Ok(survey),
-                        Err(wait_reason) => wait_reason,
+            let wait_reason =
+                match members::query_views_during(&self.nodes, Some(self.change.node())).await {
+                    Err(wait_reason) => format!("{wait_reason:#}"),
+                    Ok(survey) if self.change.is_in(&survey.latest) => {
+                        self.has_begun.store(true, Ordering::Relaxed);
+                        match survey.check_converged() {
+                            Ok(()) => return Ok(survey),
+                            Err(wait_reason) => wait_reason,
+                        }
                     }
-                }
-                Ok(MembershipSurvey { latest, .. })
-                    if !latest.has_member(name)
-                        || latest.lacks_epoch && name == self.change.node() =>
-                {
-                    self.waits_for.borrow().clone()
-                }
-                Ok(_) if should_give_up => return Err(self.waits_for.borrow().clone()),
-                Ok(_) => {
-                    let result = node.request(&self.change, REQUEST_TIMEOUT).await;
-                    may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
-                    match (result, &self.change) {
-                        (Err(error), _) => error.to_string(),
-                        (Ok(()), Change::Join { node, .. }) => format!("{node} has yet to join"),
-                        (Ok(()), _) => "the change has just begun".to_owned(),
+                    Ok(MembershipViews { latest, .. })
+                        if !latest.has_member(name)
+                            || latest.lacks_epoch && name == self.change.node() =>
+                    {
+                        self.waits_for.borrow().clone()
                     }
-                }
-            };
+                    Ok(_) if should_give_up => return Err(self.waits_for.borrow().clone()),
+                    Ok(_) => {
+                        let result = node.request(&self.change, REQUEST_TIMEOUT).await;
+                        may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
+                        match (result, &self.change) {
+                            (Err(error), _) => error.to_string(),
+                            (Ok(()), Change::Join { node, .. }) => {
+                                format!("{node} has yet to join")
+                            }
+                            (Ok(()), _) => "the change has just begun".to_owned(),
+                        }
+                    }
+                };
             self.waits_for.send_replace(wait_reason);
             sleep(POLL_INTERVAL).await;
         }

@@ -25,7 +25,7 @@ mod planning;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use cluster::members::{self, MemberState, MembershipSurvey, NodeProbes};
+use cluster::members::{self, MemberState, MembershipViews, NodeProbes};
 use cluster::tasks::{JoinHandle, spawn};
 pub(super) use plan::targets::membership::Change;
 use serde_json::json;
@@ -46,12 +46,12 @@ pub(super) const NO_REPLY_YET: &str = "the members have yet to answer";
 
 enum Stage {
     /// The members are being asked for their view of the membership before the change.
-    Surveying(JoinHandle<Result<MembershipSurvey, String>>),
+    Surveying(JoinHandle<Result<MembershipViews, String>>),
     /// The other members have yet to mark the killed or isolated member down.
     AwaitingDown(JoinHandle<()>),
-    Changing(JoinHandle<Result<MembershipSurvey, String>>),
+    Changing(JoinHandle<Result<MembershipViews, String>>),
     /// The change is complete, but the member that left still runs.
-    Ending(Box<MembershipSurvey>),
+    Ending(Box<MembershipViews>),
     Over,
 }
 
@@ -65,7 +65,7 @@ pub struct MembershipChange {
     /// Why the change is not complete yet. It becomes evidence if the fault does not finish.
     waits_for: watch::Sender<String>,
     started_at: Option<Instant>,
-    before: Option<MembershipSurvey>,
+    before: Option<MembershipViews>,
     /// How often the members refused to let the node join.
     refusals: u64,
     /// The error with which the joining node exited when it was last refused.
@@ -109,7 +109,7 @@ impl MembershipChange {
     }
 
     /// Whether `survey` lists exactly the nodes of the group that are not spares.
-    fn lists_members(&self, survey: &MembershipSurvey, cx: &mut FaultContext<'_>) -> bool {
+    fn lists_members(&self, survey: &MembershipViews, cx: &mut FaultContext<'_>) -> bool {
         let peers = cx.cluster.members().peers_of(self.change.node());
         peers.keys().filter(|it| !cx.cluster.is_spare(it)).eq(survey.latest.members.keys())
     }
@@ -198,7 +198,7 @@ impl MembershipChange {
     }
 
     /// Reconnects a removed member to one of the remaining members, from which it learns of its removal.
-    fn reconnect(&self, cx: &mut FaultContext<'_>, after: &MembershipSurvey) -> Result<()> {
+    fn reconnect(&self, cx: &mut FaultContext<'_>, after: &MembershipViews) -> Result<()> {
         let Change::Remove { node, .. } = &self.change else { return Ok(()) };
         let others = after.latest.members.keys().skip(1).cloned();
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
@@ -208,7 +208,7 @@ impl MembershipChange {
     async fn complete(
         &mut self,
         cx: &mut FaultContext<'_>,
-        after: Box<MembershipSurvey>,
+        after: Box<MembershipViews>,
     ) -> Result<()> {
         if let Change::Leave { node } | Change::Remove { node, .. } = &self.change {
             cx.cluster.members().retire(node).await?;
@@ -299,7 +299,7 @@ impl Nemesis for MembershipChange {
             let why = self.waits_for.borrow().clone();
             self.cancel(&mut cx, &why)?;
         }
-        Ok(if self.is_over() { Healed::Over } else { Healed::Continues })
+        Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
     }
 
     fn progress(&self) -> FaultProgress {
@@ -323,14 +323,14 @@ impl Nemesis for MembershipChange {
 }
 
 /// Records the members or their ring shares before and after the change, and the bytes that were transferred.
-fn record_difference(before: &MembershipSurvey, after: &MembershipSurvey, evidence: &mut Evidence) {
+fn record_difference(before: &MembershipViews, after: &MembershipViews, evidence: &mut Evidence) {
     if after.latest.lacks_epoch {
         for (key, survey) in [("members before", before), ("members after", after)] {
             evidence.note(key, itertools::join(survey.latest.members.keys(), " "));
         }
         return;
     }
-    let percent = |survey: &MembershipSurvey| {
+    let percent = |survey: &MembershipViews| {
         let shares = survey.latest.members.iter().filter_map(|(node, it)| Some((node, it.share?)));
         shares.map(|(node, share)| (node.clone(), json!((share * 100.0).round() as u64))).collect()
     };
@@ -338,7 +338,7 @@ fn record_difference(before: &MembershipSurvey, after: &MembershipSurvey, eviden
     evidence.note_each("share after, %", &percent(after));
     evidence.note("epoch before", before.latest.epoch);
     evidence.note("epoch after", after.latest.epoch);
-    let received_by = |survey: &MembershipSurvey, node: &str| {
+    let received_by = |survey: &MembershipViews, node: &str| {
         survey.views[node].as_ref().map_or(0, |it| it.received_bytes)
     };
     let received = after.views.keys().map(|node| {
@@ -350,7 +350,7 @@ fn record_difference(before: &MembershipSurvey, after: &MembershipSurvey, eviden
 }
 
 /// Returns the state of the cluster before a change, or why none can begin.
-pub(super) async fn survey_before_change(nodes: NodeProbes) -> Result<MembershipSurvey, String> {
+pub(super) async fn survey_before_change(nodes: NodeProbes) -> Result<MembershipViews, String> {
     let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
     match &survey.latest.phase {
         Some(phase) => Err(format!("another change is in progress (phase `{phase}`)")),

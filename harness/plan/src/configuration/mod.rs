@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
 pub use self::over_time::{at, at_end, sequence};
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_known_nodes};
 
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
@@ -203,7 +203,7 @@ pub fn validate_weights(
 ) -> Result<(), ValidationError> {
     weights.iter().try_for_each(|(node, &weight)| {
         let path = [path, &[node.as_str().into()]].concat();
-        known_nodes(suite, std::slice::from_ref(node), &path)
+        require_known_nodes(suite, std::slice::from_ref(node), &path)
             .map_err(|error| error.up_to(&path))?;
         if weight > WEIGHT_MAX {
             bail_at!(&path, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");

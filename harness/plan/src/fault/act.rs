@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{ActInfo, Affected, Fault, FaultInfo, FaultTag, MembershipSnapshot, kind, links};
 use crate::scenario::{Scenario, ScenarioAct};
-use crate::suite::{PathSegment, Suite, ValidationError, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, require_known_nodes};
 
 /// One fault injection of any kind. It dereferences to [`ActInfo`], which lists its nodes, links and tags.
 #[derive(Clone)]
@@ -70,7 +70,7 @@ impl Act {
         self.data.info().check_support(suite, path)?;
         let path = &[path, &[self.kind().into()]].concat();
         // The order of `self.nodes` is not that of the file, so the error points at the whole fault.
-        known_nodes(suite, &self.nodes, path).map_err(|error| error.up_to(path))?;
+        require_known_nodes(suite, &self.nodes, path).map_err(|error| error.up_to(path))?;
         self.data.validate(suite, path)
     }
 

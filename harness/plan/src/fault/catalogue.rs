@@ -53,7 +53,7 @@ impl FaultKind {
         let keys = options["properties"].as_object().into_iter().flatten();
         let specific = keys.filter(|(name, it)| {
             *name != "lasting"
-                && !schema::TRIGGERS.contains(&name.as_str())
+                && !schema::TRIGGER_KEYS.contains(&name.as_str())
                 && it.get("const").is_none()
         });
         let sorted = specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));

@@ -35,7 +35,7 @@ impl Direction {
     }
 
     /// Restricts a two-sided partition to this direction, as seen from the side of `node` (default: the smaller side).
-    pub(super) fn orient(self, links: Grudge, node: Option<&str>) -> Grudge {
+    pub(super) fn restrict_partition(self, links: Grudge, node: Option<&str>) -> Grudge {
         let Some(node) = node.or(most_affected(&links)).filter(|_| !self.is_both()) else {
             return links;
         };

@@ -133,7 +133,7 @@ pub enum NodeSelection {
     /// Any nodes, but no `at-once`.
     One(&'static str),
     /// The fault decides itself how many of the nodes it affects, so it rejects `at-once`.
-    Together(&'static str),
+    FaultDecides(&'static str),
     /// One spare node, which is a node that has not joined the cluster.
     Spare,
     /// Neither `nodes` nor `at-once`.
@@ -146,8 +146,8 @@ impl NodeSelection {
         "affects one node at a time, because two lost disks may hold all copies of a write",
     );
     /// For membership changes.
-    pub const ONE_MEMBER: NodeSelection = NodeSelection::One(Self::ONE_CHANGE);
-    const ONE_CHANGE: &str =
+    pub const ONE_MEMBER: NodeSelection = NodeSelection::One(Self::ONE_CHANGE_MESSAGE);
+    const ONE_CHANGE_MESSAGE: &str =
         "affects one node at a time, because members carry out one change at a time";
 
     pub(crate) fn validate(
@@ -160,12 +160,12 @@ impl NodeSelection {
             NodeSelection::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
             NodeSelection::Nothing(why)
             | NodeSelection::One(why)
-            | NodeSelection::Together(why)
+            | NodeSelection::FaultDecides(why)
                 if !spec.at_once.is_one() =>
             {
                 ("at-once", why)
             }
-            NodeSelection::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE),
+            NodeSelection::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE_MESSAGE),
             NodeSelection::Spare if selects_member => {
                 ("nodes", "selects a member, but only a spare node can join")
             }
@@ -218,7 +218,7 @@ pub enum FaultTag {
     /// It may continue after its planned end, until its action is over.
     RunsInBackground,
     /// It is a scenario, whose steps start other faults.
-    HasSteps,
+    IsScenario,
 }
 
 impl FaultTag {

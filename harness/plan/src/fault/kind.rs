@@ -44,7 +44,7 @@ impl FaultKind {
 
     /// Whether the fault affects only one of its selected `nodes` by default.
     pub fn chooses_one_node(&self) -> bool {
-        !matches!(self.info.selects, NodeSelection::Together(_))
+        !matches!(self.info.selects, NodeSelection::FaultDecides(_))
     }
 
     /// Whether the fault has an option called `key`.

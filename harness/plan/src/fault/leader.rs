@@ -7,7 +7,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use super::links::most_affected;
-use super::selector::{Bindings, NodeState, Selector, leader_role, require_leader};
+use super::selector::{NodeBindings, NodeState, Selector, leader_role, require_leader};
 use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
@@ -33,7 +33,7 @@ impl ResolvedSpec {
         path: &[PathSegment],
     ) -> Result<ResolvedSpec, ValidationError> {
         let selectors = entry.selector_words();
-        let mut bindings = Bindings::new(suite.node_names(), &selectors, suite);
+        let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
         if selectors.iter().all(|it| Selector::parse(it).state().is_none()) {
             let spec = bindings.bind(entry, suite, path)?;
             return Ok(ResolvedSpec { spec, follows_leader: false, leader: None, role: None });
@@ -44,7 +44,7 @@ impl ResolvedSpec {
             role.iter().try_for_each(|role| suite.nodes_of_role(role, path).map(drop))?;
             list.iter().try_for_each(|it| validate_selector(it, key, &bindings, suite, path))?;
         }
-        if entry.adds_nodes_to_leader() {
+        if entry.targets_leader_and_others() {
             let (_, nodes) = spec.selectors().swap_remove(0);
             *nodes = bindings.order;
             return Ok(ResolvedSpec { spec, follows_leader: true, leader: None, role });
@@ -62,7 +62,7 @@ impl ResolvedSpec {
 fn validate_selector(
     selector: &String,
     key: &str,
-    bindings: &Bindings,
+    bindings: &NodeBindings,
     suite: &Suite,
     path: &[PathSegment],
 ) -> Result<(), ValidationError> {
@@ -89,7 +89,7 @@ fn validate_selector(
 
 impl FaultSpec {
     /// Whether the only selector is `leader` and the fault may hit further nodes, as in a partition around the leader.
-    pub fn adds_nodes_to_leader(&self) -> bool {
+    pub fn targets_leader_and_others(&self) -> bool {
         let CommonOptions { nodes, at_once, .. } = self.common();
         let [selector] = &nodes[..] else { return false };
         let Selector::State(NodeState::Leader, role) = Selector::parse(selector) else {

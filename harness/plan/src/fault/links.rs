@@ -14,7 +14,7 @@ use super::{CommonOptions, DrawContext};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 use crate::shuffled;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_known_nodes};
 
 /// A set of links, with the delay, loss or other impairment of their packets.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -248,7 +248,7 @@ impl<'a> LinkSelection<'a> {
                     common.nodes = context.suite.client_nodes();
                 }
                 self.direction.between(
-                    &common.choose_nodes(&context.unreserved(), rng),
+                    &common.choose_nodes(&context.without_reservations(), rng),
                     &[CLIENTS.to_owned()],
                 )
             }
@@ -256,14 +256,16 @@ impl<'a> LinkSelection<'a> {
             _ if let [first, others @ ..] = self.groups => {
                 self.direction.between(first, &others.concat())
             }
-            (None, _) => {
-                self.direction.between(&self.common.choose_nodes(&context.unreserved(), rng), &all)
+            (None, _) => self
+                .direction
+                .between(&self.common.choose_nodes(&context.without_reservations(), rng), &all),
+            (Some(shape), []) => {
+                self.direction.restrict_partition(draw_partition(shape, context, rng), None)
             }
-            (Some(shape), []) => self.direction.orient(draw_partition(shape, context, rng), None),
             (Some(shape), _)
                 if let Some(nodes) = self.subset(context.suite, context.follows_leader) =>
             {
-                self.direction.orient(draw_shape(shape, &nodes, rng), None)
+                self.direction.restrict_partition(draw_shape(shape, &nodes, rng), None)
             }
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
@@ -274,7 +276,7 @@ impl<'a> LinkSelection<'a> {
                     role.filter(|it| shape != Shape::Isolate && it.len() >= shape.min_nodes());
                 let links = draw_shape(shape, &role.unwrap_or(all), rng);
                 let links = links.renamed(swap(most_affected(&links).unwrap_or(node), node));
-                self.direction.orient(links, Some(node))
+                self.direction.restrict_partition(links, Some(node))
             }
         }
     }
@@ -328,7 +330,7 @@ fn validate_groups(
         if group.is_empty() {
             bail_at!(&path, "names no node");
         }
-        known_nodes(suite, group, &path)?;
+        require_known_nodes(suite, group, &path)?;
         if let Some(duplicate) = group.iter().find(|node| !seen.insert(node.as_str())) {
             bail_at!(&path, "node `{duplicate}` appears in the groups twice");
         }

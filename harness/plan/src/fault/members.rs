@@ -46,13 +46,16 @@ impl MembershipSnapshot {
     }
 
     /// Returns those of `nodes` that are members and not busy.
-    pub fn free_members<'a>(&'a self, nodes: &'a [String]) -> impl Iterator<Item = &'a String> {
+    pub fn available_members<'a>(
+        &'a self,
+        nodes: &'a [String],
+    ) -> impl Iterator<Item = &'a String> {
         nodes.iter().filter(|node| self.weights.contains_key(*node) && !self.busy.contains(*node))
     }
 
     /// Returns the first free member among `nodes` whose removal leaves enough members for all replicas.
     pub fn first_removable<'a>(&'a self, nodes: &'a [String]) -> Option<&'a String> {
-        self.free_members(nodes).find(|node| self.has_enough_replicas_with(node, 0))
+        self.available_members(nodes).find(|node| self.has_enough_replicas_with(node, 0))
     }
 
     /// Returns the first spare node among `nodes`.
@@ -102,7 +105,7 @@ impl PlannedFault {
 }
 
 /// Checks that a majority of `members` remains without the `lost` ones, as a membership change requires.
-pub fn keeps_majority<'a>(
+pub fn require_majority_without<'a>(
     members: impl ExactSizeIterator<Item = &'a String>,
     lost: &[String],
 ) -> Result<(), String> {

@@ -9,7 +9,7 @@ use super::{FaultInfo, FaultKind, FaultSpec, NodeSelection};
 use crate::registry;
 
 /// The keys that say when a fault begins. Every entry has exactly one of them.
-pub const TRIGGERS: [&str; 3] = ["every", "at", "after-operations"];
+pub const TRIGGER_KEYS: [&str; 3] = ["every", "at", "after-operations"];
 
 impl JsonSchema for FaultSpec {
     fn schema_name() -> Cow<'static, str> {
@@ -38,7 +38,7 @@ pub(crate) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Val
     } else {
         format!("{about}\n\nExample: {example}").into()
     };
-    schema["oneOf"] = TRIGGERS.map(|key| json!({ "required": [key] })).into();
+    schema["oneOf"] = TRIGGER_KEYS.map(|key| json!({ "required": [key] })).into();
     let keys = &mut schema["properties"];
     keys["nodes"]["description"] = fault.info.nodes_help.into();
     if !matches!(fault.info.selects, NodeSelection::Several) {

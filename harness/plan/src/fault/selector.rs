@@ -1,6 +1,6 @@
 //! Resolves node selectors, such as `n1`, `role:router` and `leader`, to node names. A *role* is a named node group,
 //! and a *scenario* is a scripted sequence of faults. State selectors such as `leader` and `follower` are positions in
-//! [`Bindings::order`], a list of nodes with the leader first. `path` is always the YAML path for errors.
+//! [`NodeBindings::order`], a list of nodes with the leader first. `path` is always the YAML path for errors.
 
 use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
@@ -93,30 +93,30 @@ pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> Result<(), Validat
 
 /// The nodes that selectors stand for.
 #[derive(Clone, Debug, Default)]
-pub struct Bindings {
+pub struct NodeBindings {
     /// The nodes that `all` selects.
     pub all: Vec<String>,
     /// The nodes that state selectors index into. If any selector refers to the leader, the leader is first.
     pub order: Vec<String>,
     /// How many nodes at the end of `order` belong to roles with another leader, and so are not `followers`.
-    pub led_by_others: usize,
+    pub other_role_count: usize,
     /// The node that `new-leader` selects, once there is one.
     pub new_leader: Option<String>,
     /// All nodes that led at the last `await: leader`. A sharded cluster has several.
     pub leaders: Vec<String>,
 }
 
-impl Bindings {
+impl NodeBindings {
     /// Returns bindings in which the first node is the leader. If `selectors` name a role, only its nodes are ordered.
-    pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> Bindings {
+    pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> NodeBindings {
         // An unknown role is reported when its selector is resolved.
         let role = leader_role(selectors).and_then(|it| suite.nodes_of_role(it, &[]).ok());
         let order = all.iter().filter(|node| role.as_ref().is_none_or(|it| it.contains(node)));
-        Bindings { order: order.cloned().collect(), all, ..Bindings::default() }
+        NodeBindings { order: order.cloned().collect(), all, ..NodeBindings::default() }
     }
 
     pub(crate) fn followers(&self) -> &[String] {
-        self.order.get(1..self.order.len() - self.led_by_others).unwrap_or_default()
+        self.order.get(1..self.order.len() - self.other_role_count).unwrap_or_default()
     }
 
     /// Returns the nodes that can become the new leader.

@@ -8,15 +8,16 @@ use std::time::Duration;
 
 use rand::rngs::ChaCha8Rng;
 
-use crate::random_around;
+use crate::jittered;
 use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError, bail_at};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
-const FAULT_MIN: Duration = Duration::from_millis(1);
+const LASTING_MIN: Duration = Duration::from_millis(1);
 /// The shortest mean time from the start of one fault to the start of the next.
 const PERIOD_MIN: Duration = Duration::from_millis(10);
 
-/// Declares a fault's options struct: the given fields, plus the common options for its nodes and timing.
+/// Declares a fault's options struct: the given fields, plus the common options for its nodes and timing, which
+/// its method `common` returns. It derives serde and the schema, so a field can have `#[serde(default = "function")]`.
 ///
 /// If a given field holds node selectors, name it after the struct: `selector: peers` for a list, or `selectors:
 /// groups` for a list of lists. This is a macro because `#[serde(flatten)]` would lose the positions of errors.
@@ -144,8 +145,8 @@ impl FaultTiming {
         let mut windows = Vec::new();
         let mut now = begin;
         loop {
-            let at = now + random_around(every, rng);
-            let lasting = random_around(lasting, rng);
+            let at = now + jittered(every, rng);
+            let lasting = jittered(lasting, rng);
             if at + lasting > end {
                 return windows;
             }
@@ -158,7 +159,7 @@ impl FaultTiming {
     #[must_use]
     pub fn sped_up(self, factor: f64) -> FaultTiming {
         let Some(every) = self.every else { return self };
-        let lasting = self.lasting.div_f64(factor).max(FAULT_MIN);
+        let lasting = self.lasting.div_f64(factor).max(LASTING_MIN);
         FaultTiming { every: Some(every.div_f64(factor)), lasting, ..self }
     }
 
@@ -176,8 +177,11 @@ impl FaultTiming {
                 "every: 2s repeats the fault; at: 2s injects it once, 2 s into the faults phase",
             ));
         }
-        if self.lasting < FAULT_MIN {
-            bail_at!(&path_of("lasting"), "is too short to have an effect: at least {FAULT_MIN:?}");
+        if self.lasting < LASTING_MIN {
+            bail_at!(
+                &path_of("lasting"),
+                "is too short to have an effect: at least {LASTING_MIN:?}"
+            );
         }
         if self.every.is_some_and(|every| every + self.lasting < PERIOD_MIN) {
             bail_at!(&path_of("every"), "repeats more often than every {PERIOD_MIN:?}");

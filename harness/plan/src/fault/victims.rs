@@ -67,7 +67,7 @@ impl CommonOptions {
     }
 
     /// Chooses nodes, and returns one act that affects all of them, or no act if too few nodes are free.
-    pub fn draw_group<A>(
+    pub fn draw_group_act<A>(
         &self,
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
@@ -78,7 +78,7 @@ impl CommonOptions {
     }
 
     /// Chooses nodes, and returns a separate act for each. Such an act is only the node's name.
-    pub fn draw_each(
+    pub fn draw_act_per_node(
         &self,
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
@@ -111,7 +111,7 @@ impl CommonOptions {
 
 impl DrawContext<'_> {
     /// Returns this context without the planned faults, for a fault that ignores their reservations.
-    pub fn unreserved(&self) -> DrawContext<'_> {
+    pub fn without_reservations(&self) -> DrawContext<'_> {
         DrawContext { planned: &[], ..*self }
     }
 

@@ -56,7 +56,7 @@ impl Decision {
 
 /// The autoscaler's state between polls. All times are offsets from the same arbitrary moment.
 #[derive(Clone, Debug)]
-pub struct Scaler {
+pub struct Autoscaler {
     policy: Policy,
     /// Since when a metric has been above its threshold for growing.
     high_since: Option<Duration>,
@@ -66,10 +66,10 @@ pub struct Scaler {
     last_change: Option<Duration>,
 }
 
-impl Scaler {
+impl Autoscaler {
     /// Returns a scaler that has seen no load yet.
-    pub fn new(policy: Policy) -> Scaler {
-        Scaler { policy, high_since: None, low_since: None, last_change: None }
+    pub fn new(policy: Policy) -> Autoscaler {
+        Autoscaler { policy, high_since: None, low_since: None, last_change: None }
     }
 
     /// Decides on an observation. *Requires* that observations arrive in the order of their times.

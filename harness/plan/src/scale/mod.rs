@@ -12,7 +12,7 @@ mod load;
 mod policy;
 mod report;
 
-pub use decision::{Decision, Scaler, ScalingAction};
+pub use decision::{Autoscaler, Decision, ScalingAction};
 pub use load::{LoadSurvey, Meter, Observation};
 pub use policy::{LatencyThresholds, Policy, Thresholds};
 pub use report::LoadReport;

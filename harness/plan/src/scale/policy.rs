@@ -14,7 +14,7 @@ use crate::schema::values::DurationText;
 use crate::suite::{DURATION_MAX, ValidationError, bail_at, steps};
 
 /// The shortest interval between two polls of the cluster. Rates over shorter times are noise.
-const EVERY_MIN: Duration = Duration::from_millis(100);
+const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
 
 /// When a cluster grows and shrinks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -175,8 +175,8 @@ impl Policy {
         if let Some((name, _)) = times.iter().find(|(_, time)| *time > DURATION_MAX) {
             bail_at!(steps![*name], "must be at most {DURATION_MAX:?}");
         }
-        if self.every < EVERY_MIN {
-            bail_at!(steps!["every"], "must be at least {EVERY_MIN:?}");
+        if self.every < POLL_INTERVAL_MIN {
+            bail_at!(steps!["every"], "must be at least {POLL_INTERVAL_MIN:?}");
         }
         Ok(())
     }

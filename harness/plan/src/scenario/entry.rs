@@ -86,7 +86,7 @@ impl Fault for Scenario {
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
         selects: NodeSelection::One("belongs in a step, because each step selects its own nodes"),
         nodes_help: "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.",
-        tags: &[FaultTag::ReservesNodes, FaultTag::HasSteps],
+        tags: &[FaultTag::ReservesNodes, FaultTag::IsScenario],
         ..FaultInfo::DEFAULT
     };
 
@@ -128,7 +128,11 @@ impl Fault for Scenario {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(context.suite, rng.random::<u32>().into());
-        CommonOptions::at(spec.timing(), Vec::new(), AtOnce::All).draw_group(context, rng, |_| act)
+        CommonOptions::at(spec.timing(), Vec::new(), AtOnce::All).draw_group_act(
+            context,
+            rng,
+            |_| act,
+        )
     }
 
     fn describe_act(act: &ScenarioAct) -> ActInfo {

@@ -1,5 +1,5 @@
 //! The step `start` of a scenario (a scripted sequence of faults): an ordinary fault entry without a start time. In
-//! each *round* (pass through the script), `Bindings` map its node selectors, such as `leader`, to node names.
+//! each *round* (pass through the script), `NodeBindings` map its node selectors, such as `leader`, to node names.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Value, json};
 
 use crate::configuration::Reconfiguration;
-use crate::fault::schema::TRIGGERS;
-use crate::fault::selector::{Bindings, NodeState, Selector, refers_to_leader};
+use crate::fault::schema::TRIGGER_KEYS;
+use crate::fault::selector::{NodeBindings, NodeState, Selector, refers_to_leader};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
 use crate::suite::{Suite, ValidationError, bail_at};
@@ -45,7 +45,7 @@ impl TryFrom<RawStep> for FaultStep {
     fn try_from(raw: RawStep) -> Result<FaultStep, String> {
         let only = raw.clone().pop_first().filter(|_| raw.len() == 1);
         let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
-        if let Some(key) = TRIGGERS.into_iter().find(|it| keys.contains_key(*it)) {
+        if let Some(key) = TRIGGER_KEYS.into_iter().find(|it| keys.contains_key(*it)) {
             return Err(format!("a step has no `{key}`: it begins after the previous step"));
         }
         let label = keys.remove("as").unwrap_or(json!(kind));
@@ -90,7 +90,7 @@ impl FaultStep {
     /// [leader, n1]` does once n1 leads. A fault that leaves permanent corruption also gets fixed nodes.
     pub fn resolve_overlapping_selectors(
         &mut self,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         suite: &Suite,
     ) -> Result<(), ValidationError> {
         // There are three independent families: fixed nodes, `new-leader`, and positions such as `leader` or `others`.
@@ -132,7 +132,7 @@ impl FaultStep {
     /// Draws the acts (concrete injections) for the nodes that `bindings` select.
     pub fn draw(
         &self,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         suite: &Suite,
         rng: &mut ChaCha8Rng,
     ) -> Result<Vec<TimedAct>, ValidationError> {
@@ -152,11 +152,11 @@ impl FaultStep {
     /// Returns the fault with node names in place of selectors, validated without a limit on its duration.
     pub(crate) fn bind(
         &self,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         suite: &Suite,
     ) -> Result<FaultSpec, ValidationError> {
         let kind = self.spec.kind();
-        if self.spec.has(FaultTag::HasSteps) {
+        if self.spec.has(FaultTag::IsScenario) {
             bail_at!(&[], "`{kind}` cannot be a step of another scenario");
         }
         let spec = bindings.bind(&self.spec, suite, &[kind.into()])?;

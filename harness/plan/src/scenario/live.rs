@@ -8,7 +8,7 @@ use serde_json::json;
 use super::{Scenario, ScenarioAct, ScenarioStep};
 use crate::Plan;
 use crate::fault::FaultTag;
-use crate::fault::selector::Bindings;
+use crate::fault::selector::NodeBindings;
 use crate::suite::{DURATION_MAX, Suite, ValidationError};
 use crate::through_yaml::parse_entry;
 
@@ -44,9 +44,9 @@ impl LiveRecording {
 }
 
 /// Checks the rules that span several steps, such as that only a minority is ever corrupted.
-pub fn validate_together(
+pub fn validate_across_steps(
     steps: &[ScenarioStep],
-    bindings: &Bindings,
+    bindings: &NodeBindings,
     suite: &Suite,
 ) -> Result<(), ValidationError> {
     let faults = steps.iter().filter_map(ScenarioStep::fault);

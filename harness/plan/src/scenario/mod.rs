@@ -1,7 +1,7 @@
 //! A *scenario* is a script whose steps start and stop faults, and wait for events. A *round* is one pass through it.
 //!
 //! Steps select nodes by their state, such as `leader`. A plan stores these selectors and a seed. At the start of each
-//! round, the run creates `Bindings`, which map the selectors to node names.
+//! round, the run creates `NodeBindings`, which map the selectors to node names.
 
 mod description;
 mod entry;
@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 pub use self::entry::Scenario;
 pub use self::fault_step::FaultStep;
 pub use self::validate::{validate, validate_step};
-use crate::fault::selector::{Bindings, Selector};
+use crate::fault::selector::{NodeBindings, Selector};
 use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
 use crate::suite::{Suite, ValidationError, bail_at};
@@ -30,7 +30,7 @@ use crate::suite::{Suite, ValidationError, bail_at};
 /// The key, in a fault's recorded evidence, of the round in which a scenario started that fault.
 pub const ROUND: &str = "scenario round";
 /// The key, in a scenario's recorded evidence, of the number of complete rounds.
-pub const ROUNDS_COMPLETED: &str = "rounds completed";
+pub const ROUNDS_COMPLETED_KEY: &str = "rounds completed";
 
 /// The built-in scenarios by name.
 pub static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {
@@ -156,7 +156,7 @@ impl Selection {
     /// Returns the selected nodes. An empty selection is an error.
     pub fn nodes(
         &self,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         suite: &Suite,
     ) -> Result<Vec<String>, ValidationError> {
         if self.0.is_empty() {
@@ -170,7 +170,7 @@ impl Trigger {
     /// For a step that awaits a leader, returns the nodes whose election ends the wait.
     pub fn candidates(
         &self,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         suite: &Suite,
     ) -> Result<Vec<String>, ValidationError> {
         match self {
@@ -246,10 +246,10 @@ impl ScenarioStep {
 }
 
 /// Returns the bindings for `steps` up to the next `await: leader`, assuming that the first eligible node leads.
-pub fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Bindings {
+pub fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> NodeBindings {
     let steps = steps.iter().take_while(|it| **it != ScenarioStep::Await(Trigger::Leader));
     let selectors: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
-    let mut bindings = Bindings::new(nodes, &selectors, suite);
+    let mut bindings = NodeBindings::new(nodes, &selectors, suite);
     // If the steps begin with a named node of a role that runs a built-in target, as in `kill: { nodes: n4 }`, put that
     // role's nodes first, so that `await: new-leader` refers to them.
     if let Some(Selector::Node(node)) = selectors.first().map(|it| Selector::parse(it))

@@ -1,11 +1,11 @@
 //! Validates a scenario (a scripted sequence of faults) by simulating one pass through its steps. It tracks the active
-//! faults, and the `Bindings` that map selectors such as `leader` to nodes.
+//! faults, and the `NodeBindings` that map selectors such as `leader` to nodes.
 
 use regex_lite::Regex;
 
 use super::{ScenarioStep, Trigger};
 use crate::fault::FaultTag;
-use crate::fault::selector::{Bindings, require_leader};
+use crate::fault::selector::{NodeBindings, require_leader};
 use crate::suite::{DURATION_MAX, Suite, ValidationError, bail_at, steps};
 use crate::targets::Capability;
 
@@ -22,7 +22,7 @@ pub fn validate(
             .map_err(|it| ValidationError { path: [&path[..], &it.path].concat(), ..it })?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
             let fresh = super::bindings(&steps[index + 1..], bindings.all, suite);
-            bindings = Bindings { new_leader: bindings.new_leader, ..fresh };
+            bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
         // A kill has its effect at once, but a pause or a partition needs time.
         if let Some(fault) =
@@ -43,7 +43,7 @@ pub fn validate(
 /// Checks one step, and applies it to `bindings` and to `active`, the labels of the faults that are not yet stopped.
 pub fn validate_step<'s>(
     step: &'s ScenarioStep,
-    bindings: &mut Bindings,
+    bindings: &mut NodeBindings,
     active: &mut Vec<&'s str>,
     suite: &Suite,
 ) -> Result<(), ValidationError> {

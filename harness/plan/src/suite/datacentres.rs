@@ -10,7 +10,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    ClusterSpec, PathSegment, Placement, Suite, ValidationError, bail_at, known_nodes, steps,
+    ClusterSpec, PathSegment, Placement, Suite, ValidationError, bail_at, require_known_nodes,
+    steps,
 };
 use crate::configuration::Site;
 use crate::fault::{Impaired, validate_impairment};
@@ -18,12 +19,12 @@ use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 
 /// Nodes, by the name of the data centre or rack that they are in.
-pub type Places = BTreeMap<String, Vec<String>>;
+pub type NodesByLocation = BTreeMap<String, Vec<String>>;
 
 impl Suite {
     /// Returns the data centre and rack of a node. Both are empty if the suite names none.
     pub fn site(&self, node: &str) -> Site {
-        let place = |places: &Places| {
+        let place = |places: &NodesByLocation| {
             let place = places.iter().find(|(_, nodes)| nodes.iter().any(|it| it == node));
             place.map_or_default(|(name, _)| name.clone())
         };
@@ -82,7 +83,7 @@ impl ClusterSpec {
 }
 
 /// Divides the `replicas` of a key among the data centres, as evenly as their nodes allow.
-pub fn spread_replicas(datacentres: &Places, replicas: usize) -> BTreeMap<&str, usize> {
+pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeMap<&str, usize> {
     let rounds = datacentres.values().map(Vec::len).max().unwrap_or(0);
     let turns =
         (0..rounds).flat_map(|round| datacentres.iter().filter(move |it| round < it.1.len()));
@@ -119,7 +120,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 /// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
 fn validate_places(
     suite: &Suite,
-    places: &Places,
+    places: &NodesByLocation,
     path: &[PathSegment],
 ) -> Result<(), ValidationError> {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
@@ -132,7 +133,7 @@ fn validate_places(
         if nodes.is_empty() {
             bail_at!(&path, "names no node");
         }
-        known_nodes(suite, nodes, &path)?;
+        require_known_nodes(suite, nodes, &path)?;
         for (index, node) in nodes.iter().enumerate() {
             if let Some(other) = place_of.insert(node, name) {
                 let message = format!("node `{node}` is in `{other}` already");

@@ -223,7 +223,7 @@ impl EmbeddedSuite {
 
 /// For tests: parses the suite `smoke` with additional lines in `cluster`, and `faults` instead of its own.
 /// Returns the error message if it is refused.
-pub fn smoke_with(cluster_lines: &str, faults: &[&str]) -> Result<Suite, String> {
+pub fn smoke_suite_with(cluster_lines: &str, faults: &[&str]) -> Result<Suite, String> {
     let text = EMBEDDED[0].text.replacen("cluster:\n", &format!("cluster:\n{cluster_lines}"), 1);
     let (above, _) = text.split_once("faults:\n").expect("it has faults");
     let faults: Vec<String> = faults.iter().map(|fault| format!("  - {fault}\n")).collect();

@@ -18,7 +18,7 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{PathSegment, Suite, ValidationError, bail_at, known_nodes, steps};
+use super::{PathSegment, Suite, ValidationError, bail_at, require_known_nodes, steps};
 use crate::schema::values::{HostName, HostOrCommand};
 
 /// The accepted formats of a host's name, for error messages.
@@ -172,7 +172,8 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     }
     for (node, host) in hosts {
         let path = steps!["cluster", "hosts", node.as_str()];
-        known_nodes(suite, std::slice::from_ref(node), path).map_err(|it| it.up_to(path))?;
+        require_known_nodes(suite, std::slice::from_ref(node), path)
+            .map_err(|it| it.up_to(path))?;
         validate_host(host, path)?;
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
         if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {

@@ -46,9 +46,9 @@ pub mod variables;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub use datacentres::{Places, require_datacentre, spread_replicas};
+pub use datacentres::{NodesByLocation, require_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
-pub use embedded::{BUG_SUITES, EMBEDDED, EmbeddedSuite, TARGET_SUITES, smoke_with};
+pub use embedded::{BUG_SUITES, EMBEDDED, EmbeddedSuite, TARGET_SUITES, smoke_suite_with};
 pub use hosts::{Host, Via};
 pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
@@ -67,7 +67,7 @@ pub use store_options::StoreOptions;
 pub use target::missing_capability_message;
 pub use timeouts::Timeouts;
 pub use validate::{
-    DURATION_MAX, known_nodes, require_distinct_nodes, require_keyspace, validate,
+    DURATION_MAX, require_distinct_nodes, require_keyspace, require_known_nodes, validate,
     validate_cluster, validate_faults, validate_with_optional_workloads,
 };
 pub use validation_error::ValidationError;
@@ -237,11 +237,11 @@ pub struct ClusterSpec {
     /// The nodes of each data centre, as in `{ east: [n1, n2], west: [n3] }`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "NodeGroups")]
-    pub datacentres: Places,
+    pub datacentres: NodesByLocation,
     /// The nodes of each rack. Replicas are on different racks as far as possible.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(with = "NodeGroups")]
-    pub racks: Places,
+    pub racks: NodesByLocation,
     /// A permanent impairment of the links between data centres, such as `{ delay: 5ms, loss: 0.001 }`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wan: Option<Impairment>,

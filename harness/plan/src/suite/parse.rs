@@ -54,7 +54,7 @@ impl Suite {
             .map_err(|error| SuiteError::meaning(name, text, error))?;
         suite.cluster.unset_defaults_of_target();
         suite.faults = suite.faults.iter().filter(|it| !it.is_skipped(&suite)).cloned().collect();
-        references::register_names(&suite);
+        references::exempt_names_from_masking(&suite);
         Ok(suite)
     }
 }

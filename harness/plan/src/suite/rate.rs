@@ -68,7 +68,7 @@ impl Rate {
     pub(super) fn validation_message(&self) -> Option<String> {
         let rates = match self {
             Rate::Constant(rate) => vec![*rate],
-            Rate::Ramp(ramp) => ramp.values().copied().collect(),
+            Rate::Ramp(run_ramp) => run_ramp.values().copied().collect(),
         };
         if rates.is_empty() {
             return Some("names no rate: { 0s: 60, 20s: 600 }".to_owned());
@@ -81,7 +81,7 @@ impl Rate {
     pub fn lowest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
-            Rate::Ramp(ramp) => ramp.values().copied().fold(f64::INFINITY, f64::min),
+            Rate::Ramp(run_ramp) => run_ramp.values().copied().fold(f64::INFINITY, f64::min),
         }
     }
 
@@ -89,7 +89,7 @@ impl Rate {
     pub fn highest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
-            Rate::Ramp(ramp) => ramp.values().copied().fold(0.0, f64::max),
+            Rate::Ramp(run_ramp) => run_ramp.values().copied().fold(0.0, f64::max),
         }
     }
 
@@ -121,17 +121,17 @@ impl Rate {
 
     /// Returns the times at which the slope of the rate changes.
     fn ramp_times(&self) -> impl Iterator<Item = Duration> {
-        let ramp = if let Rate::Ramp(ramp) = self { Some(ramp) } else { None };
-        ramp.into_iter().flat_map(|ramp| ramp.keys().map(|Moment(time)| *time))
+        let run_ramp = if let Rate::Ramp(run_ramp) = self { Some(run_ramp) } else { None };
+        run_ramp.into_iter().flat_map(|run_ramp| run_ramp.keys().map(|Moment(time)| *time))
     }
 
     fn at(&self, time: Duration) -> f64 {
-        let ramp = match self {
+        let run_ramp = match self {
             Rate::Constant(rate) => return *rate,
-            Rate::Ramp(ramp) => ramp,
+            Rate::Ramp(run_ramp) => run_ramp,
         };
-        let before = ramp.range(..=Moment(time)).next_back();
-        let after = ramp.range(Moment(time)..).next();
+        let before = run_ramp.range(..=Moment(time)).next_back();
+        let after = run_ramp.range(Moment(time)..).next();
         match (before, after) {
             (Some((Moment(begin), begin_rate)), Some((Moment(end), end_rate))) if begin < end => {
                 let since = |time: Duration| time.saturating_sub(*begin).as_secs_f64();

@@ -10,7 +10,8 @@ use settings::{Keyspace, Sync};
 
 use super::locate::locate;
 use super::{
-    ClusterSpec, PathSegment, Places, Suite, ValidationError, half_a_second, maybe_duration, steps,
+    ClusterSpec, NodesByLocation, PathSegment, Suite, ValidationError, half_a_second,
+    maybe_duration, steps,
 };
 use crate::configuration::Weights;
 use crate::references;
@@ -86,7 +87,7 @@ store_options! {
     weights: Weights = Weights::new(),
     /// The nodes of each rack, as in `{ r1: [n1, n2], r2: [n3] }`.
     #[schemars(with = "NodeGroups")]
-    racks: Places = Places::new(),
+    racks: NodesByLocation = NodesByLocation::new(),
     /// How many nodes, the last ones, are not members at first. They can `join` later.
     #[schemars(extend("default" = 0))]
     spares: usize = 0,
@@ -115,7 +116,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
 }
 
 /// Rejects a store option `cluster.KEY` in the suite `text` if it has no effect. `cluster` is parsed from `text`.
-pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), ValidationError> {
+pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> Result<(), ValidationError> {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let error = keys.find_map(|key| {
@@ -135,7 +136,7 @@ pub fn refuse_ignored(text: &str, cluster: &ClusterSpec) -> Result<(), Validatio
     error.map_or(Ok(()), Err)
 }
 
-/// Returns a suite as YAML. For other targets it omits the store's defaults, which [`refuse_ignored`] would reject.
+/// Returns a suite as YAML. For other targets it omits the store's defaults, which [`reject_ignored_options`] would reject.
 pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     let text = references::to_yaml(suite)?;
     if suite.cluster.supports(Capability::Placement) {

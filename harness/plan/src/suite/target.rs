@@ -31,7 +31,7 @@ impl ClusterSpec {
     }
 
     /// Returns the keys under `target` in the suite itself, without inherited ones.
-    pub fn own_target(&self) -> Description {
+    pub fn target_overrides(&self) -> Description {
         self.target.as_ref().map_or_default(TargetSpec::description)
     }
 
@@ -43,7 +43,13 @@ impl ClusterSpec {
 
     /// Returns the admin commands of the target and of the suite.
     pub fn actions(&self) -> BTreeMap<String, Vec<String>> {
-        self.target().info.actions.clone().into_iter().chain(self.own_target().actions).collect()
+        self.target()
+            .info
+            .actions
+            .clone()
+            .into_iter()
+            .chain(self.target_overrides().actions)
+            .collect()
     }
 
     /// Whether the target has `capability`.
@@ -67,17 +73,17 @@ impl ClusterSpec {
         let target = self.target();
         let mut roles = target.info.groups.iter().filter_map(|it| it.ready_made);
         target.supports(Capability::Failover)
-            || roles.any(|it| it.has_promote)
+            || roles.any(|it| it.has_promote_command)
             || target.info.isolated_reads.is_some()
     }
 
     /// Whether the files written during the first start are made durable, so that a power loss cannot destroy them.
-    pub fn settles(&self) -> bool {
+    pub fn syncs_first_start(&self) -> bool {
         self.settle.unwrap_or(true) && self.supports(Capability::FileOperations)
     }
 
     /// Whether a run must show that tombstones were removed.
-    pub fn must_reap(&self) -> bool {
+    pub fn must_reap_tombstones(&self) -> bool {
         self.reap_every.is_some() && self.supports(Capability::Placement)
     }
 }
@@ -87,7 +93,7 @@ impl Suite {
     pub fn failover_sets(&self) -> Vec<Vec<String>> {
         let main_set = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
         let mut roles = self.groups();
-        roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote));
+        roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote_command));
         main_set.into_iter().chain(roles.into_iter().map(|it| it.nodes)).collect()
     }
 }

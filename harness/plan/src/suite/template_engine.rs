@@ -66,7 +66,7 @@ fn has_text(values: &Value, word: &str) -> bool {
 }
 
 /// Whether `error` means that the instruction limit or the output limit was exceeded.
-pub(crate) fn is_beyond_limits(error: &Error) -> bool {
+pub(crate) fn is_limit_exceeded(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::OutOfFuel | ErrorKind::WriteFailure)
 }
 

@@ -12,7 +12,7 @@ use super::{
     ValidationError, bail_at, datacentres, hosts, quorums, require_datacentre, roles, steps,
 };
 use crate::suite_checkers;
-use crate::targets::{Capability, fatal_patterns};
+use crate::targets::{Capability, compile_fatal_patterns};
 
 /// The most clients of one workload. Each has a connection, and a process has a limit on open files.
 pub(super) const CLIENTS_MAX: u32 = 10_000;
@@ -103,7 +103,7 @@ fn validate_name(name: &str) -> Result<(), ValidationError> {
 
 fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     let target = suite.cluster.try_target()?;
-    fatal_patterns(&suite.cluster.own_target().fail_on_log)?;
+    compile_fatal_patterns(&suite.cluster.target_overrides().fail_on_log)?;
     let name = &target.info.name;
     let keys: [(&[PathSegment], _, _); 3] = [
         (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
@@ -123,7 +123,7 @@ fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
                 steps!["workloads", index, "workload"],
                 format!("{name}: {error}"),
             );
-            return Err(error.help(if suite.cluster.own_target().operations.is_empty() {
+            return Err(error.help(if suite.cluster.target_overrides().operations.is_empty() {
                 "`schism targets --support` shows which workloads run on which target"
             } else {
                 "`cluster.target.operations` must list each of them under its datatype"
@@ -220,7 +220,7 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
             if nodes.is_empty() {
                 bail_at!(path, "names no node");
             }
-            known_nodes(suite, nodes, path)?;
+            require_known_nodes(suite, nodes, path)?;
         }
         if let Placement::Datacentre(name) = &entry.placement {
             require_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
@@ -302,7 +302,7 @@ fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Refuses the first of `nodes` that the cluster does not have.
-pub fn known_nodes(
+pub fn require_known_nodes(
     suite: &Suite,
     nodes: &[String],
     path: &[PathSegment],
@@ -320,7 +320,7 @@ pub fn require_distinct_nodes(
     nodes: &[String],
     path: &[PathSegment],
 ) -> Result<(), ValidationError> {
-    known_nodes(suite, nodes, path)?;
+    require_known_nodes(suite, nodes, path)?;
     let mut named = BTreeSet::new();
     if let Some(index) = nodes.iter().position(|node| !named.insert(node)) {
         let path = [path, &[index.into()]].concat();

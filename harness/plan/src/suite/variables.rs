@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools as _;
 use minijinja::Environment;
-use regex_lite::{Captures, Regex};
+use regex_lite::{PacketCaptures, Regex};
 use serde::Deserialize;
 
-use super::template_engine::{environment, is_beyond_limits, render};
+use super::template_engine::{environment, is_limit_exceeded, render};
 use super::{SuiteError, ValidationError, steps};
 
 /// Values by the names of their variables.
@@ -70,7 +70,7 @@ pub(super) fn expand(
         let definitions = definition.captures_iter(scalar).filter_map(|it| it.get(1));
         let local_names: BTreeSet<&str> =
             definitions.flat_map(|it| it.as_str().split(',')).map(str::trim).collect();
-        let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
+        let replaced = reference.replace_all(scalar, |found: &PacketCaptures<'_>| {
             // Stop expanding at the size limit, because the parser will reject the text anyway.
             let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
             let Some(value) = value else { return found[0].to_owned() };
@@ -142,7 +142,7 @@ impl<'a> Template<'a> {
             ));
         }
         let rendered = match render(&self.compiled, minijinja::value::Serde(&self.variables)) {
-            Err(error) if is_beyond_limits(&error) => {
+            Err(error) if is_limit_exceeded(&error) => {
                 return Err(format!("a template failed: {error}"));
             }
             result => result.ok(),

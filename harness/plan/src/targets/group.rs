@@ -37,7 +37,7 @@ pub struct ReadyMadeRole {
     /// Whether its built-in client can query a node's leadership and replication position.
     pub has_standing: bool,
     /// Whether it has a `promote` command, with which the harness performs its failover.
-    pub has_promote: bool,
+    pub has_promote_command: bool,
 }
 
 /// Whether a group is under test, supports the test, or is a one-off job.

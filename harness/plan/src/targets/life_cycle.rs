@@ -77,7 +77,7 @@ pub fn resolve_dependencies(
         }
         earlier.extend(group.nodes.iter().map(|it| (it.clone(), StartCondition::Ready)));
     }
-    refuse_cycle(&resolved).map(|()| resolved)
+    require_acyclic(&resolved).map(|()| resolved)
 }
 
 fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependencies, String> {
@@ -99,7 +99,7 @@ fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependen
     Ok(nodes)
 }
 
-fn refuse_cycle(dependencies: &BTreeMap<String, Dependencies>) -> Result<(), String> {
+fn require_acyclic(dependencies: &BTreeMap<String, Dependencies>) -> Result<(), String> {
     let mut waiting: BTreeSet<_> = dependencies.keys().collect();
     while !waiting.is_empty() {
         let can_start = |node: &&String| dependencies[*node].keys().all(|it| !waiting.contains(it));

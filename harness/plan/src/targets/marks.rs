@@ -50,7 +50,7 @@ impl Description {
 }
 
 /// Compiles the patterns of `fail-on-log`.
-pub fn fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
+pub fn compile_fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
     let compile = |(index, pattern): (usize, &String)| {
         let path = steps!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {

@@ -39,7 +39,7 @@ pub use interface::{Leader, SetupScope, Target};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 pub use life_cycle::{Dependencies, MayExit, RestartPolicy, StartCondition, resolve_dependencies};
 pub use login::LoginSpec;
-pub use marks::{MarkSource, fatal_patterns};
+pub use marks::{MarkSource, compile_fatal_patterns};
 pub use node::{ContainerOptions, Launch, NodeContext, Peer, Shell};
 pub use quorums::Quorums;
 pub use replicas::{Repairer, ReplicaState, Replicas, Status};

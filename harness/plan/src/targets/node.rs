@@ -11,7 +11,7 @@ use sandbox::image::{HealthCheck, RunOptions};
 use workloads::BoxFuture;
 
 use super::{MayExit, NodeGroup, RestartPolicy, StartCondition, StopSignal};
-use crate::suite::{Places, Timeouts};
+use crate::suite::{NodesByLocation, Timeouts};
 
 /// A node's addresses and directories. Paths are those of the node's machine.
 #[derive(Clone)]
@@ -37,7 +37,7 @@ pub struct NodeContext {
     /// The groups of all nodes.
     pub groups: Arc<[NodeGroup]>,
     /// The nodes of each data centre.
-    pub datacentres: Places,
+    pub datacentres: NodesByLocation,
     /// The suite's `timeouts`.
     pub timeouts: Timeouts,
     /// Runs commands on the node's machine.

@@ -105,7 +105,7 @@ pub struct NodeRole {
 
 impl NodeRole {
     /// Returns a role of Compose services. The checks and the port of `target` apply to those that serve clients.
-    pub fn of_services(role: compose::Role, target: &Description) -> NodeRole {
+    pub fn from_compose(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
         let role = NodeRole {
             name,

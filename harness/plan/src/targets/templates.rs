@@ -10,9 +10,9 @@ use minijinja::{Environment, Value, context};
 use sandbox::image::{ENTRYPOINT, EXEC_SCRIPT};
 use serde::Serialize;
 
-use crate::suite::template_engine::{environment, is_beyond_limits, render};
+use crate::suite::template_engine::{environment, is_limit_exceeded, render};
 use crate::suite::variables::TEMPLATE_NAMES;
-use crate::suite::{NODES_MAX, Places, Suite, ValidationError, steps};
+use crate::suite::{NODES_MAX, NodesByLocation, Suite, ValidationError, steps};
 use crate::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The subdirectory of a node's directory that `{{clients}}` expands to.
@@ -42,7 +42,7 @@ pub struct TemplateVariables {
     pub support_nodes: Vec<TemplateNode>,
     /// The nodes of each data centre.
     #[serde(skip)]
-    pub datacentres: Places,
+    pub datacentres: NodesByLocation,
 }
 
 /// An entry of `members` or `spares` in templates.
@@ -110,7 +110,7 @@ impl TemplateVariables {
 
     /// If roles run separate clusters, keeps only the nodes of this node's cluster, and renumbers it among them.
     #[must_use]
-    pub fn within_target(mut self, groups: &[NodeGroup]) -> TemplateVariables {
+    pub fn scoped_to_own_cluster(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
         let has_subclusters = groups.iter().any(|it| it.ready_made.is_some());
         let Some(own) = group_of(&self.node).filter(|_| has_subclusters) else { return self };
@@ -143,7 +143,7 @@ impl TemplateVariables {
             home,
             spares: members.clone(),
             support_nodes: Vec::new(),
-            datacentres: Places::new(),
+            datacentres: NodesByLocation::new(),
             members,
         }
     }
@@ -163,7 +163,7 @@ impl Templates {
         let named = groups.iter().filter(|it| !it.name.is_empty());
         let roles = Value::from_pairs(named.map(|it| (it.name.as_str(), members_of(it))));
         let group = groups.iter().find(|it| it.contains(&variables.node)).unwrap_or(&groups[0]);
-        let variables = variables.within_target(groups);
+        let variables = variables.scoped_to_own_cluster(groups);
 
         let program = group.program.as_deref().unwrap_or_default();
         let clients = variables.home.join(CLIENTS_DIRECTORY);
@@ -237,7 +237,8 @@ fn describe_error(
     let template = environment.template_from_str(text);
     let named = template.map_or_default(|it| it.undeclared_variables(false));
     let is_unknown = |name: &&String| variables.get_attr(name).is_ok_and(|it| it.is_undefined());
-    if let Some(name) = named.iter().filter(is_unknown).min().filter(|_| !is_beyond_limits(error)) {
+    if let Some(name) = named.iter().filter(is_unknown).min().filter(|_| !is_limit_exceeded(error))
+    {
         return format!("there is no value `{name}`; there are {known}");
     }
     let detail = error.detail().map_or_default(|detail| format!(": {detail}"));

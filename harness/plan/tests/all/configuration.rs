@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bundled::Bundled;
+use bundled::BundledStore;
 use plan::configuration::*;
 use plan::targets::keyspaces::Keyspaces;
 use settings::Keyspace;
@@ -24,8 +24,8 @@ fn a_replacement_is_a_replica_of_the_keys_of_the_member_before_it() {
     after.seeds.insert("n5".to_owned(), "n4".to_owned());
     for key in (0..100).map(|number| format!("a:{number}")) {
         assert_eq!(
-            Bundled.primaries(&after, &key).concat(),
-            Bundled.primaries(&before, &key).concat().replace('4', "5")
+            BundledStore.primaries(&after, &key).concat(),
+            BundledStore.primaries(&before, &key).concat().replace('4', "5")
         );
     }
 }
@@ -70,7 +70,7 @@ fn quorums_that_cannot_be_met_are_refused() {
 fn a_node_without_weight_holds_no_key_until_it_is_given_some() {
     let holds = |configuration: &Configuration| {
         (0..100).any(|key| {
-            Bundled.primaries(configuration, &format!("a:{key}")).contains(&"n5".to_owned())
+            BundledStore.primaries(configuration, &format!("a:{key}")).contains(&"n5".to_owned())
         })
     };
     let (before, n5) = (four_of_five(), "n5");

@@ -6,12 +6,12 @@ use checker::History;
 use plan::Plan;
 use plan::configuration::Configuration;
 use plan::configuration::{at, at_end, sequence};
-use plan::suite::smoke_with;
+use plan::suite::smoke_suite_with;
 
 /// Returns a plan of the smoke suite, whose keyspaces have n = 3, with `faults` instead of its
 /// own.
 fn plan(faults: &[&str]) -> Plan {
-    let suite = smoke_with("", faults).unwrap_or_else(|error| panic!("{error}"));
+    let suite = smoke_suite_with("", faults).unwrap_or_else(|error| panic!("{error}"));
     Plan::resolve(suite, 1)
 }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use plan::Plan;
 use plan::fault::FaultTag;
-use plan::suite::smoke_with;
+use plan::suite::smoke_suite_with;
 
 fn plans(fault: &str) -> impl Iterator<Item = Plan> {
-    let suite = smoke_with("", &[&fault.replacen('{', "{ at: 1s, lasting: 1s,", 1)]).unwrap();
+    let suite = smoke_suite_with("", &[&fault.replacen('{', "{ at: 1s, lasting: 1s,", 1)]).unwrap();
     (0..20).map(move |seed| Plan::resolve(suite.clone(), seed))
 }
 
@@ -55,7 +55,8 @@ fn selections_without_a_meaning_are_refused() {
         ("impair: { like: slow, links: [halves], clients: true", "`clients` or `links`"),
         ("reset: { groups: [[n1], [n2]], clients: true", "`clients` or `groups`"),
     ] {
-        let refusal = smoke_with("", &[&format!("{fault}, at: 1s, lasting: 1s }}")]).unwrap_err();
+        let refusal =
+            smoke_suite_with("", &[&format!("{fault}, at: 1s, lasting: 1s }}")]).unwrap_err();
         assert!(refusal.contains(why), "{refusal}");
     }
 }

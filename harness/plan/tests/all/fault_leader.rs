@@ -61,7 +61,7 @@ fn no_other_fault_holds_a_process_while_the_leader_may_be_any() {
 #[test]
 fn a_leader_that_nobody_knows_is_refused() {
     let fault = "  - kill: { nodes: leader, every: 2s, lasting: 1s }\n";
-    let error = plan::suite::smoke_with("", &[fault.trim_start_matches("  - ").trim()]);
+    let error = plan::suite::smoke_suite_with("", &[fault.trim_start_matches("  - ").trim()]);
     assert!(error.expect_err("a mistake").contains("needs a target with a leader"));
     let error = suite("  - partition: { shapes: [swizzle], nodes: leader, at: 1s, lasting: 1s }\n");
     assert!(error.expect_err("a mistake").contains("swizzle"));

@@ -12,7 +12,7 @@ use plan::fault::Act;
 use plan::fault::members::*;
 use plan::grudge::Grudge;
 use plan::schedule::PlannedFault;
-use plan::suite::smoke_with;
+use plan::suite::smoke_suite_with;
 
 fn names(names: &[&str]) -> Vec<String> {
     names.iter().map(|&name| name.to_owned()).collect()
@@ -116,7 +116,7 @@ fn a_spare_node_without_weight_replaces_only_a_member_that_could_leave() {
 #[test]
 fn a_change_that_can_never_be_made_is_refused() {
     let refusal = |cluster: &str, faults: &[&str]| {
-        smoke_with(cluster, faults).err().unwrap_or_else(|| panic!("accepted: {faults:?}"))
+        smoke_suite_with(cluster, faults).err().unwrap_or_else(|| panic!("accepted: {faults:?}"))
     };
     let join = "join: { at: 1s, lasting: 5s }";
     assert!(refusal("", &[join]).contains("add to the cluster: spares: 1"));
@@ -130,7 +130,7 @@ fn a_change_that_can_never_be_made_is_refused() {
 fn no_two_changes_are_planned_for_the_same_time() {
     let often =
         ["join", "leave", "replace"].map(|kind| format!("{kind}: {{ every: 1s, lasting: 1s }}"));
-    let suite = smoke_with("  spares: 1\n", &often.each_ref().map(String::as_str));
+    let suite = smoke_suite_with("  spares: 1\n", &often.each_ref().map(String::as_str));
     let suite = suite.unwrap_or_else(|error| panic!("{error}"));
     for seed in 0..20 {
         let faults = Plan::resolve(suite.clone(), seed).faults;

@@ -3,12 +3,12 @@
 use checker::migration::FAULTS;
 use plan::Plan;
 use plan::migration::*;
-use plan::suite::{Suite, smoke_with};
+use plan::suite::{Suite, smoke_suite_with};
 use serde_json::json;
 
 /// Returns a plan with `faults`, and its text in format 1.
 fn plan_and_former_text(faults: &[&str]) -> (Plan, String) {
-    let plan = Plan::resolve(smoke_with("", faults).unwrap(), 1);
+    let plan = Plan::resolve(smoke_suite_with("", faults).unwrap(), 1);
     let text = serde_yaml::to_string(&plan).unwrap().replace("format: 2\n", "");
     let renames = FAULT_KEYS.iter().flat_map(|it| it.1).chain(FAULTS);
     let former = renames.fold(text, |text, (former, current)| {

@@ -1,12 +1,12 @@
 //! Tests the data centres of a suite, and the permanent impairments of its links.
 
 use plan::configuration::Site;
-use plan::suite::{Suite, smoke_with};
+use plan::suite::{Suite, smoke_suite_with};
 
 const CENTRES: &str = "  datacentres: { east: [n1, n2, n3], west: [n4, n5] }\n";
 
 fn suite(of_cluster: &str) -> Result<Suite, String> {
-    smoke_with(of_cluster, &["kill: { every: 3s, lasting: 1s }"])
+    smoke_suite_with(of_cluster, &["kill: { every: 3s, lasting: 1s }"])
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn a_mistake_has_the_path_that_the_suite_uses() {
 #[test]
 fn an_option_without_effect_is_refused() {
     let refusal = |cluster: &str| {
-        let checked = refuse_ignored(&text(cluster), &parse(cluster).unwrap().cluster);
+        let checked = reject_ignored_options(&text(cluster), &parse(cluster).unwrap().cluster);
         checked.err().map(|it| it.message.replace("would have no effect, because ", ""))
     };
     assert_eq!(

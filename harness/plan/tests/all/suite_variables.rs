@@ -92,7 +92,7 @@ fn expressions_see_variables_with_their_types_beside_the_values_of_a_node() {
             let text = SUITE.replace("{{ip}} ", node).replace("{{ mode }}", expression);
             let values = [("mode".to_owned(), value.to_owned())].into();
             let suite = Suite::parse_with("s.yaml", &text, &values).unwrap();
-            let file = &suite.cluster.own_target().files["conf"];
+            let file = &suite.cluster.target_overrides().files["conf"];
             let file = environment().render_str(file, minijinja::context! { ip => "" });
             assert_eq!(file.unwrap().lines().next().unwrap(), format!("mode = {expected}"));
         }

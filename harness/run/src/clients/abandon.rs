@@ -94,7 +94,7 @@ impl Abandonment {
 
 impl Abandoner {
     /// Whether an upcoming update will be abandoned, so that the worker needs a connection that supports this.
-    pub(crate) fn is_armed(&self) -> bool {
+    pub(crate) fn will_abandon(&self) -> bool {
         match &self.policy {
             AbandonPolicy::Random { abandons_next, .. } => *abandons_next,
             AbandonPolicy::Scripted(lines) => lines.contains(&true),

@@ -15,13 +15,17 @@ pub(crate) const NOT_A_REPLICA: &str = "NOTREPLICA";
 pub(crate) const INFERRED: &str = "INFERRED from an ordinary read";
 
 /// The `version` that marks an ordinary read which a partitioned node could only answer from its own copy.
-pub(crate) const ISOLATED: &str = "isolated read";
+pub(crate) const ISOLATED_READ_VERSION: &str = "isolated read";
 
 const NOT_COMPARED: &str = "the replicas were not compared, because the client has no local reads";
 
 /// Returns a history note that disables the convergence check of `keyspace`, because more nodes answered local reads
 /// than a key has `replicas`. An empty answer may then come from a node that does not own the key.
-pub(crate) fn unowned_answers(keyspace: &str, answering_nodes: usize, replicas: usize) -> Limits {
+pub(crate) fn unknown_replicas_note(
+    keyspace: &str,
+    answering_nodes: usize,
+    replicas: usize,
+) -> Limits {
     let cause = format!(
         "{answering_nodes} nodes answered the local reads of a key in {keyspace}, but the target has `replicas: {replicas}`"
     );

@@ -76,7 +76,7 @@ impl Clients {
 
     /// Returns a connector that keeps a multiplexing client's process alive until it is dropped. Returns `None` unless
     /// all workloads are registers or sets, because other clients may hold locks or messages and must be replaced.
-    pub(crate) fn keep_process(&self) -> Option<Arc<dyn Connector>> {
+    pub(crate) fn keep_process_alive(&self) -> Option<Arc<dyn Connector>> {
         let mut datatypes = self.workloads.iter().map(|it| it.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
         self.workloads.first().filter(|_| is_stateless).map(|it| self.connector(&**it))

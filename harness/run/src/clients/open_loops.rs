@@ -19,11 +19,11 @@ use crate::history::clock::RunClock;
 
 /// The schedules of a run, keyed by the workload's index and the nodes that the clients use.
 #[derive(Default)]
-pub(crate) struct OpenLoops(BTreeMap<(usize, Vec<String>), Arc<Arrivals>>);
+pub(crate) struct OpenLoopSchedules(BTreeMap<(usize, Vec<String>), Arc<Arrivals>>);
 
-impl OpenLoops {
+impl OpenLoopSchedules {
     /// Creates the schedules of `plan` for clients that begin to work at `start`.
-    pub(crate) fn new(plan: &Plan, start: Instant, clock: RunClock) -> Result<OpenLoops> {
+    pub(crate) fn new(plan: &Plan, start: Instant, clock: RunClock) -> Result<OpenLoopSchedules> {
         let mut clients = BTreeMap::<_, u32>::new();
         // A scripted run needs no schedules, because its script gives the time of each operation.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
@@ -50,7 +50,7 @@ impl OpenLoops {
             let arrivals = arrivals.context("create a timer for the clients")?;
             loops.insert((workload, nodes), Arc::new(arrivals));
         }
-        Ok(OpenLoops(loops))
+        Ok(OpenLoopSchedules(loops))
     }
 
     /// Returns the schedule of `client`, or `None` if it works in a closed loop.

@@ -25,7 +25,7 @@ pub enum Pacing {
     /// When it claims the next arrival from a schedule that it shares with other workers (an open loop).
     Open(Arc<Arrivals>),
     /// At a given rate, or later if the previous one has not ended.
-    Paced(RateSchedule),
+    RateLimited(RateSchedule),
     /// At the times of a script.
     Scripted {
         /// For each operation, its earliest time and how many operations must have completed before it.
@@ -48,7 +48,7 @@ pub struct RateSchedule {
 impl Pacing {
     /// Returns the pacing of worker `number` out of `workers`, which issues `rate_fraction` of `rate` from `start` on.
     /// The workers' first operations are staggered evenly. Without a rate, operations run back to back.
-    pub(crate) fn paced(
+    pub(crate) fn closed_loop(
         rate: Option<&Rate>,
         rate_fraction: f64,
         start: Instant,
@@ -57,7 +57,7 @@ impl Pacing {
         let Some(rate) = rate.cloned() else { return Pacing::AtOnce };
         let offset = f64::from(number) / f64::from(workers.max(1));
         let next = start + rate.after(Duration::ZERO, rate_fraction.recip()).mul_f64(offset);
-        Pacing::Paced(RateSchedule { start, rate, rate_fraction, next })
+        Pacing::RateLimited(RateSchedule { start, rate, rate_fraction, next })
     }
 
     /// Returns the pacing for the script lines of `client`, in a run that began at `start`. `ended`
@@ -78,7 +78,7 @@ impl Pacing {
         match self {
             Pacing::AtOnce => {}
             Pacing::Open(arrivals) => return arrivals.next().await.map(Some),
-            Pacing::Paced(schedule) => {
+            Pacing::RateLimited(schedule) => {
                 sleep_until(schedule.next).await;
                 schedule.begin(Instant::now());
             }
@@ -117,8 +117,8 @@ mod tests {
     #[test]
     fn a_slow_operation_is_followed_by_no_burst() {
         let start = Instant::now();
-        let Pacing::Paced(mut schedule) =
-            Pacing::paced(Some(&Rate::Constant(100.0)), 0.1, start, (1, 4))
+        let Pacing::RateLimited(mut schedule) =
+            Pacing::closed_loop(Some(&Rate::Constant(100.0)), 0.1, start, (1, 4))
         else {
             panic!("it has a rate")
         };

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 pub struct PreciseTimer {
     timer: AsyncFd<OwnedFd>,
     /// The deadline for which the timerfd is armed, so that polling again costs no system call.
-    set_for: Option<Instant>,
+    armed_deadline: Option<Instant>,
 }
 
 impl PreciseTimer {
@@ -30,7 +30,7 @@ impl PreciseTimer {
         // SAFETY: an `OwnedFd` always returns the same file descriptor, and closes it only when it is dropped.
         #[expect(unsafe_code, reason = "Tokio asks for this promise")]
         let timer = unsafe { AsyncFd::register(timer) }?;
-        Ok(PreciseTimer { timer, set_for: None })
+        Ok(PreciseTimer { timer, armed_deadline: None })
     }
 
     /// Waits until `moment`. Returns at once if it has passed. Another call may follow one that was cancelled.
@@ -49,7 +49,7 @@ impl PreciseTimer {
             if left.is_zero() {
                 return Poll::Ready(Ok(()));
             }
-            if self.set_for.replace(moment) != Some(moment) {
+            if self.armed_deadline.replace(moment) != Some(moment) {
                 let it_value = Timespec::try_from(left).map_err(io::Error::other)?;
                 let once = Itimerspec { it_interval: Timespec::default(), it_value };
                 timerfd_settime(self.timer.get_ref(), TimerfdTimerFlags::empty(), &once)?;
@@ -61,7 +61,7 @@ impl PreciseTimer {
             };
             if let Ok(read) = ready.try_io(expired) {
                 read?;
-                self.set_for = None;
+                self.armed_deadline = None;
             }
         }
     }

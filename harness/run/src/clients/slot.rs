@@ -110,7 +110,7 @@ impl ClientSlot {
             tokio::select! {
                 biased;
                 () = stopped(stop) => return None,
-                () = self.connect_or_advance() => {}
+                () = self.try_connect() => {}
             }
         }
         self.client.is_some().then(|| self.connected())
@@ -149,7 +149,7 @@ impl ClientSlot {
     }
 
     fn connector_for_abandoning(&self) -> Option<Arc<dyn Connector>> {
-        self.abandoner.as_ref().filter(|it| it.is_armed())?;
+        self.abandoner.as_ref().filter(|it| it.will_abandon())?;
         self.connector.for_abandoning()
     }
 
@@ -169,7 +169,7 @@ impl ClientSlot {
     }
 
     /// Connects to the current node, or selects the next one if that fails.
-    pub(crate) async fn connect_or_advance(&mut self) {
+    pub(crate) async fn try_connect(&mut self) {
         if !self.pause.is_zero() {
             tokio::time::sleep(self.pause).await;
         }

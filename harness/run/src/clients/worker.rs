@@ -152,8 +152,8 @@ mod tests {
         /// Returns a stage on which workers send `last` operations to `fake`.
         fn new(last: i64, fake: Arc<Fake>) -> Stage {
             let seen = Arc::new(Mutex::new(Vec::new()));
-            let counting = Counting { next: 1, last, seen: seen.clone() };
-            let generator: SharedGenerator = Arc::new(Mutex::new(Box::new(counting)));
+            let with_fault_total = Counting { next: 1, last, seen: seen.clone() };
+            let generator: SharedGenerator = Arc::new(Mutex::new(Box::new(with_fault_total)));
             let (tape, stop) = (Tape::new(), watch::Sender::new(false));
             Stage { tape, fake, seen, generator, stop }
         }
@@ -302,7 +302,7 @@ mod tests {
         let stage = Stage::new(i64::MAX, Fake::new(|_, asked| ok(asked)));
         let hourly = |number| {
             let rate = Rate::Constant(1.0 / 3600.0);
-            Pacing::paced(Some(&rate), 1.0, Instant::now(), (number, 3))
+            Pacing::closed_loop(Some(&rate), 1.0, Instant::now(), (number, 3))
         };
         let first = tokio::spawn(Worker { pacing: hourly(0), ..stage.worker(0, &[1]) }.run());
         let second = tokio::spawn(Worker { pacing: hourly(1), ..stage.worker(1, &[1]) }.run());

@@ -15,7 +15,7 @@ use workloads::{Generator, Invocation, Workload};
 
 use crate::clients::Clients;
 use crate::clients::abandon::Abandonment;
-use crate::clients::open_loops::OpenLoops;
+use crate::clients::open_loops::OpenLoopSchedules;
 use crate::clients::pacing::Pacing;
 use crate::clients::slot::ClientSlot;
 use crate::clients::worker::{SharedGenerator, Worker};
@@ -36,7 +36,14 @@ impl Workers {
     /// Starts workers that each wait for a reply before their next operation is due.
     pub async fn start_closed_loop(plan: &Plan, clients: &Clients, recorder: &Recorder) -> Workers {
         let slots = create_slots(plan, clients, &Abandonment::new(plan)).await;
-        Workers::start(plan, clients, recorder, slots, Instant::now(), &OpenLoops::default())
+        Workers::start(
+            plan,
+            clients,
+            recorder,
+            slots,
+            Instant::now(),
+            &OpenLoopSchedules::default(),
+        )
     }
 
     /// Starts a worker on each slot.
@@ -46,7 +53,7 @@ impl Workers {
         recorder: &Recorder,
         slots: Vec<ClientSlot>,
         start: Instant,
-        open_loops: &OpenLoops,
+        open_loops: &OpenLoopSchedules,
     ) -> Workers {
         let script = Script::of(plan);
         let workers = slots.len() as u32;
@@ -58,7 +65,7 @@ impl Workers {
                     Pacing::scripted(&plan.script, client.client, start, script.ended(number))
                 }
                 None => open_loops.of(client).map_or_else(
-                    || Pacing::paced(spec.rate.as_ref(), share, start, (number, workers)),
+                    || Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, workers)),
                     Pacing::Open,
                 ),
             };
@@ -143,7 +150,7 @@ pub(crate) async fn create_slots(
     });
     let mut slots: Vec<ClientSlot> = slots.collect();
     if !clients.driver.is_direct() {
-        join_all(slots.iter_mut().map(ClientSlot::connect_or_advance)).await;
+        join_all(slots.iter_mut().map(ClientSlot::try_connect)).await;
     }
     slots
 }

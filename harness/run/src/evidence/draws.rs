@@ -40,7 +40,7 @@ impl OperationSampler {
     }
 
     /// Returns the kinds that the generator produces, up to the first of kind `last`.
-    pub(crate) fn kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
+    pub(crate) fn sample_kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
         let mut kinds = BTreeSet::new();
         self.find(|kind, _| {
             kinds.extend(kind.cloned());
@@ -50,7 +50,7 @@ impl OperationSampler {
     }
 
     /// Returns the next operation of the `wanted` kind or function. Pass its outcome to [`OperationSampler::report`].
-    pub(crate) fn next_of(&mut self, wanted: &OperationKind) -> Option<Invocation> {
+    pub(crate) fn next_of_kind(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A custom operation may be refused by design, such as the second write of an immutable key.
         let prefers_new_key = self.workload.describe().datatype == Datatype::Custom;
@@ -66,7 +66,7 @@ impl OperationSampler {
     }
 
     /// Returns the next operation that calls `function` or may change data.
-    pub(crate) fn next_of_or_update(&mut self, function: &OperationKind) -> Option<Invocation> {
+    pub(crate) fn next_call_or_update(&mut self, function: &OperationKind) -> Option<Invocation> {
         self.find(|kind, next| is_call_of(next, function) || kind != Some(&OperationKind::Read))
     }
 

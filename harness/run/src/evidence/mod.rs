@@ -83,7 +83,7 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
         checkers.push(Box::new(checker::Quiescence));
     }
     checkers.push(Box::new(checker::Starvation));
-    if plan.suite.cluster.must_reap() {
+    if plan.suite.cluster.must_reap_tombstones() {
         checkers.push(Box::new(checker::Reaping));
     }
     if plan.suite.cluster.scale.is_some() {
@@ -106,8 +106,9 @@ fn recorded_gaps(history: &History) -> Vec<Finding> {
 
 fn assess_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
     let parts = [
-        had_something_to_lose(plan, workload).map_err(|it| Reason::NothingToLose.because(it)),
-        was_served_afterwards(plan, workload).map_err(|it| Reason::NotRecovered.because(it)),
+        check_updates_before_faults(plan, workload).map_err(|it| Reason::NothingToLose.because(it)),
+        check_availability_after_faults(plan, workload)
+            .map_err(|it| Reason::NotRecovered.because(it)),
     ];
     let (present, missing): (Vec<_>, Vec<_>) = parts.into_iter().partition_result();
     let summary = if missing.is_empty() {
@@ -121,20 +122,24 @@ fn assess_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
 }
 
 /// Describes the evidence from before the first fault, or what is missing.
-fn had_something_to_lose(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<String, String> {
+fn check_updates_before_faults(
+    plan: &Plan,
+    workload: &WorkloadHistory<'_>,
+) -> Result<String, String> {
     let required = required_before_faults(&workload.kinds());
     if !plan.awaits_updates() || !workload.has_faults() || required.is_empty() {
         return Ok("needs no update before the faults".to_owned());
     }
-    let (acknowledged, missing): (Vec<_>, Vec<_>) =
-        required.iter().partition(|kind| workload.before_faults(kind).any(Attempt::succeeded));
+    let (acknowledged, missing): (Vec<_>, Vec<_>) = required
+        .iter()
+        .partition(|kind| workload.attempts_before_faults(kind).any(Attempt::succeeded));
     // If several functions of unknown effect are required, a rare one may not have been tried, which is accepted.
-    let was_tried = |kind: &OperationKind| workload.before_faults(kind).next().is_some();
+    let was_tried = |kind: &OperationKind| workload.attempts_before_faults(kind).next().is_some();
     let Some(kind) = missing.into_iter().find(|kind| acknowledged.is_empty() || was_tried(kind))
     else {
         return Ok(format!("{} succeeded before the faults", acknowledged.iter().join(" and ")));
     };
-    let cause = workload.before_faults(kind).next_back().map(Attempt::describe);
+    let cause = workload.attempts_before_faults(kind).next_back().map(Attempt::describe);
     Err(format!(
         "no {kind} succeeded before the first fault, so there was nothing to lose ({}). Give the \
          target a `ready` check, or raise `timeouts.warm-up` or the workload's `timeout`; to test \
@@ -144,7 +149,10 @@ fn had_something_to_lose(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
 }
 
 /// Describes the evidence from after the last fault, or what is missing.
-fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<String, String> {
+fn check_availability_after_faults(
+    plan: &Plan,
+    workload: &WorkloadHistory<'_>,
+) -> Result<String, String> {
     if !plan.suite.expects_recovery() && workload.is_complete() {
         return Ok("the suite expects no recovery".to_owned());
     }
@@ -165,7 +173,7 @@ fn was_served_afterwards(plan: &Plan, workload: &WorkloadHistory<'_>) -> Result<
         return Err(missing(&probe.operation, error, remedy));
     }
     let required = workload.required_after_faults();
-    let Some(kind) = required.iter().find(|kind| !workload.was_served_after_faults(kind)) else {
+    let Some(kind) = required.iter().find(|kind| !workload.succeeded_after_faults(kind)) else {
         return Ok(match required.iter().join(" and ").as_str() {
             "" => "has no reads or updates".to_owned(),
             kinds => format!("{kinds} succeeded {when}"),

@@ -22,7 +22,7 @@ const RELAPSE_ERRORS: u64 = 3;
 const RELAPSES_MAX: u64 = 3;
 
 /// The availability of the cluster to each workload of a run.
-pub struct ServiceLog(Arc<Mutex<Vec<WorkloadStats>>>);
+pub struct AvailabilityTracker(Arc<Mutex<Vec<WorkloadStats>>>);
 
 /// The availability of the cluster to one workload. Times are nanoseconds since the run began.
 #[derive(Clone)]
@@ -75,11 +75,11 @@ pub(crate) struct OperationsAfterFaults {
     relapses: u64,
 }
 
-impl ServiceLog {
+impl AvailabilityTracker {
     /// Creates a log without any operations of `workloads`.
-    pub fn new(workloads: &[Arc<dyn Workload>]) -> ServiceLog {
+    pub fn new(workloads: &[Arc<dyn Workload>]) -> AvailabilityTracker {
         let services = workloads.iter().cloned().map(WorkloadStats::new).collect();
-        ServiceLog(Arc::new(Mutex::new(services)))
+        AvailabilityTracker(Arc::new(Mutex::new(services)))
     }
 
     /// Observes all further events.
@@ -159,7 +159,8 @@ impl WorkloadStats {
         if kind.is_some() {
             self.all.observe(event, self.has_faults);
         }
-        if event.kind == Kind::Ok && !shows_function(&*self.workload, &event.f, &event.value) {
+        if event.kind == Kind::Ok && !proves_function_works(&*self.workload, &event.f, &event.value)
+        {
             return;
         }
         let function = OperationKind::Named(event.f.name().to_owned());
@@ -171,14 +172,14 @@ impl WorkloadStats {
     /// Returns the kinds and functions that worked before the faults, and so must work after them.
     pub(crate) fn required(&self) -> impl Iterator<Item = (&OperationKind, &OperationSeries)> {
         self.by_kind.iter().filter(|(kind, series)| {
-            series.nodes.values().any(|it| it.successes > 0) && !self.is_refused_by_design(kind)
+            series.nodes.values().any(|it| it.successes > 0) && !self.has_expected_errors(kind)
         })
     }
 
     /// Whether `kind` is a custom operation that sometimes failed before the faults too, so that errors are normal.
-    pub(crate) fn is_refused_by_design(&self, kind: &OperationKind) -> bool {
+    pub(crate) fn has_expected_errors(&self, kind: &OperationKind) -> bool {
         self.workload.describe().datatype == Datatype::Custom
-            && self.by_kind.get(kind).is_some_and(OperationSeries::has_refusals)
+            && self.by_kind.get(kind).is_some_and(OperationSeries::had_errors_before_faults)
     }
 
     /// Returns the nodes that served `kind` concurrently before the faults. If only a leader serves, there are none,
@@ -219,23 +220,24 @@ impl OperationSeries {
 
     /// Returns the nodes that alternated in serving this series, and seldom failed an operation of `refusal_series`.
     pub(crate) fn peers(&self, refusal_series: Option<&OperationSeries>) -> BTreeSet<&str> {
-        let is_reliable = |name: &str| {
+        let requires_all_runs = |name: &str| {
             refusal_series.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
                 !node.has_refused_last
                     && node.successes >= node.refusals * SUCCESSES_PER_REFUSAL_MIN
             })
         };
-        let peers = self.nodes.iter().filter(|(name, node)| node.turns > 1 && is_reliable(name));
+        let peers =
+            self.nodes.iter().filter(|(name, node)| node.turns > 1 && requires_all_runs(name));
         let peers: BTreeSet<_> = peers.map(|(name, _)| name.as_str()).collect();
         if peers.len() > 1 { peers } else { BTreeSet::new() }
     }
 
     /// Whether a node refused an operation before the faults, after it had served one.
-    pub(crate) fn has_refusals(&self) -> bool {
+    pub(crate) fn had_errors_before_faults(&self) -> bool {
         self.nodes.values().any(|it| it.refusals > 0)
     }
 
-    pub(crate) fn has_reached(&self, node: &str) -> bool {
+    pub(crate) fn was_sent_to(&self, node: &str) -> bool {
         self.nodes.contains_key(node)
     }
 
@@ -270,7 +272,7 @@ impl OperationsAfterFaults {
 
 /// Whether `reply` shows that the function `f` works. A mismatch does not show that a compare-and-set
 /// can write, but a custom workload may have no way to produce a match.
-pub(crate) fn shows_function(workload: &dyn Workload, f: &Function, reply: &Value) -> bool {
+pub(crate) fn proves_function_works(workload: &dyn Workload, f: &Function, reply: &Value) -> bool {
     *f != Function::Cas
         || *reply != Value::Bool(false)
         || workload.describe().datatype == Datatype::Custom

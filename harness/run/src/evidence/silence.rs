@@ -10,7 +10,7 @@ use checker::notes::{RunNote as _, Unserved};
 use checker::{Event, History, Operation, Reason};
 
 use super::workload_history::is_in_keyspace;
-use crate::history::notes::gap_note;
+use crate::history::notes::gap_event;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestFailure {
@@ -103,7 +103,7 @@ impl Silence {
         let Unserved { node, operation, error, .. } = &self.request;
         let before = if self.has_answered { "answered earlier in the run, but " } else { "" };
         let detail = format!("{node} {before}answered no {operation} at the end ({error})");
-        gap_note(Reason::SilentNode.because(detail).on(node))
+        gap_event(Reason::SilentNode.because(detail).on(node))
     }
 }
 

@@ -83,7 +83,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     /// Returns the attempts of one kind that ended before the first fault.
-    pub(crate) fn before_faults(
+    pub(crate) fn attempts_before_faults(
         &self,
         kind: &OperationKind,
     ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
@@ -125,15 +125,15 @@ impl<'h> WorkloadHistory<'h> {
     /// Returns the kinds that must have succeeded after the last fault. A generator need not repeat every named
     /// function, so once any kind has succeeded, the functions that have not are left to the final probes.
     pub(crate) fn required_after_faults(&self) -> Vec<OperationKind> {
-        let mut kinds = probed_after_faults(&self.kinds());
-        if kinds.iter().any(|kind| self.was_served_after_faults(kind)) {
-            kinds.retain(|kind| !is_named(kind) || self.was_served_after_faults(kind));
+        let mut kinds = kinds_to_probe(&self.kinds());
+        if kinds.iter().any(|kind| self.succeeded_after_faults(kind)) {
+            kinds.retain(|kind| !is_named(kind) || self.succeeded_after_faults(kind));
         }
         kinds
     }
 
     /// Whether `kind` has succeeded since the last fault. *Requires* that no probe has failed.
-    pub(crate) fn was_served_after_faults(&self, kind: &OperationKind) -> bool {
+    pub(crate) fn succeeded_after_faults(&self, kind: &OperationKind) -> bool {
         self.was_probed(kind) || self.after_faults(kind).any(Attempt::succeeded)
     }
 
@@ -147,13 +147,13 @@ impl<'h> WorkloadHistory<'h> {
 
     /// Whether the client has shown that it can perform `kind`. A read must have returned a value, because a client
     /// that cannot parse values still reads nil. It also suffices that no read failed before the faults.
-    pub(crate) fn has_worked(&self, kind: &OperationKind) -> bool {
+    pub(crate) fn has_ever_succeeded(&self, kind: &OperationKind) -> bool {
         let mut successes = self.successes().filter(|it| it.kind == *kind);
         if *kind != OperationKind::Read {
             return successes.next().is_some();
         }
         successes.any(|it| it.operation.reply().is_some_and(|reply| !reply.is_nil()))
-            || self.before_faults(kind).all(Attempt::succeeded)
+            || self.attempts_before_faults(kind).all(Attempt::succeeded)
     }
 
     pub(crate) fn was_served_by(&self, node: &str) -> bool {
@@ -212,7 +212,7 @@ pub(crate) fn required_before_faults(kinds: &BTreeSet<OperationKind>) -> Vec<Ope
 }
 
 /// Returns those of a workload's `kinds` that are probed after the last fault, reads first.
-pub(crate) fn probed_after_faults(kinds: &BTreeSet<OperationKind>) -> Vec<OperationKind> {
+pub(crate) fn kinds_to_probe(kinds: &BTreeSet<OperationKind>) -> Vec<OperationKind> {
     let has_both = kinds.contains(&OperationKind::Read) && kinds.contains(&OperationKind::Update);
     let mut probed: Vec<_> =
         kinds.iter().filter(|it| !has_both || !is_named(it)).cloned().collect();
@@ -221,7 +221,10 @@ pub(crate) fn probed_after_faults(kinds: &BTreeSet<OperationKind>) -> Vec<Operat
 }
 
 /// Returns the invocation of `operation` if it changes nothing, and so can be sent again.
-pub(crate) fn repeatable(workload: &dyn Workload, operation: &Operation) -> Option<Invocation> {
+pub(crate) fn read_only_invocation(
+    workload: &dyn Workload,
+    operation: &Operation,
+) -> Option<Invocation> {
     let (f, key, value) = (operation.f.clone(), operation.key.clone()?, operation.argument.clone());
     let invocation = Invocation { f, key, value };
     invocation.is_read_only().then(|| workload.restore(invocation))

@@ -7,12 +7,12 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use checker::notes::{FinalReadsBegin, RoundKind};
 use checker::{Event, History};
-use cluster::starvation::LostTime;
+use cluster::starvation::StallTimer;
 use cluster::tasks::try_join_all;
 use tokio::time::{Instant, sleep_until};
 
 use super::lanes::{FinalReads, NodeOptions, Unanswered};
-use super::rule::{CheckedWorkload, CurrentTime, RoundRequest, WaitReason};
+use super::rule::{CheckedWorkload, CurrentTime, RoundRequest, WaitRequest};
 use super::shell::FinalReader;
 use super::{comparison, drain};
 use crate::POLL_INTERVAL;
@@ -44,7 +44,7 @@ pub(super) struct ClusterReader<'a, 'r> {
     /// The longest latency of a node's first successful reply after the faults.
     slowest_answer: Duration,
     start: Instant,
-    stalls: LostTime,
+    stalls: StallTimer,
     announced: Vec<String>,
     pub(super) has_isolated: bool,
     /// The reads that the latest round left unanswered, by workload index and kind of round.
@@ -60,7 +60,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         slowest_answer: Duration,
     ) -> Self {
         ClusterReader {
-            stalls: LostTime::start(&supervisor.cluster),
+            stalls: StallTimer::start(&supervisor.cluster),
             supervisor,
             workloads,
             facts,
@@ -93,7 +93,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
             nodes: request.nodes.iter().map(|it| (it.clone(), run.clients.nodes[it])).collect(),
             invocations: request.invocations.clone(),
             timeout: suite.timeouts.connect.unwrap_or(timeout).max(slow_timeout),
-            silence_max: suite.timeouts.final_reads.unwrap_or(default.max(slow_timeout * 2)),
+            response_timeout: suite.timeouts.final_reads.unwrap_or(default.max(slow_timeout * 2)),
         }
     }
 
@@ -134,7 +134,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
                 is_follower: followers.contains(node),
                 lanes,
                 abandoned: abandoned.or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
-                ordinary_version: request.as_replica_reads.get(node).copied(),
+                replica_read_marker: request.replica_read_markers.get(node).copied(),
             };
             (node.clone(), options)
         };
@@ -155,7 +155,8 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         Ok(async move {
             let kind = request.round.reads;
             if kind != RoundKind::Comparison {
-                let pass = drain::begin_pass(workload, before.ledger().entries().len(), members);
+                let pass =
+                    drain::follow_up_generator(workload, before.ledger().entries().len(), members);
                 let follow_up =
                     |last: &_, result: &_| pass(last, result).filter(|_| kind == RoundKind::Drain);
                 return reads.run_with(&follow_up, &options).await;
@@ -191,7 +192,7 @@ impl FinalReader for ClusterReader<'_, '_> {
         Ok(self.supervisor.run.recorder.record(&mut note)?)
     }
 
-    async fn wait(&mut self, WaitReason { until, cause }: WaitReason) -> Result<()> {
+    async fn wait(&mut self, WaitRequest { until, cause }: WaitRequest) -> Result<()> {
         let run = self.supervisor.run;
         let instant = |time| run.recorder.clock().beginning() + Duration::from_nanos(time);
         let until = instant(until);

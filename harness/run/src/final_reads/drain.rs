@@ -7,7 +7,7 @@ use workloads::{Invocation, Workload};
 
 /// Begins a pass over `nodes` nodes, after a test of `operations` operations. The returned function maps a successful
 /// read and its result to the next read to send, or to `None` when the drain is over.
-pub fn begin_pass(
+pub fn follow_up_generator(
     workload: &dyn Workload,
     operations: usize,
     nodes: usize,

@@ -39,10 +39,10 @@ pub struct FinalReads {
     pub connector: Arc<dyn Connector>,
     /// Records the operations.
     pub recorder: Recorder,
-    /// Timeout of the first attempt of a read. It doubles after each timeout, up to half of `silence_max`.
+    /// Timeout of the first attempt of a read. It doubles after each timeout, up to half of `response_timeout`.
     pub timeout: Duration,
     /// How long a node may go without a successful read.
-    pub silence_max: Duration,
+    pub response_timeout: Duration,
 }
 
 /// A read that was never answered.
@@ -69,7 +69,7 @@ pub(crate) struct NodeOptions {
     /// If set, no read is sent, and each is recorded with this error.
     pub(crate) abandoned: Option<String>,
     /// If set, the node's ordinary reads are recorded as replica reads, marked with this `version`.
-    pub(crate) ordinary_version: Option<&'static str>,
+    pub(crate) replica_read_marker: Option<&'static str>,
 }
 
 /// The reads that remain to be sent to one node, shared by its lanes.
@@ -80,7 +80,7 @@ type FollowUp<'a> = &'a (dyn Fn(&Invocation, &Value) -> Option<Invocation> + Syn
 
 impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
-    /// that were not answered within `silence_max`, in ascending order.
+    /// that were not answered within `response_timeout`, in ascending order.
     pub async fn run(self) -> Result<Vec<UnansweredRead>> {
         let unanswered = self.run_with(&|_, _| None, &BTreeMap::new()).await?;
         Ok(unanswered.into_iter().map(|it| it.read).collect())
@@ -119,7 +119,8 @@ impl FinalReads {
         let slot_with_timeout =
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
         let (mut slot, mut timeout) = (slot_with_timeout(self.timeout), self.timeout);
-        let limit = if options.abandoned.is_some() { Duration::ZERO } else { self.silence_max };
+        let limit =
+            if options.abandoned.is_some() { Duration::ZERO } else { self.response_timeout };
         let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
         let mut process = None;
         let next_read = || lock(&queue).pop_front();
@@ -132,9 +133,9 @@ impl FinalReads {
                 client = answered.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
             }
             // Recording the event reserves the process number, and there is no `await` before that, so it is unique.
-            let number = *process.get_or_insert_with(|| self.recorder.fresh_process());
+            let number = *process.get_or_insert_with(|| self.recorder.next_process_id());
             let mut event = invoked(number, &name, &invocation);
-            if options.ordinary_version.is_some() {
+            if options.replica_read_marker.is_some() {
                 event.f = Function::ReadReplica;
             }
             self.recorder.record(&mut event)?;
@@ -152,7 +153,7 @@ impl FinalReads {
             };
             let start = Instant::now();
             complete(&mut event, client.invoke(&invocation).await);
-            if let Some(version) = options.ordinary_version.filter(|_| event.kind == Kind::Ok) {
+            if let Some(version) = options.replica_read_marker.filter(|_| event.kind == Kind::Ok) {
                 event.version = Some(version.to_owned());
             }
             self.recorder.record(&mut event)?;
@@ -167,12 +168,12 @@ impl FinalReads {
                     deadline = deadline.min(Instant::now() + FOLLOWER_TIMEOUT);
                 }
                 // Retries with the same timeout would keep a slow node overloaded, and never succeed.
-                if start.elapsed() >= timeout && timeout < self.silence_max / 2 {
-                    timeout = (timeout * 2).min(self.silence_max / 2);
+                if start.elapsed() >= timeout && timeout < self.response_timeout / 2 {
+                    timeout = (timeout * 2).min(self.response_timeout / 2);
                     slot = slot_with_timeout(timeout);
                 }
             } else if event.kind == Kind::Ok {
-                deadline = Instant::now() + self.silence_max;
+                deadline = Instant::now() + self.response_timeout;
                 if let Some(next) = follow_up(&invocation, &event.value) {
                     lock(&queue).push_back(next);
                 }
@@ -187,7 +188,7 @@ impl FinalReads {
             Some(error) => format!("the node kept failing (`timeouts.final-reads`): {error}"),
             None => format!(
                 "there was no connection within {:.1?} (`timeouts.final-reads`)",
-                self.silence_max
+                self.response_timeout
             ),
         }
     }
@@ -214,7 +215,7 @@ mod tests {
             connector: Arc::new(ToFake(fake)),
             recorder: tape.recorder.clone(),
             timeout: PATIENCE,
-            silence_max: PATIENCE,
+            response_timeout: PATIENCE,
         }
     }
 
@@ -276,7 +277,7 @@ mod tests {
         let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
         fake.set_dead(&[2]);
         let mut reads = reads(fake, &tape, 2, &[1, 2]);
-        reads.silence_max = Duration::from_millis(300);
+        reads.response_timeout = Duration::from_millis(300);
         let unanswered = reads.run().await.unwrap();
         let expected = ["register:0", "register:1"]
             .map(|key| UnansweredRead { node: "n2".into(), key: key.into() });
@@ -333,7 +334,7 @@ mod tests {
         let lost = |_: u16, _: &Invocation| (Completion::Fail("no reply in time".into()), false);
         let tape = Tape::new();
         let mut reads = reads(Fake::new(lost), &tape, 1, &[1]);
-        reads.silence_max = Duration::from_millis(300);
+        reads.response_timeout = Duration::from_millis(300);
         let unanswered = reads.run().await.unwrap();
         assert_eq!(unanswered, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
         let attempts = tape.events().len() / 2;

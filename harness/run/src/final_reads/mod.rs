@@ -68,7 +68,7 @@ pub(crate) async fn read_final_state(
         workload.gaps(&history).into_iter().try_for_each(|it| run.recorder.gap(it))?;
     }
     advise_on_local_reads(run, &history);
-    record_refusals(run, &history, before.ledger().entries().len())?;
+    record_failed_reads(run, &history, before.ledger().entries().len())?;
     Ok(Some(summary.is_quiescent))
 }
 
@@ -97,7 +97,7 @@ fn gather_facts(
 /// messages until TCP retransmits, and that backoff can be as long as the partition was.
 fn tcp_backoff(run: RunContext<'_>) -> Duration {
     let partitions = run.plan.faults.iter().filter(|it| it.act.has(FaultTag::BlocksClients));
-    let is_unplanned = run.session.is_some_and(|it| it.has_started(FaultTag::BlocksClients));
+    let is_unplanned = run.session.is_some_and(|it| it.has_injected(FaultTag::BlocksClients));
     let blocked = if is_unplanned { Duration::MAX } else { partitions.map(|it| it.lasting).sum() };
     TCP_BACKOFF_MAX.min(blocked)
 }
@@ -132,7 +132,7 @@ fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
 }
 
 /// Lists keys whose final reads failed as "not checked". The final reads begin at the operation index `start`.
-fn record_refusals(run: RunContext<'_>, history: &History, start: usize) -> Result<()> {
+fn record_failed_reads(run: RunContext<'_>, history: &History, start: usize) -> Result<()> {
     if run.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
         return Ok(());
     }

@@ -6,7 +6,7 @@ use checker::notes::{FinalReadsBegin, Repaired, RunNote as _};
 use checker::{Event, History};
 
 use super::rule::{
-    CurrentTime, FinalReadAction, FinalReadRule, FinalReadSummary, RoundRequest, WaitReason,
+    CurrentTime, FinalReadAction, FinalReadRule, FinalReadSummary, RoundRequest, WaitRequest,
 };
 
 /// Gives access to the nodes to read, and to the history that records the reads.
@@ -19,7 +19,7 @@ pub trait FinalReader {
     /// Appends `note` to the history.
     fn record(&mut self, note: Event) -> Result<()>;
     /// Sleeps until `wait.until`.
-    async fn wait(&mut self, wait: WaitReason) -> Result<()>;
+    async fn wait(&mut self, wait: WaitRequest) -> Result<()>;
     /// Whether the rounds of several workloads may be sent at once.
     fn reads_concurrently(&self) -> bool {
         false

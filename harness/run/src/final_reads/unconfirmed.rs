@@ -7,7 +7,7 @@ use checker::{AwaitedData, Checker, Finding, History, Reason, Rounds};
 use itertools::Itertools as _;
 
 /// Downgrades the `findings` that report nothing but such missing data. `findings[i]` comes from `checkers[i]`.
-pub(crate) fn withdraw_unconfirmed_losses(
+pub(crate) fn downgrade_unconfirmed_losses(
     history: &History,
     checkers: &[Box<dyn Checker>],
     findings: &mut [Finding],

@@ -8,7 +8,7 @@ use checker::notes::{Assertions, Limits, RunNote as _};
 use cluster::Cluster;
 use indexmap::IndexSet;
 use logs::{Example, Matches, Search};
-use plan::targets::fatal_patterns;
+use plan::targets::compile_fatal_patterns;
 use results::RunDirectory;
 
 const LINES_PER_PATTERN_MAX: usize = 50;
@@ -24,7 +24,7 @@ pub fn search_logs(
     let mut templates = BTreeMap::new();
     for (node, state) in cluster.nodes().iter().filter(|(_, it)| !it.launch.fail_on_log.is_empty())
     {
-        let patterns = fatal_patterns(&state.launch.fail_on_log)?;
+        let patterns = compile_fatal_patterns(&state.launch.fail_on_log)?;
         let log = run.node(node).join("node.log");
         let search = Search::run(&log, &patterns, LINES_PER_PATTERN_MAX)
             .with_context(|| format!("failed to read {}", log.display()))?;

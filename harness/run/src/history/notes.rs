@@ -18,7 +18,7 @@ impl Recorder {
     /// Records a *gap*: something that the run could not establish. An unexplained symptom, or a check that the suite
     /// asked for and did not get, makes the verdict Unknown unless the suite waives it.
     pub(crate) fn gap(&self, gap: impl Into<Gap>) -> Result<()> {
-        Ok(self.record(&mut gap_note(gap))?)
+        Ok(self.record(&mut gap_event(gap))?)
     }
 
     /// Lists `subject` in the report as not checked. This does not affect the verdict.
@@ -34,7 +34,7 @@ impl Recorder {
 }
 
 /// Returns the history event for `gap`, for code that has no recorder.
-pub(crate) fn gap_note(gap: impl Into<Gap>) -> Event {
+pub(crate) fn gap_event(gap: impl Into<Gap>) -> Event {
     Limits::from(gap.into()).to_event(0)
 }
 

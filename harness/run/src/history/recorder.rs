@@ -189,7 +189,7 @@ impl Recorder {
     }
 
     /// Returns a process number above all recorded so far.
-    pub(crate) fn fresh_process(&self) -> u32 {
+    pub(crate) fn next_process_id(&self) -> u32 {
         lock(&self.shared.writer).next_process
     }
 
@@ -353,10 +353,10 @@ mod tests {
     #[test]
     fn a_fresh_process_is_above_every_recorded_one() {
         let (_dir, _path, recorder) = fresh();
-        assert_eq!(recorder.fresh_process(), 0);
+        assert_eq!(recorder.next_process_id(), 0);
         recorder.record(&mut event(41, Kind::Invoke)).unwrap();
         recorder.record(&mut event(3, Kind::Invoke)).unwrap();
-        assert_eq!(recorder.fresh_process(), 42);
+        assert_eq!(recorder.next_process_id(), 42);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow};
 use checker::Kind;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
-use plan::fault::selector::Bindings;
+use plan::fault::selector::NodeBindings;
 use plan::fault::{Act, DrawContext, FaultPeriod, FaultTag};
 use plan::schedule::PlannedFault;
 use plan::seed::Seed;
@@ -47,7 +47,7 @@ impl FaultScheduler {
             };
         }
         let bound = acts.first().context("the cluster has fewer members than planned")?;
-        if !bound.changes_members() || bound.has(FaultTag::HasSteps) {
+        if !bound.changes_members() || bound.has(FaultTag::IsScenario) {
             return Ok(acts);
         }
         // Forget the leader: if the membership change has to wait, another node may lead by then.
@@ -79,14 +79,16 @@ impl FaultScheduler {
         let Plan { suite, faults, seed, .. } = &*cluster.plan;
         // A plan that `shrink` has produced has no entries to draw from.
         let entry = suite.faults.get(fault.spec).filter(|it| it.kind() == fault.act.kind());
-        let Some(entry) = entry.filter(|it| !it.adds_nodes_to_leader()) else { return Ok(None) };
+        let Some(entry) = entry.filter(|it| !it.targets_leader_and_others()) else {
+            return Ok(None);
+        };
         let binding = self.leaders.entry((fault.spec, fault.at)).or_default();
         let mut members = suite.node_names();
         members.retain(|it| !cluster.is_spare(it));
         if binding.acts.is_none() && members != suite.member_names() {
             let mut rng = Seed(*seed).stream(&format!("redraw/{}", fault.fault));
             let mut bindings =
-                Bindings::new(shuffled(&members, &mut rng), &entry.selector_words(), suite);
+                NodeBindings::new(shuffled(&members, &mut rng), &entry.selector_words(), suite);
             bindings.order.sort_by_key(|it| it != leader);
             let spec = bindings.bind(entry, suite, &[]);
             let spec = spec.and_then(|it| it.validate(suite, &[]).map(|()| it));
@@ -165,7 +167,7 @@ impl FaultScheduler {
         });
         let begun =
             self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
-        let mut busy = self.claimed_nodes();
+        let mut busy = self.reserved_or_pending_nodes();
         busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.clone()));
         for group in cluster.groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {

@@ -10,27 +10,28 @@ use super::{ActiveFault, FaultScheduler};
 
 impl FaultScheduler {
     /// Polls the healed faults that still have work to do, and records the end of the changes that are complete.
-    pub(crate) async fn follow_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
+    pub(crate) async fn poll_overdue_faults(&mut self, cluster: &mut Cluster) -> Result<()> {
         self.replace_corrupted_disks(cluster).await?;
         for state in self.recovering.values_mut().filter(|state| !state.nemesis.is_over()) {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.poll(context).await?;
         }
-        let is_complete =
-            |_: &u64, state: &mut ActiveFault| state.ends_by_itself() && state.nemesis.is_over();
+        let is_complete = |_: &u64, state: &mut ActiveFault| {
+            state.runs_to_completion() && state.nemesis.is_over()
+        };
         let complete: Vec<_> = self.recovering.extract_if(.., is_complete).collect();
         complete.iter().try_for_each(|(_, state)| self.finish(state))
     }
 
     /// Whether a membership change or command is still running after its planned end.
-    pub(crate) fn has_overdue_change(&self) -> bool {
-        self.recovering.values().any(ActiveFault::ends_by_itself)
+    pub(crate) fn has_overdue_fault(&self) -> bool {
+        self.recovering.values().any(ActiveFault::runs_to_completion)
     }
 
     /// Stops following the changes that are still running, and records why each is not complete.
-    pub(crate) async fn abandon_changes(&mut self, cluster: &mut Cluster) -> Result<()> {
+    pub(crate) async fn abandon_overdue_faults(&mut self, cluster: &mut Cluster) -> Result<()> {
         let late: Vec<_> =
-            self.recovering.extract_if(.., |_, state| state.ends_by_itself()).collect();
+            self.recovering.extract_if(.., |_, state| state.runs_to_completion()).collect();
         for (_, mut state) in late {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.measure(context).await?;

@@ -31,7 +31,7 @@ pub struct LiveSession {
     /// The plan's scenario, which starts empty. The session's steps are appended to a copy of it.
     pub scenario: ScenarioAct,
     /// The PID of the process that has entered the sandbox, as seen from outside its PID namespace.
-    pub outer_process: u32,
+    pub outer_pid: u32,
     /// The user's command line, with its secrets masked. Empty for an interactive shell.
     pub command: String,
     /// Filled in when the session ends.
@@ -49,7 +49,7 @@ pub struct SessionOutcome {
 
 impl LiveSession {
     /// Whether the session injected a fault with `tag`. *Requires* that the session has ended.
-    pub(crate) fn has_started(&self, tag: FaultTag) -> bool {
+    pub(crate) fn has_injected(&self, tag: FaultTag) -> bool {
         self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
     }
 

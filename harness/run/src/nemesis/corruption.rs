@@ -15,18 +15,18 @@ impl FaultScheduler {
         let (faulted, mut has_replaced) = (self.held_nodes(), false);
         let nodes = cluster.nodes().iter();
         let corrupted =
-            nodes.filter(|(name, node)| node.keeps_corruption && !faulted.contains(*name));
+            nodes.filter(|(name, node)| node.runs_on_corrupt_data && !faulted.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
             let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
             let (is_restarted, outcome) = if cluster.tested_nodes().count() > 1 {
                 cluster.disk(&node)?.erase()?;
                 (true, format!("{exit}; restarted with an empty directory"))
-            } else if self.recorder.tally().ok == self.served_before_corruption
+            } else if self.recorder.tally().ok == self.successes_at_corruption
                 && cluster.disk(&node)?.restore_backup()?
             {
                 (true, format!("{exit}; restarted with its intact files"))
             } else {
-                cluster.node(&node)?.keeps_corruption = false;
+                cluster.node(&node)?.runs_on_corrupt_data = false;
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
             match self.recovering.values_mut().find(|it| {

@@ -23,7 +23,7 @@ impl FaultScheduler {
         fault: &PlannedFault,
     ) -> Option<String> {
         // A scenario as a whole never waits. Each fault that its steps start is checked here separately.
-        if !fault.act.moves_keys() || fault.act.has(FaultTag::HasSteps) {
+        if !fault.act.moves_keys() || fault.act.has(FaultTag::IsScenario) {
             return None;
         }
         if self.is_failing_over {

@@ -59,13 +59,13 @@ pub(crate) struct FaultScheduler {
     pub(crate) changed_groups: BTreeSet<String>,
     is_failing_over: bool,
     /// Extra evidence, such as the round and step, of the faults that scenarios have started, by number.
-    step_notes: BTreeMap<u64, Note>,
+    step_evidence: BTreeMap<u64, Note>,
     /// The nodes that have exited unexpectedly.
     pub(crate) crashed_nodes: BTreeSet<String>,
     /// The evidence of the faults that have ended without an effect, by number.
     ineffective: BTreeMap<u64, Note>,
     /// How many client operations had succeeded when a file was last corrupted.
-    served_before_corruption: u64,
+    successes_at_corruption: u64,
 }
 
 /// An active fault, with its evidence so far.
@@ -87,7 +87,7 @@ impl ActiveFault {
     }
 
     /// Whether this fault ends when its nemesis is done, and not when restarted nodes are back.
-    fn ends_by_itself(&self) -> bool {
+    fn runs_to_completion(&self) -> bool {
         self.changes_members() || self.fault.act.has(FaultTag::RunsInBackground)
     }
 
@@ -115,10 +115,10 @@ impl FaultScheduler {
             extra_faults: BTreeMap::new(),
             unplanned_fault_count: 0,
             is_failing_over: false,
-            step_notes: BTreeMap::new(),
+            step_evidence: BTreeMap::new(),
             crashed_nodes: BTreeSet::new(),
             ineffective: BTreeMap::new(),
-            served_before_corruption: 0,
+            successes_at_corruption: 0,
         }
     }
 
@@ -144,7 +144,7 @@ impl FaultScheduler {
     }
 
     /// Returns the nodes that active faults hold, and those that delayed faults will hold.
-    pub(crate) fn claimed_nodes(&self) -> BTreeSet<String> {
+    pub(crate) fn reserved_or_pending_nodes(&self) -> BTreeSet<String> {
         let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.reserved_nodes());
         waiting.cloned().chain(self.held_nodes()).collect()
     }
@@ -211,7 +211,7 @@ impl FaultScheduler {
         while let Some(recovered) = self.watch.seen() {
             self.end_recovered(cluster, &recovered).await?;
         }
-        self.follow_changes(cluster).await?;
+        self.poll_overdue_faults(cluster).await?;
         // Retry the delayed faults. Of those that move data between nodes retry only the first, to keep their order.
         let mut is_first = true;
         let should_retry = |_: &u64, (fault, _): &mut (PlannedFault, String)| {
@@ -239,7 +239,7 @@ impl FaultScheduler {
         let Some(mut state) = self.active.remove(&fault) else { return Ok(()) };
         self.record_end_request(&state.fault)?;
         if state.fault.act.has(FaultTag::KeepsCorruption) {
-            self.served_before_corruption = self.recorder.tally().ok;
+            self.successes_at_corruption = self.recorder.tally().ok;
         }
         let (nemesis, context) = state.with_context(cluster);
         match nemesis.heal(context).await? {
@@ -254,7 +254,7 @@ impl FaultScheduler {
                 self.recovering.insert(fault, ActiveFault { started: nodes, ..state });
                 Ok(())
             }
-            Healed::Continues => {
+            Healed::StillRunning => {
                 self.recovering.insert(fault, state);
                 Ok(())
             }
@@ -286,7 +286,7 @@ impl FaultScheduler {
                 Some(recovered) => self.end_recovered(cluster, &recovered).await?,
                 None => sleep(POLL_INTERVAL).await,
             }
-            self.follow_changes(cluster).await?;
+            self.poll_overdue_faults(cluster).await?;
             cluster.take_crashes()?.iter().try_for_each(|crash| self.record_crash(crash))?;
             cluster.supervise().await?;
         }
@@ -294,7 +294,7 @@ impl FaultScheduler {
         cluster.take_crashes()?.iter().try_for_each(|crash| self.record_crash(crash))?;
         let backlogs = catch_up::ask(&cluster.probes()).await;
         let unrecovered: Vec<_> =
-            self.recovering.extract_if(.., |_, state| !state.ends_by_itself()).collect();
+            self.recovering.extract_if(.., |_, state| !state.runs_to_completion()).collect();
         unrecovered.into_iter().try_for_each(|(_, mut state)| {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.give_up(context)?;

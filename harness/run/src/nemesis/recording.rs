@@ -11,7 +11,7 @@ use crate::nemesis::fault::Evidence;
 impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
     pub(super) fn record_begin(&self, kind: Kind, mut fault: Fault) -> Result<()> {
-        let notes = self.step_notes.get(&fault.number);
+        let notes = self.step_evidence.get(&fault.number);
         if let Some(label) = notes.and_then(|it| it.get(FaultWindow::LABEL)) {
             fault.evidence.get_or_insert_default().insert(FaultWindow::LABEL.into(), label.clone());
         }
@@ -25,7 +25,7 @@ impl FaultScheduler {
 
     pub(super) fn record_end(&self, fault: &PlannedFault, evidence: &Evidence) -> Result<()> {
         let mut measured = evidence.notes().clone();
-        measured.extend(self.step_notes.get(&fault.fault).cloned().unwrap_or_default());
+        measured.extend(self.step_evidence.get(&fault.fault).cloned().unwrap_or_default());
         let (evidence, took_effect) = (Some(measured), Some(evidence.shows_effect()));
         self.recorder.note(&FaultEnd(Fault { evidence, took_effect, ..describe(fault) }))
     }

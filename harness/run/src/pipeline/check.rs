@@ -10,7 +10,7 @@ use plan::Plan;
 use results::{RunDirectory, RunInfo, Summary};
 use vm::Ending;
 
-use super::{Pipeline, SealOnDrop, TimeBudget, until_signal};
+use super::{MaskSecretsOnDrop, Pipeline, TimeBudget, run_until_signal};
 use crate::checking;
 use crate::progress::signals::Interrupted;
 use crate::progress::{ProgressDisplay, status_line};
@@ -22,7 +22,7 @@ impl Pipeline<'_> {
         run_outcome: &Ending,
         progress: Option<Arc<ProgressDisplay>>,
     ) -> Result<Verdict> {
-        let _mask_secrets_on_drop = SealOnDrop(self.directory.path(), self.observer);
+        let _mask_secrets_on_drop = MaskSecretsOnDrop(self.directory.path(), self.observer);
         let info = self.run_info(run_outcome)?;
         let (plan, directory) = (self.plan.clone(), self.directory.clone());
         let (command_findings, time_budget) =
@@ -41,7 +41,7 @@ impl Pipeline<'_> {
         let checked = if self.is_child {
             Ok(check())
         } else {
-            until_signal(async { spawn_blocking(check).await.context("a checker panicked") })
+            run_until_signal(async { spawn_blocking(check).await.context("a checker panicked") })
         };
         let (summary, findings) = checked.map_err(|error| self.incomplete(error))??;
         (self.on_checked)(&summary, &findings)?;

@@ -27,9 +27,9 @@ use results::{RunDirectory, Summary};
 use vm::Ending;
 
 pub use self::check::write_reports;
-pub use self::error_chain::without_repeated_causes;
-pub use self::runtime::until_signal;
-pub use self::seal::SealOnDrop;
+pub use self::error_chain::format_error_chain;
+pub use self::runtime::run_until_signal;
+pub use self::seal::MaskSecretsOnDrop;
 pub use self::time_budget::TimeBudget;
 use crate::nemesis::control::LiveSession;
 use crate::progress::ProgressDisplay;
@@ -79,7 +79,7 @@ pub fn run_cluster(
     progress: &Arc<ProgressDisplay>,
     session: Option<&LiveSession>,
 ) -> Ending {
-    let error = until_signal(async {
+    let error = run_until_signal(async {
         let display = spawn(Arc::clone(progress).show());
         let result = crate::execute(plan, directory, progress, session).await;
         let result = result
@@ -93,6 +93,6 @@ pub fn run_cluster(
         command_findings: None,
         origin: progress.origin().filter(|_| progress.finish_history()),
         is_interrupted: error.as_ref().is_some_and(anyhow::Error::is::<Interrupted>),
-        error: error.as_ref().map(without_repeated_causes),
+        error: error.as_ref().map(format_error_chain),
     }
 }

@@ -6,7 +6,7 @@ use cluster::tasks::block_on;
 use crate::progress::signals::interrupted;
 
 /// Runs `work` to its end, or until a signal arrives: then the error is an [`Interrupted`](crate::progress::signals::Interrupted).
-pub fn until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+pub fn run_until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -34,7 +34,7 @@ mod tests {
     #[test]
     fn a_signal_ends_a_checker_that_never_returns() {
         let (_held, never) = std::sync::mpsc::channel::<()>();
-        let result = until_signal(async {
+        let result = run_until_signal(async {
             let checker = tokio::task::spawn_blocking(move || never.recv());
             raise(Signal::SIGTERM)?;
             Ok(checker.await?)

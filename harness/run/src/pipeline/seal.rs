@@ -8,9 +8,9 @@ use super::RunObserver;
 
 /// Seals the run directory at this path when dropped. A failure is only a warning to the observer, so that it cannot
 /// replace the run's verdict or error.
-pub struct SealOnDrop<'a>(pub &'a Path, pub &'a dyn RunObserver);
+pub struct MaskSecretsOnDrop<'a>(pub &'a Path, pub &'a dyn RunObserver);
 
-impl Drop for SealOnDrop<'_> {
+impl Drop for MaskSecretsOnDrop<'_> {
     fn drop(&mut self) {
         let has_exported_secrets = !workloads::exported::environment().is_empty();
         let seal = if has_exported_secrets { artifact::seal_with_data } else { artifact::seal };

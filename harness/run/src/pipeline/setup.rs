@@ -26,11 +26,11 @@ const LINES_PER_POLL_MAX: usize = 100_000;
 /// Calls [`prepare`], and enters `network_mode` or locks the hosts of `plan`. Returns the mode's name for reports.
 pub fn enter(plan: &Plan, network_mode: NetworkMode, observer: &dyn RunObserver) -> Result<String> {
     prepare(plan, observer)?;
-    enter_prepared(plan, network_mode, observer)
+    enter_network(plan, network_mode, observer)
 }
 
 /// Does the part of [`enter`] that follows [`prepare`].
-pub fn enter_prepared(
+pub fn enter_network(
     plan: &Plan,
     network_mode: NetworkMode,
     observer: &dyn RunObserver,

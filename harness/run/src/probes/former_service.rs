@@ -27,7 +27,7 @@ impl Prober<'_, '_> {
         let config = suite.workloads.iter().find(|it| it.workload.keyspace() == keyspace);
         let Some(config) = config.filter(|_| suite.must_recover) else { return Ok(()) };
         let (mut unused, _) = self.supervisor.members_by_placement(config);
-        unused.retain(|(name, _)| !self.stats.all.has_reached(name));
+        unused.retain(|(name, _)| !self.stats.all.was_sent_to(name));
         for node in &unused {
             // The first read is an unrecorded trial, because a follower's refusal must not look like an outage.
             self.set_recording(false);
@@ -42,7 +42,10 @@ impl Prober<'_, '_> {
     }
 
     /// Probes each function, and then each node, until a probe fails. Some node has already served each of `requests`.
-    pub(super) async fn probe_in_detail(&mut self, requests: &[Request<'_>]) -> Result<()> {
+    pub(super) async fn probe_functions_and_nodes(
+        &mut self,
+        requests: &[Request<'_>],
+    ) -> Result<()> {
         self.set_recording(false);
         let stats = self.stats.clone();
         let mut requests = requests.to_vec();
@@ -77,7 +80,8 @@ impl Prober<'_, '_> {
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
-        if self.stats.by_kind.get(&function).is_some_and(OperationSeries::has_refusals) {
+        if self.stats.by_kind.get(&function).is_some_and(OperationSeries::had_errors_before_faults)
+        {
             let subject =
                 format!("whether all of the cluster recovered: {outage}, as some did before");
             return self.run.recorder.not_checked(subject);
@@ -92,7 +96,7 @@ impl Prober<'_, '_> {
                     return Ok(());
                 }
             }
-            if !retries.may_retry(self.supervisor, &outage).await? {
+            if !retries.wait_to_retry(self.supervisor, &outage).await? {
                 return self.run.recorder.gap(Reason::NotRecovered.because(outage));
             }
         }
@@ -114,7 +118,7 @@ impl Prober<'_, '_> {
                 if !self.needs_probe(name, request) || may_be_follower && !must_serve {
                     continue;
                 }
-                let Outcome::Refused(refusal) = self.try_each(node, request).await? else {
+                let Outcome::Refused(refusal) = self.try_each_node(node, request).await? else {
                     continue;
                 };
                 let error = refusal.error.as_ref();
@@ -200,7 +204,7 @@ impl Prober<'_, '_> {
             self.workload.describe().datatype == Datatype::Custom && self.prepared.remove(&node.0);
         for _ in (0..SETUP_UPDATES_MAX).filter(|_| !needs_new_key) {
             self.prepared.insert(node.0.clone());
-            let Some(next) = self.sampler.next_of_or_update(function) else { break };
+            let Some(next) = self.sampler.next_call_or_update(function) else { break };
             if is_call_of(&next, function) {
                 return Ok(Some(next));
             }
@@ -210,6 +214,6 @@ impl Prober<'_, '_> {
                 break;
             }
         }
-        Ok(self.sampler.next_of(function))
+        Ok(self.sampler.next_of_kind(function))
     }
 }

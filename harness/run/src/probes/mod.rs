@@ -23,9 +23,9 @@ use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::{all_final_reads, final_transactions, start_drain};
 use crate::evidence::draws::OperationSampler;
-use crate::evidence::service_log::{WorkloadStats, shows_function};
+use crate::evidence::service_log::{WorkloadStats, proves_function_works};
 use crate::evidence::workload_history::{
-    WorkloadHistory, is_in_keyspace, is_test_command, probed_after_faults, repeatable,
+    WorkloadHistory, is_in_keyspace, is_test_command, kinds_to_probe, read_only_invocation,
 };
 use crate::final_reads::unanswered_reads;
 use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
@@ -120,13 +120,13 @@ pub(crate) async fn probe_availability(
         let mut kinds = workload_history.kinds();
         for kind in [OperationKind::Read, OperationKind::Update] {
             if generator.is_some() && !kinds.contains(&kind) {
-                kinds.extend(OperationSampler::new(plan, index, None).kinds_until(&kind));
+                kinds.extend(OperationSampler::new(plan, index, None).sample_kinds_until(&kind));
             }
         }
         // Without faults there is nothing to recover from, so the clients' last successes make most probes needless.
         let stats = run.service.of(&*workload);
         let is_served = |kind| {
-            workload_history.was_served_after_faults(kind)
+            workload_history.succeeded_after_faults(kind)
                 && stats.by_kind.get(kind).is_none_or(|it| it.cluster.is_serving)
         };
         let has_evidence = !workload_history.has_faults()
@@ -152,7 +152,7 @@ pub(crate) async fn probe_availability(
             silent_nodes: &mut silent_nodes,
             timeout: plan.suite.workloads[index].timeout,
         };
-        let (reads, kinds) = (probes.earlier_reads(), probed_after_faults(&kinds));
+        let (reads, kinds) = (probes.earlier_reads(), kinds_to_probe(&kinds));
         if has_evidence {
             probes.probe_silent_nodes(&requests(&reads, &kinds), |_, _, _| false).await?;
         } else {
@@ -174,7 +174,7 @@ fn requests<'a>(reads: &'a [Invocation], kinds: &'a [OperationKind]) -> Vec<Requ
 impl Prober<'_, '_> {
     /// Probes reads, then updates, then individual functions and nodes. Stops at the first probe that fails.
     async fn probe_all(&mut self, reads: &[Invocation], kinds: &[OperationKind]) -> Result<()> {
-        let has_read = self.workload_history.was_served_after_faults(&OperationKind::Read);
+        let has_read = self.workload_history.succeeded_after_faults(&OperationKind::Read);
         self.set_recording(!has_read);
         for read in reads {
             if !self.probe(Request::Reread(read)).await? {
@@ -191,7 +191,7 @@ impl Prober<'_, '_> {
         }
         self.read_through_unused_nodes(reads).await?;
         // An Antithesis test command checks its own results, and must not run after a destructive `finally_` command.
-        let was_served = |kind: &OperationKind| self.workload_history.was_served_after_faults(kind);
+        let was_served = |kind: &OperationKind| self.workload_history.succeeded_after_faults(kind);
         let may_run = |kind| {
             !is_test_command(kind)
                 || !was_served(kind)
@@ -205,7 +205,7 @@ impl Prober<'_, '_> {
                 return Ok(());
             }
         }
-        self.probe_in_detail(&requests(reads, kinds)).await
+        self.probe_functions_and_nodes(&requests(reads, kinds)).await
     }
 
     /// Sets whether probes enter the history. They never do in a scripted run, whose written values they would repeat.
@@ -229,15 +229,17 @@ impl Prober<'_, '_> {
             let key = read.key.clone().filter(|key| is_in_keyspace(keyspace, key))?;
             // A client need not support replica reads, so an ordinary read takes their place.
             if read.f == Function::ReadReplica {
-                let ordinary = repeatable(&*self.workload, plain_read?.operation)?;
+                let ordinary = read_only_invocation(&*self.workload, plain_read?.operation)?;
                 return Some(Invocation { key, ..ordinary });
             }
             let is_same =
                 |it: &&Invocation| it.key == key && Function::named(it.f.name()) == read.f;
-            repeatable(&*self.workload, read).or_else(|| transactions.iter().find(is_same).cloned())
+            read_only_invocation(&*self.workload, read)
+                .or_else(|| transactions.iter().find(is_same).cloned())
         });
         let answered = reads().rev().unique_by(|it| &it.operation.key);
-        let answered = answered.filter_map(|it| repeatable(&*self.workload, it.operation));
+        let answered =
+            answered.filter_map(|it| read_only_invocation(&*self.workload, it.operation));
         unanswered.take(REREAD_KEYS).chain(answered.take(REREAD_KEYS)).collect()
     }
 
@@ -263,15 +265,15 @@ impl Prober<'_, '_> {
             }
         };
         self.set_recording(false);
-        let served_by = match self.try_each(&self.others.clone(), request).await? {
+        let served_by = match self.try_each_node(&self.others.clone(), request).await? {
             Outcome::ServedBy(node) => Some(node),
             _ => None,
         };
         // An operation that never worked points to the client or the suite, not to an outage. So does a custom
         // operation that the server also rejected before the faults.
-        let has_worked =
-            matches!(request, Request::Function(_)) || self.workload_history.has_worked(kind);
-        if served_by.is_none() && has_worked && !self.stats.is_refused_by_design(kind) {
+        let has_ever_succeeded = matches!(request, Request::Function(_))
+            || self.workload_history.has_ever_succeeded(kind);
+        if served_by.is_none() && has_ever_succeeded && !self.stats.has_expected_errors(kind) {
             self.record_outage(kind, &refusal)?;
         }
         self.record_result(operation, Some(refusal.describe()), served_by)?;
@@ -281,11 +283,12 @@ impl Prober<'_, '_> {
     async fn retry(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
         // Test commands get a single attempt, because `quiesce::slow_start` has retried them already.
         if is_test_command(request.kind()) {
-            return self.try_each(&nodes[..nodes.len().min(1)], request).await;
+            return self.try_each_node(&nodes[..nodes.len().min(1)], request).await;
         }
-        if !self.workload_history.has_faults() && !self.workload_history.has_worked(request.kind())
+        if !self.workload_history.has_faults()
+            && !self.workload_history.has_ever_succeeded(request.kind())
         {
-            return self.try_each(nodes, request).await;
+            return self.try_each_node(nodes, request).await;
         }
         let mut retries = self.timer.retries(self.supervisor);
         let mut last: Option<Refusal> = None;
@@ -293,7 +296,7 @@ impl Prober<'_, '_> {
             // Keep a function's last error: in other attempts it may not be generated, or find nothing to change.
             let error =
                 last.filter(|it| it.error.is_some() && matches!(request, Request::Function(_)));
-            let refusal = match (self.try_each(nodes, request).await?, error) {
+            let refusal = match (self.try_each_node(nodes, request).await?, error) {
                 (
                     Outcome::NothingToSend | Outcome::Refused(Refusal { error: None, .. }),
                     Some(it),
@@ -301,7 +304,7 @@ impl Prober<'_, '_> {
                 | (Outcome::Refused(it), _) => it,
                 (outcome, _) => return Ok(outcome),
             };
-            if !retries.may_retry(self.supervisor, &refusal.describe()).await? {
+            if !retries.wait_to_retry(self.supervisor, &refusal.describe()).await? {
                 return Ok(Outcome::Refused(refusal));
             }
             last = Some(refusal);
@@ -312,13 +315,13 @@ impl Prober<'_, '_> {
     /// may have left time for only one attempt, which says little about an intermittently slow server.
     async fn retry_intermittent(&mut self, request: Request<'_>) -> Result<Option<Outcome>> {
         if is_test_command(request.kind())
-            || !self.workload_history.was_served_after_faults(request.kind())
+            || !self.workload_history.succeeded_after_faults(request.kind())
             || self.supervisor.scheduler.has_seen_crash()
         {
             return Ok(None);
         }
         for _ in 0..EXTRA_ROUNDS {
-            let outcome = self.try_each(&self.nodes.clone(), request).await?;
+            let outcome = self.try_each_node(&self.nodes.clone(), request).await?;
             if let Outcome::ServedBy(_) = outcome {
                 return Ok(Some(outcome));
             }
@@ -327,12 +330,12 @@ impl Prober<'_, '_> {
     }
 
     /// Sends `request` to one node after the other, until one serves it.
-    async fn try_each(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
+    async fn try_each_node(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
         let mut refusals = Vec::new();
         for node @ (name, _) in nodes {
             let invocation = match request {
                 Request::Reread(read) => Some(read.clone()),
-                Request::Generate(kind) => self.sampler.next_of(kind),
+                Request::Generate(kind) => self.sampler.next_of_kind(kind),
                 Request::Function(function) => self.generate_call(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
@@ -341,7 +344,9 @@ impl Prober<'_, '_> {
                 self.sampler.report(&invocation, completion.clone());
             }
             let is_evidence = |reply: &Value| match request {
-                Request::Function(_) => shows_function(&*self.workload, &invocation.f, reply),
+                Request::Function(_) => {
+                    proves_function_works(&*self.workload, &invocation.f, reply)
+                }
                 _ => request.kind().is_shown_by(&invocation.f, reply),
             };
             let error = match completion {

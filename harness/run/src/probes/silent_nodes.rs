@@ -57,7 +57,7 @@ impl Prober<'_, '_> {
     ) -> Result<Option<Silence>> {
         let (mut retries, mut attempts) = (self.timer.retries(self.supervisor), 0);
         loop {
-            let outcome = self.try_each(std::slice::from_ref(node), request).await?;
+            let outcome = self.try_each_node(std::slice::from_ref(node), request).await?;
             let Outcome::Refused(Refusal { node, key, error: Some(error) }) = outcome else {
                 return Ok(None);
             };
@@ -70,7 +70,8 @@ impl Prober<'_, '_> {
             let silence = baseline.silence(unserved, self.client.failure);
             attempts += 1;
             if silence.is_none()
-                || !retries.may_retry(self.supervisor, &cause).await? && attempts >= ATTEMPTS_MIN
+                || !retries.wait_to_retry(self.supervisor, &cause).await?
+                    && attempts >= ATTEMPTS_MIN
             {
                 return Ok(silence);
             }

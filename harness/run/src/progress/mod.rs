@@ -32,11 +32,11 @@ struct State {
 impl ProgressDisplay {
     /// Creates the display for a run with `planned_faults` faults.
     pub fn new(planned_faults: usize) -> Arc<ProgressDisplay> {
-        ProgressDisplay::counting(Some(planned_faults))
+        ProgressDisplay::with_fault_total(Some(planned_faults))
     }
 
     /// Creates the display. With `None`, the number of faults is not known in advance, and none is shown.
-    pub fn counting(planned_faults: Option<usize>) -> Arc<ProgressDisplay> {
+    pub fn with_fault_total(planned_faults: Option<usize>) -> Arc<ProgressDisplay> {
         Arc::new(ProgressDisplay { start: Instant::now(), planned_faults, state: Mutex::default() })
     }
 

@@ -1,7 +1,7 @@
 //! The phase `quiesce`, between the clients' last operations and the final reads. It waits for unfinished membership
 //! changes, runs the target's repair command, and waits until the target reports that its nodes are ready and, if it
 //! can compare digests, that the replicas have converged. Each wait gets `phases.quiesce`. Missing that deadline can be
-//! a violation, so `CpuCredit` extends it by the time for which an overloaded machine stalled the nodes.
+//! a violation, so `StallAllowance` extends it by the time for which an overloaded machine stalled the nodes.
 
 pub(crate) mod repair;
 pub(crate) mod slow_start;
@@ -15,7 +15,7 @@ use cluster::tasks::join_all;
 use plan::targets::Capability;
 use tokio::time::Instant;
 
-use crate::supervisor::{CpuCredit, RecoveryTimer, Supervisor};
+use crate::supervisor::{RecoveryTimer, StallAllowance, Supervisor};
 
 /// How long the replicas must be quiescent before the final reads.
 pub const SETTLE_TIME: Duration = Duration::from_millis(500);
@@ -28,10 +28,10 @@ pub(crate) async fn await_quiescence(
 ) -> Result<Option<TargetState>> {
     let run = supervisor.run;
     let before_changes = Instant::now();
-    if let Some(why) = within_phase(supervisor, Supervisor::await_changes).await? {
+    if let Some(why) = within_phase(supervisor, Supervisor::await_overdue_faults).await? {
         run.progress.note(&why);
     }
-    supervisor.scheduler.abandon_changes(&mut supervisor.cluster).await?;
+    supervisor.scheduler.abandon_overdue_faults(&mut supervisor.cluster).await?;
     supervisor.replace_corrupted_disks().await?;
     if !repair::repair_after_background_work(supervisor).await? {
         return Ok(None);
@@ -62,7 +62,7 @@ pub(crate) async fn await_quiescence(
     if state != TargetState::Ready {
         run.recorder.note(&Quiesce { is_quiescent, because: pending_reason, compared: None })?;
     }
-    if run.plan.suite.cluster.must_reap() {
+    if run.plan.suite.cluster.must_reap_tombstones() {
         run.recorder.note(&count_reaped(supervisor).await)?;
     }
     Ok(Some(state))
@@ -84,7 +84,7 @@ async fn within_phase<'r>(
     wait: impl AsyncFn(&mut Supervisor<'r>, Duration) -> Result<Option<String>>,
 ) -> Result<Option<String>> {
     let mut timeout = supervisor.run.plan.suite.phases.quiesce;
-    let mut credit = CpuCredit::start(timeout, &supervisor.cluster);
+    let mut credit = StallAllowance::start(timeout, &supervisor.cluster);
     loop {
         let Some(why) = wait(supervisor, timeout).await? else { return Ok(None) };
         let Some(more) = credit.extend(supervisor)? else { return Ok(Some(why)) };
@@ -101,7 +101,7 @@ async fn await_convergence(
 ) -> Result<Option<String>> {
     let deadline = Instant::now() + timeout;
     supervisor.await_failover(deadline).await?;
-    if let Some(reason) = supervisor.settle_members(deadline).await? {
+    if let Some(reason) = supervisor.await_stable_membership(deadline).await? {
         return Ok(Some(reason));
     }
     let probes = supervisor.cluster.probes();

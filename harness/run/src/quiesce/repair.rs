@@ -36,7 +36,7 @@ pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bo
             let repair = repairer.repair(&node, suite.recovery_timeout());
             let Err(error) = supervisor.cluster.supervising(repair).await? else { break };
             let failure = format!("`repair` failed for {}: {error:#}", node.name);
-            if !retries.may_retry(supervisor, &failure).await? {
+            if !retries.wait_to_retry(supervisor, &failure).await? {
                 run.recorder.gap(Reason::RepairFailed.because(&failure))?;
                 return Ok(false);
             }

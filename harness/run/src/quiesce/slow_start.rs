@@ -14,11 +14,11 @@ use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::evidence::draws::OperationSampler;
-use crate::evidence::workload_history::{WorkloadHistory, repeatable};
+use crate::evidence::workload_history::{WorkloadHistory, read_only_invocation};
 use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
 
 /// Waits until the nodes that the final reads need respond, for at most `timeouts.recovery`.
-pub(crate) async fn await_answers(
+pub(crate) async fn await_responsive_nodes(
     supervisor: &mut Supervisor<'_>,
     timer: &mut RecoveryTimer,
     generators: &[SharedGenerator],
@@ -47,7 +47,7 @@ impl SlowStart<'_, '_> {
             let is_drained = !start_drain(&*workload, &history).is_empty();
             if !is_script
                 && workload_history.kinds().contains(&driver)
-                && !workload_history.was_served_after_faults(&driver)
+                && !workload_history.succeeded_after_faults(&driver)
             {
                 self.await_success(index, &driver).await?;
             } else if !is_script && is_drained && workload_history.serving_nodes().is_empty() {
@@ -72,7 +72,7 @@ impl SlowStart<'_, '_> {
         let has_leader = self.run.plan.suite.cluster.supports(Capability::Leader);
         let mut retries = self.timer.retries(self.supervisor);
         for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
-            let Some(invocation) = sampler.next_of(kind) else { break };
+            let Some(invocation) = sampler.next_of_kind(kind) else { break };
             let completion =
                 self.supervisor.cluster.supervising(client.send(node, &invocation)).await??;
             sampler.report(&invocation, completion.clone());
@@ -81,12 +81,12 @@ impl SlowStart<'_, '_> {
                 matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
             let (Completion::Fail(error) | Completion::Info(error)) = completion else { break };
             if is_decided
-                || !retries.may_retry(self.supervisor, &format!("{name}: {error}")).await?
+                || !retries.wait_to_retry(self.supervisor, &format!("{name}: {error}")).await?
             {
                 break;
             }
         }
-        self.timer.observe_answer(client.latency);
+        self.timer.observe_latency(client.latency);
         Ok(())
     }
 
@@ -122,7 +122,9 @@ impl SlowStart<'_, '_> {
         if serving.is_empty() {
             reads.extend(final_transactions(workload, history).into_iter().take(1));
             reads.extend(
-                workload_history.successes().find_map(|it| repeatable(workload, it.operation)),
+                workload_history
+                    .successes()
+                    .find_map(|it| read_only_invocation(workload, it.operation)),
             );
             self.await_any_answer(workload, &members, &reads).await?;
         }
@@ -145,7 +147,7 @@ impl SlowStart<'_, '_> {
                 let (Completion::Fail(error) | Completion::Info(error)) =
                     self.supervisor.cluster.supervising(client.send(node, read)).await??
                 else {
-                    self.timer.observe_answer(client.latency);
+                    self.timer.observe_latency(client.latency);
                     return Ok(true);
                 };
                 if read.f == Function::ReadReplica && error.starts_with(NOT_SUPPORTED) {
@@ -158,12 +160,11 @@ impl SlowStart<'_, '_> {
                 }
             }
             // Do not wait during an unfinished membership change: its node answers only once `quiesce` completes it.
-            let Some(error) =
-                last_error.filter(|_| !self.supervisor.scheduler.has_overdue_change())
+            let Some(error) = last_error.filter(|_| !self.supervisor.scheduler.has_overdue_fault())
             else {
                 return Ok(true);
             };
-            if !retries.may_retry(self.supervisor, &error).await? {
+            if !retries.wait_to_retry(self.supervisor, &error).await? {
                 return Ok(true);
             }
         }

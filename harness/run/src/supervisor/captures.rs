@@ -8,11 +8,11 @@ use sandbox::network::fabric::Capture;
 
 use crate::progress::ProgressDisplay;
 
-pub(crate) struct Captures(Vec<(String, Capture)>);
+pub(crate) struct PacketCaptures(Vec<(String, Capture)>);
 
-impl Captures {
+impl PacketCaptures {
     /// Starts the captures, if the suite asks for them.
-    pub(crate) fn start(cluster: &mut Cluster, run: &RunDirectory) -> Result<Captures> {
+    pub(crate) fn start(cluster: &mut Cluster, run: &RunDirectory) -> Result<PacketCaptures> {
         let mut captures = Vec::new();
         if cluster.plan.suite.pcap {
             let Network::Namespaces(fabric) = &cluster.links().network else {
@@ -27,7 +27,7 @@ impl Captures {
                 captures.push((node.to_owned(), capture));
             }
         }
-        Ok(Captures(captures))
+        Ok(PacketCaptures(captures))
     }
 
     /// Stops the captures, and tells the user about missing packets. An incomplete capture does not affect the verdict.

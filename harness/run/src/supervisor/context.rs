@@ -6,7 +6,7 @@ use plan::Plan;
 use results::RunDirectory;
 
 use crate::clients::Clients;
-use crate::evidence::service_log::ServiceLog;
+use crate::evidence::service_log::AvailabilityTracker;
 use crate::history::recorder::Recorder;
 use crate::nemesis::control::LiveSession;
 use crate::progress::ProgressDisplay;
@@ -25,7 +25,7 @@ pub struct RunContext<'r> {
     /// Writes the history.
     pub recorder: &'r Recorder,
     /// Tracks availability: which nodes have answered which operations.
-    pub service: &'r ServiceLog,
+    pub service: &'r AvailabilityTracker,
     /// Set if the cluster was started by `schism up`, so that its faults come from the control socket.
     pub session: Option<&'r LiveSession>,
 }

@@ -1,4 +1,4 @@
-//! Extends a deadline by *stall time* (`LostTime`): time in which nodes waited for a CPU, or the harness did not run.
+//! Extends a deadline by *stall time* (`StallTimer`): time in which nodes waited for a CPU, or the harness did not run.
 //!
 //! A hung server does not wait for a CPU, so it gets no extension. Extensions are limited, so on an overloaded machine
 //! a correct server can still miss its deadline. The history then records the starvation, and the miss is not a
@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes::{Period, StarvedDeadline};
 use cluster::Cluster;
-use cluster::starvation::LostTime;
+use cluster::starvation::StallTimer;
 
 use crate::millis;
 use crate::supervisor::Supervisor;
@@ -20,9 +20,9 @@ const EXTENSION_MIN: Duration = Duration::from_secs(1);
 pub(crate) const EXTENSIONS_MAX: u32 = 3;
 
 /// The extensions of one deadline.
-pub(crate) struct CpuCredit {
+pub(crate) struct StallAllowance {
     timeout: Duration,
-    stall_meter: LostTime,
+    stall_meter: StallTimer,
     granted: Duration,
 }
 
@@ -34,9 +34,9 @@ enum Expiry {
     Starved,
 }
 
-impl CpuCredit {
-    pub(crate) fn start(timeout: Duration, cluster: &Cluster) -> CpuCredit {
-        CpuCredit { timeout, stall_meter: LostTime::start(cluster), granted: Duration::ZERO }
+impl StallAllowance {
+    pub(crate) fn start(timeout: Duration, cluster: &Cluster) -> StallAllowance {
+        StallAllowance { timeout, stall_meter: StallTimer::start(cluster), granted: Duration::ZERO }
     }
 
     /// Returns how much longer to wait now that the deadline has passed, or `None` to give up.

@@ -8,7 +8,7 @@ use checker::notes::Period;
 use cluster::Cluster;
 use cluster::delays::MachineDelays;
 use cluster::stall_watch::StallWatch;
-use cluster::starvation::{LostTime, Starvation};
+use cluster::starvation::{StallTimer, Starvation};
 
 use crate::history::recorder::Recorder;
 
@@ -16,7 +16,7 @@ pub(crate) struct MachineLoad {
     starvation: Starvation,
     stalls: StallWatch,
     /// Measures the time for which nodes waited for a CPU, or the harness did not run. `None` until the first sample.
-    stall_meter: Option<LostTime>,
+    stall_meter: Option<StallTimer>,
     /// The time from the first sample to the last, and how much of it was lost to such stalls.
     period: Period,
     is_recorded: bool,
@@ -35,7 +35,7 @@ impl MachineLoad {
 
     /// Samples how long each node has waited for a CPU. `now` is the time since the clients started.
     pub(crate) fn sample(&mut self, now: Duration, cluster: &Cluster) {
-        let stall_meter = self.stall_meter.get_or_insert_with(|| LostTime::start(cluster));
+        let stall_meter = self.stall_meter.get_or_insert_with(|| StallTimer::start(cluster));
         let counts = cluster.waits();
         self.period = stall_meter.add(counts.clone());
         self.starvation.look(now, counts);

@@ -31,9 +31,9 @@ use crate::clients::slot::Node;
 use crate::nemesis::FaultScheduler;
 use crate::progress::ProgressDisplay;
 
-pub(crate) use self::captures::Captures;
+pub(crate) use self::captures::PacketCaptures;
 pub(crate) use self::context::RunContext;
-pub(crate) use self::cpu_credit::CpuCredit;
+pub(crate) use self::cpu_credit::StallAllowance;
 pub(crate) use self::crash_loops::{StabilityWatch, await_stable_nodes};
 use self::elections::ElectionWatch;
 use self::failover::Failover;
@@ -67,7 +67,7 @@ impl<'r> Supervisor<'r> {
     pub(crate) async fn poll(&mut self) -> Result<()> {
         self.supervise().await?;
         self.scheduler.poll(&mut self.cluster).await?;
-        self.fail_over().await
+        self.poll_failovers().await
     }
 
     /// Records crashes, watches elections, and applies the restart policies.
@@ -109,7 +109,7 @@ impl<'r> Supervisor<'r> {
         self.scheduler.replace_corrupted_disks(&mut self.cluster).await
     }
 
-    pub(crate) async fn fail_over(&mut self) -> Result<()> {
+    pub(crate) async fn poll_failovers(&mut self) -> Result<()> {
         for failover in &mut self.failovers {
             failover.poll(&mut self.cluster, &self.scheduler).await?;
         }
@@ -124,10 +124,10 @@ impl<'r> Supervisor<'r> {
     /// Waits until a pending election has ended or missed its deadline, and records the result.
     pub(crate) async fn finish_elections(&mut self) -> Result<()> {
         let start = Instant::now();
-        while self.elections.is_settling(start.elapsed()) {
+        while self.elections.should_await_leader(start.elapsed()) {
             sleep(POLL_INTERVAL).await;
             self.supervise().await?;
-            self.fail_over().await?;
+            self.poll_failovers().await?;
         }
         self.elections.finish(&self.run.plan.suite)
     }
@@ -136,37 +136,43 @@ impl<'r> Supervisor<'r> {
     pub(crate) async fn await_failover(&mut self, deadline: Instant) -> Result<()> {
         while self.is_failing_over() && Instant::now() < deadline {
             self.supervise().await?;
-            self.fail_over().await?;
+            self.poll_failovers().await?;
             sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 
     /// Waits for the membership changes and commands in progress. Returns the reason if they exceed `timeout`.
-    pub(crate) async fn await_changes(&mut self, timeout: Duration) -> Result<Option<String>> {
+    pub(crate) async fn await_overdue_faults(
+        &mut self,
+        timeout: Duration,
+    ) -> Result<Option<String>> {
         let deadline = Instant::now() + timeout;
-        while self.scheduler.has_overdue_change() {
+        while self.scheduler.has_overdue_fault() {
             if Instant::now() > deadline {
                 let reason = "a command or a membership change was not complete in time";
                 return Ok(Some(reason.to_owned()));
             }
             sleep(POLL_INTERVAL).await;
             self.supervise().await?;
-            self.scheduler.follow_changes(&mut self.cluster).await?;
+            self.scheduler.poll_overdue_faults(&mut self.cluster).await?;
         }
         Ok(None)
     }
 
     /// Waits until members agree that no membership change is in progress. After `deadline`, returns why they do not.
-    pub(crate) async fn settle_members(&mut self, deadline: Instant) -> Result<Option<String>> {
+    pub(crate) async fn await_stable_membership(
+        &mut self,
+        deadline: Instant,
+    ) -> Result<Option<String>> {
         let mut groups = self.cluster.groups.to_vec();
         groups.retain(|it| self.scheduler.changed_groups.contains(&it.name));
         while let Some(group) = groups.last() {
             let nodes = self.cluster.members().peers_of(&group.nodes[0]);
             let survey = survey(&nodes).await.map_err(|error| error.to_string());
-            let settled = survey.and_then(|it| it.check_settled().map(|()| it.latest));
+            let settled = survey.and_then(|it| it.check_converged().map(|()| it.latest));
             self.supervise().await?;
-            match settled.and_then(|view| self.cluster.members().dismiss_refused(group, &view)) {
+            match settled.and_then(|view| self.cluster.members().reset_failed_joins(group, &view)) {
                 Ok(()) => drop(groups.pop()),
                 Err(why) if Instant::now() > deadline => return Ok(Some(why)),
                 Err(_) => sleep(POLL_INTERVAL).await,

@@ -93,7 +93,7 @@ impl ProbeClient {
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
         let recorder = self.is_recording.then_some(&self.recorder);
-        let process = recorder.map_or(0, Recorder::fresh_process);
+        let process = recorder.map_or(0, Recorder::next_process_id);
         let mut event = invoked(process, name, invocation);
         recorder.iter().try_for_each(|it| it.record(&mut event))?;
         let start = Instant::now();

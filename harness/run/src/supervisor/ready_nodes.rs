@@ -16,7 +16,7 @@ pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result
         return Ok(());
     }
     let start = Instant::now();
-    while supervisor.elections.is_settling(start.elapsed()) {
+    while supervisor.elections.should_await_leader(start.elapsed()) {
         sleep(POLL_INTERVAL).await;
         supervisor.poll().await?;
     }

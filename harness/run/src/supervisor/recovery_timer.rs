@@ -8,7 +8,7 @@ use plan::suite::Suite;
 use tokio::time::{Instant, sleep};
 
 use crate::lock;
-use crate::supervisor::{CpuCredit, Supervisor};
+use crate::supervisor::{StallAllowance, Supervisor};
 
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -20,7 +20,7 @@ pub(crate) struct RecoveryTimer {
     start: Instant,
     slowest_answer: Duration,
     /// Extends the deadline by the time for which nodes waited for a CPU. All retry loops share it, like the timeout.
-    credit: Arc<Mutex<CpuCredit>>,
+    credit: Arc<Mutex<StallAllowance>>,
 }
 
 /// The state of one loop that waits for the cluster to recover.
@@ -28,13 +28,13 @@ pub(crate) struct Retries {
     start: Instant,
     deadline: Instant,
     was_announced: bool,
-    credit: Arc<Mutex<CpuCredit>>,
+    credit: Arc<Mutex<StallAllowance>>,
 }
 
 impl RecoveryTimer {
     pub(crate) fn start(supervisor: &Supervisor<'_>) -> RecoveryTimer {
         let timeout = supervisor.run.plan.suite.recovery_timeout();
-        let credit = Arc::new(Mutex::new(CpuCredit::start(timeout, &supervisor.cluster)));
+        let credit = Arc::new(Mutex::new(StallAllowance::start(timeout, &supervisor.cluster)));
         RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO, credit }
     }
 
@@ -57,7 +57,7 @@ impl RecoveryTimer {
         self.slowest_answer
     }
 
-    pub(crate) fn observe_answer(&mut self, latency: Duration) {
+    pub(crate) fn observe_latency(&mut self, latency: Duration) {
         self.slowest_answer = self.slowest_answer.max(latency);
     }
 
@@ -78,7 +78,7 @@ impl RecoveryTimer {
 
 impl Retries {
     /// Backs off after `error`, and returns whether to retry: not after the deadline, nor after a node has crashed.
-    pub(crate) async fn may_retry(
+    pub(crate) async fn wait_to_retry(
         &mut self,
         supervisor: &mut Supervisor<'_>,
         error: &str,
@@ -98,7 +98,7 @@ impl Retries {
                 "waiting up to {left:.0?} more for the cluster to serve (`timeouts.recovery`); {error}"
             ));
         }
-        supervisor.fail_over().await?;
+        supervisor.poll_failovers().await?;
         sleep((waited / 2).clamp(PAUSE_MIN, PAUSE_MAX)).await;
         Ok(true)
     }

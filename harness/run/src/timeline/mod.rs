@@ -24,7 +24,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::POLL_INTERVAL;
 use crate::clients::abandon::Abandonment;
-use crate::clients::open_loops::OpenLoops;
+use crate::clients::open_loops::OpenLoopSchedules;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::workers::{Workers, create_slots};
 use crate::nemesis::control::LiveSession;
@@ -37,7 +37,7 @@ use crate::timeline::live::Controller;
 use crate::timeline::quiet_periods::QuietPeriods;
 use crate::timeline::recovery_gate::RecoveryGate;
 use crate::timeline::scaling::Scaling;
-use crate::timeline::served_load::WorkingTime;
+use crate::timeline::served_load::LoadPeriod;
 use crate::timeline::warm_up::WarmUp;
 
 /// Interval between two checks while a fault waits for operations or a scenario runs.
@@ -88,7 +88,7 @@ pub(crate) async fn run_timeline(
     let delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
     let (cpu, began) = (CpuShare::start(), recorder.clock().now());
     let start = Instant::now();
-    let open_loops = OpenLoops::new(plan, start, recorder.clock())?;
+    let open_loops = OpenLoopSchedules::new(plan, start, recorder.clock())?;
     let mut runner = TimelineRunner {
         run,
         supervisor,
@@ -133,7 +133,7 @@ pub(crate) async fn run_timeline(
     let is_available = has_recovered && plan.suite.expects_recovery();
     let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
     let was_crowded_out = cpu.was_crowded_out(machine.period());
-    WorkingTime { period, recovery, machine: machine.period(), was_crowded_out }
+    LoadPeriod { period, recovery, machine: machine.period(), was_crowded_out }
         .record_gaps(plan, recorder)?;
     if let Some(lan) = plan.suite.lan() {
         fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
@@ -162,7 +162,7 @@ impl<'r> TimelineRunner<'_, 'r> {
 
     /// Keeps the clients running until restarted nodes stay up, because a crash loop may only show under load.
     async fn await_stable_nodes(&mut self) -> Result<()> {
-        if !self.may_extend() || self.supervisor.scheduler.has_overdue_change() {
+        if !self.may_extend() || self.supervisor.scheduler.has_overdue_fault() {
             return Ok(());
         }
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
@@ -258,7 +258,7 @@ impl<'r> TimelineRunner<'_, 'r> {
             if Instant::now() >= due {
                 return Ok(true);
             }
-            let is_urgent = awaits_operations || self.supervisor.scheduler.runs_scenario();
+            let is_urgent = awaits_operations || self.supervisor.scheduler.has_active_scenario();
             let interval = if is_urgent { FAST_POLL_INTERVAL } else { POLL_INTERVAL };
             sleep_until(due.min(Instant::now() + interval)).await;
         }
@@ -317,10 +317,10 @@ impl<'r> TimelineRunner<'_, 'r> {
     fn awaits_election(&self, fault: &PlannedFault, waited: Duration) -> bool {
         let Supervisor { elections, scheduler, .. } = &*self.supervisor;
         // If no operation has succeeded for the whole election timeout, do not wait that long again for the scenario.
-        let may_finish = elections.may_wait(self.successes.1.elapsed());
+        let may_finish = elections.has_time_left(self.successes.1.elapsed());
         fault.needs_leader()
-            && elections.may_wait(waited)
-            && (elections.is_pending() || may_finish && scheduler.lacks_round(fault.fault))
+            && elections.has_time_left(waited)
+            && (elections.is_pending() || may_finish && scheduler.awaits_first_round(fault.fault))
     }
 
     /// Supervises the nodes and clients, and handles scaling and quiet periods, at most once per `POLL_INTERVAL`.

@@ -72,11 +72,11 @@ impl TimelineRunner<'_, '_> {
         {
             return Ok(true);
         }
-        let may_wait = self.may_extend();
+        let has_time_left = self.may_extend();
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
         while !self.supervisor.scheduler.has_seen_crash()
-            && !self.supervisor.scheduler.has_overdue_change()
+            && !self.supervisor.scheduler.has_overdue_fault()
         {
             match RecoveryState::of(self.supervisor, &self.workers) {
                 RecoveryState::ServingSince(time) => {
@@ -90,8 +90,11 @@ impl TimelineRunner<'_, '_> {
                 RecoveryState::Awaiting(operation) => {
                     let why = format!("no {operation} has succeeded since the last fault");
                     let has_room = self.run.recorder.tally().invoked < operations_max;
-                    if !(may_wait && has_room && retries.may_retry(self.supervisor, &why).await?) {
-                        self.record_missing_traffic(&operation, may_wait && has_room)?;
+                    if !(has_time_left
+                        && has_room
+                        && retries.wait_to_retry(self.supervisor, &why).await?)
+                    {
+                        self.record_missing_traffic(&operation, has_time_left && has_room)?;
                         return Ok(false);
                     }
                 }
@@ -161,10 +164,14 @@ impl ExpectedTraffic<'_> {
             }
         }
         for (kind, series) in metrics.required() {
-            states.extend(self.if_tried(metrics, series.cluster, format!("{kind} of {keyspace}")));
+            states.extend(self.recovery_if_attempted(
+                metrics,
+                series.cluster,
+                format!("{kind} of {keyspace}"),
+            ));
             for node in metrics.peers(kind).into_iter().filter(|node| self.is_running(node)) {
                 let operation = format!("{kind} of {keyspace} through {node}");
-                states.extend(self.if_tried(metrics, series.on_node(node), operation));
+                states.extend(self.recovery_if_attempted(metrics, series.on_node(node), operation));
             }
         }
         let awaited = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_)));
@@ -182,7 +189,7 @@ impl ExpectedTraffic<'_> {
 
     /// Returns the state of `operation`, unless clients have stopped trying it. The delay until their first attempt is
     /// subtracted, because it is not the cluster's fault.
-    fn if_tried(
+    fn recovery_if_attempted(
         &self,
         metrics: &WorkloadStats,
         after_faults: OperationsAfterFaults,

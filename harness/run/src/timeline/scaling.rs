@@ -1,4 +1,4 @@
-//! Autoscaling: grows and shrinks the cluster with its load, by the suite's `cluster.scale` policy. A [`Scaler`] makes
+//! Autoscaling: grows and shrinks the cluster with its load, by the suite's `cluster.scale` policy. A [`Autoscaler`] makes
 //! the decisions. Each is recorded with its reason and the measured load, and is executed like a `join` or `leave`
 //! fault. Membership changes only during the fault phase, so that the cluster can quiesce at the end.
 
@@ -11,7 +11,7 @@ use cluster::Cluster;
 use cluster::tasks::{JoinHandle, spawn};
 use plan::Plan;
 use plan::fault::Act;
-use plan::scale::{Decision, LoadSurvey, Meter, Observation, Scaler, ScalingAction};
+use plan::scale::{Autoscaler, Decision, LoadSurvey, Meter, Observation, ScalingAction};
 use plan::schedule::PlannedFault;
 use plan::through_yaml::parse_entry;
 use serde_json::json;
@@ -24,7 +24,7 @@ const CHANGE_WAIT_MAX: Duration = Duration::from_secs(20);
 
 pub(crate) struct Scaling {
     meter: Meter,
-    scaler: Scaler,
+    scaler: Autoscaler,
     /// The interval between two measurements of the load.
     interval: Duration,
     next_survey: Duration,
@@ -51,7 +51,7 @@ impl Scaling {
         Some(Scaling {
             meter: Meter::new(nodes.iter().cloned()),
             interval: policy.every,
-            scaler: Scaler::new(policy),
+            scaler: Autoscaler::new(policy),
             next_survey: phases.warm_up,
             phase: phases.warm_up..phases.warm_up + phases.faults,
             nodes,

@@ -25,7 +25,7 @@ const USABLE_MIN: f64 = 0.25;
 const BURST: Duration = Duration::from_secs(10);
 
 /// The period in which the clients ran. `period` is in nanoseconds since the run began.
-pub(super) struct WorkingTime {
+pub(super) struct LoadPeriod {
     pub(super) period: Range<u64>,
     /// For how long the cluster was available at the end of `period`. Zero if it did not recover, or need not.
     pub(super) recovery: Duration,
@@ -47,7 +47,7 @@ struct LoadCounts<'h> {
     failures: Vec<&'h Operation>,
 }
 
-impl WorkingTime {
+impl LoadPeriod {
     /// Records a gap for each workload of which too few operations succeeded.
     pub(super) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> Result<()> {
         // A script is sent completely, however long that takes.
@@ -185,7 +185,7 @@ mod tests {
             Duration::from_secs(10),
             Duration::from_secs(if was_crowded_out { 9 } else { 0 }),
         );
-        let time = WorkingTime {
+        let time = LoadPeriod {
             machine,
             period: 0..10_000 * MS,
             recovery: Duration::ZERO,
@@ -215,7 +215,7 @@ mod tests {
         let share = |was_crowded_out, seconds| {
             let machine = Period::new(Duration::from_secs(20), Duration::from_secs(10));
             let time =
-                WorkingTime { period: 0..0, recovery: Duration::ZERO, machine, was_crowded_out };
+                LoadPeriod { period: 0..0, recovery: Duration::ZERO, machine, was_crowded_out };
             (time.usable_share(Duration::from_secs(seconds)) * 100.0).round() as u32
         };
         assert_eq!([share(true, 2), share(true, 15), share(false, 2)], [10, 50, 50]);

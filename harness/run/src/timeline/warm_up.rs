@@ -38,7 +38,7 @@ impl WarmUp {
         let loads = plan.suite.workloads.iter().enumerate().filter(|_| plan.awaits_updates());
         let pending = loads.map(|(index, load)| {
             let kinds =
-                OperationSampler::new(plan, index, None).kinds_until(&OperationKind::Update);
+                OperationSampler::new(plan, index, None).sample_kinds_until(&OperationKind::Update);
             let (workload, missing) = (load.workload.build(), required_before_faults(&kinds));
             let keyspace = load.workload.keyspace().to_owned();
             PendingWorkload {
@@ -103,7 +103,10 @@ pub(crate) fn record_early_faults(
     }
     let workload_history = WorkloadHistory::new(workload, history);
     let required = required_before_faults(&workload_history.kinds());
-    if required.iter().all(|kind| workload_history.before_faults(kind).any(Attempt::succeeded)) {
+    if required
+        .iter()
+        .all(|kind| workload_history.attempts_before_faults(kind).any(Attempt::succeeded))
+    {
         return Ok(());
     }
     run.recorder.not_checked(format!(

@@ -54,7 +54,7 @@ pub struct CrashTrial {
 
 /// The results of an enumeration.
 #[derive(Default)]
-pub struct EnumerationTally {
+pub struct LiveCrashResults {
     /// The number of operations by shape.
     pub seen: BTreeMap<String, u64>,
     /// One trial for each point that was tried.
@@ -63,7 +63,7 @@ pub struct EnumerationTally {
 
 impl Enumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
-    pub fn execute(&self, plan: &Plan, tally: &mut EnumerationTally) -> Result<()> {
+    pub fn execute(&self, plan: &Plan, tally: &mut LiveCrashResults) -> Result<()> {
         let start = Instant::now();
         let first = self.try_point(plan, 1, None)?;
         let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
@@ -79,7 +79,7 @@ impl Enumeration {
         if verdict != Verdict::Valid {
             return Ok(());
         }
-        ensure!(!seen.is_empty(), NoOperations);
+        ensure!(!seen.is_empty(), NoFileOperations);
         points.sort_unstable();
         let (has_failed, total) = (Cell::new(false), points.len());
         status_line::print_above(&format!("seed {}: trying {total} more crash points", plan.seed));
@@ -128,7 +128,7 @@ impl Enumeration {
         let (mut plan, (nth, shape)) = (plan.clone(), point.unzip());
         plan.faults[0].act.edit::<CrashPoint>(|act| {
             (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
-            act.select_state(self.model, state);
+            act.select_crash_state(self.model, state);
         });
         let mut directory = self.home.join(format!("{}-{number}", plan.seed));
         // The run of an earlier state of this point is kept if it had a known failure.
@@ -182,9 +182,9 @@ fn merge_known<'k>(mut outcomes: impl Iterator<Item = &'k KnownOutcome>) -> Opti
 #[error(
     "the node made no matching file operation; check that it writes to {{{{data}}}}, or raise --window"
 )]
-pub struct NoOperations;
+pub struct NoFileOperations;
 
-impl EnumerationTally {
+impl LiveCrashResults {
     /// Returns the first trial with the worst verdict.
     pub fn worst(&self) -> Option<&CrashTrial> {
         self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())

@@ -7,7 +7,9 @@ use anyhow::{Result, bail, ensure};
 use checker::notes::{FinalReadsBegin, RoundKind, TargetState};
 use checker::{Budget, Event, History, Verdict};
 use crash::Steps;
-use run::final_reads::rule::{CurrentTime, FinalReadRule, MissingAnswer, RoundRequest, WaitReason};
+use run::final_reads::rule::{
+    CurrentTime, FinalReadRule, MissingAnswer, RoundRequest, WaitRequest,
+};
 use run::final_reads::shell::FinalReader;
 use run::final_reads::{drain, shell};
 use workloads::Completion;
@@ -64,7 +66,7 @@ impl FinalReader for Server {
         Ok(())
     }
 
-    async fn wait(&mut self, WaitReason { until, .. }: WaitReason) -> Result<()> {
+    async fn wait(&mut self, WaitRequest { until, .. }: WaitRequest) -> Result<()> {
         self.require_no_crash()?;
         ensure!(!self.has_permanent_violation()?, CheckStopped::WrongData);
         tokio::time::sleep(Duration::from_nanos(until.saturating_sub(self.session.now()))).await;
@@ -74,7 +76,7 @@ impl FinalReader for Server {
     async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         let [request] = requests else { unreachable!("one connection sends one round at a time") };
         let workload = self.session.loads[request.load].workload.clone();
-        let follow_up = drain::begin_pass(&*workload, self.session.events.len() / 2, 1);
+        let follow_up = drain::follow_up_generator(&*workload, self.session.events.len() / 2, 1);
         let mut pending: Vec<_> = request.invocations.iter().rev().cloned().collect();
         while let Some(next) = pending.pop() {
             let completion = self.session.send(request.load, &next, None).await?;

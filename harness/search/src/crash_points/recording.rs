@@ -45,7 +45,7 @@ impl Server {
             "a crash state cannot hold the variables that `setup` exports; use --live"
         );
         self.cluster.ready().await?;
-        if self.plan.suite.cluster.settles() {
+        if self.plan.suite.cluster.syncs_first_start() {
             self.mounted_disk()?.settle()?;
             summary.first = self.mounted_disk()?.mark()?;
         }

@@ -29,7 +29,7 @@ use super::session::ClientSession;
 pub const NETWORK_MODE: &str = "a recorded crash state";
 
 /// Returns why `suite` cannot be tested from one recording, so that each crash state needs a run of its own.
-pub fn needs_live_runs(suite: &Suite) -> Option<&'static str> {
+pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
     let has_final_reads = suite.workloads.iter().map(|it| it.workload.build()).all(|it| {
         !matches!(it.describe().datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
             && it.hooks().is_none_or(|it| it.final_checks().is_empty())
@@ -154,7 +154,7 @@ impl Server {
         self.kill().await?;
         if let Some(options) = &check.recorder {
             self.mounted_disk()?.mark()?;
-            self.session.exempt_reads(resumed);
+            self.session.mark_reads_unchecked(resumed);
             write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
         }
         Ok(outcome)

@@ -157,7 +157,7 @@ impl ClientSession {
     }
 
     /// Hides from checkers the results of all operations from index `first` on, except acknowledged updates.
-    pub(super) fn exempt_reads(&mut self, first: usize) {
+    pub(super) fn mark_reads_unchecked(&mut self, first: usize) {
         for [request, reply] in self.events[first..].as_chunks_mut::<2>().0 {
             let key = request.key.as_deref().unwrap_or_default();
             let is_update = |load: &WorkloadClient| {

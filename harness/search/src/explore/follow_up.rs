@@ -90,7 +90,7 @@ fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
 fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
     let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
     let shrink = Shrink {
-        tries: REPLAYS,
+        runs_per_candidate: REPLAYS,
         was_replayed: true,
         deadline: Instant::now() + SHRINK_BUDGET,
         out: run.path().join(SMALLEST_PLAN_FILE),

@@ -168,9 +168,9 @@ impl<'s> ActiveExploration<'s> {
         scope.not_checked.clone_from(&initial_runs.not_checked);
         self.state().results.scope.merge(&scope);
         let result = std::thread::scope(|scope| {
-            let (run_ended, ended_runs) = mpsc::channel();
+            let (print_run_ended, ended_runs) = mpsc::channel();
             scope.spawn(move || self.follow_up(initial_runs, &ended_runs));
-            let result = self.execute_runs(initial_runs, &run_ended);
+            let result = self.execute_runs(initial_runs, &print_run_ended);
             status_line::clear();
             result
         });
@@ -181,13 +181,13 @@ impl<'s> ActiveExploration<'s> {
         })
     }
 
-    fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
+    fn execute_runs(&self, initial_runs: &InitialRuns, print_run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
         for note in &initial_runs.notes {
             (explorer.report)(note);
         }
         let shard = self.state().shard.unwrap_or(Shard::WHOLE);
-        let runs = (0..explorer.seeds.map_or(u64::MAX, |it| shard.share_of(it))).map(|_| {
+        let runs = (0..explorer.seeds.map_or(u64::MAX, |it| shard.count_runs_in(it))).map(|_| {
             let (number, plan, choices) = self.state().draw(initial_runs, self.generate);
             ExploredRun { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
@@ -198,7 +198,7 @@ impl<'s> ActiveExploration<'s> {
         let mut errors = 0;
         let on_result = |run, outcome: Result<RunOutcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
-            self.count(&run, outcome, run_ended)?;
+            self.count(&run, outcome, print_run_ended)?;
             ensure!(
                 errors < CONSECUTIVE_ERRORS_MAX,
                 "gave up after {CONSECUTIVE_ERRORS_MAX} runs in a row that did not complete"
@@ -217,7 +217,7 @@ impl<'s> ActiveExploration<'s> {
         &self,
         run: &ExploredRun,
         outcome: Result<RunOutcome>,
-        run_ended: &Sender<()>,
+        print_run_ended: &Sender<()>,
     ) -> Result<()> {
         let (explorer, mut state) = (self.explorer, self.state());
         let known_bugs = state.results.bugs.len();
@@ -232,7 +232,7 @@ impl<'s> ActiveExploration<'s> {
                 explorer.executor.stop(Cancelled::Failure);
             }
         }
-        run_ended.send(()).ok();
+        print_run_ended.send(()).ok();
         state.save(&explorer.home)
     }
 

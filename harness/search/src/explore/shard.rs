@@ -46,7 +46,7 @@ impl ExplorationState {
     }
 
     /// Gives this invocation, which executes the runs `numbers`, a random ID. Returns its entry for the batch record.
-    pub fn begin_call(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
+    pub fn begin_invocation(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());
         let base = self.base.iter().flat_map(|it| &it.calls).join(" ");

@@ -39,7 +39,7 @@ impl Shrinker<'_> {
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
         if starts_processes {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
-            (self.copies, self.is_reliable) = (1, true);
+            (self.copies, self.requires_all_runs) = (1, true);
             let limit = IDLE_LIMITS[2];
             let least_racy =
                 counterexamples.iter().sorted_by_key(|it| Reverse(it.race_margin().min(limit)));
@@ -47,7 +47,7 @@ impl Shrinker<'_> {
             if let Some(found) = short.find(|it| self.script_reproduces(it) == Some(true)) {
                 return Some(found);
             }
-            self.is_reliable = false;
+            self.requires_all_runs = false;
         }
         for script in counterexamples {
             let abandons_updates =
@@ -61,7 +61,7 @@ impl Shrinker<'_> {
             }
         }
         // The fault schedule was long enough to be halved, so minimizing thousands of operations would take hours.
-        if self.halved.is_some() {
+        if self.halved_plan.is_some() {
             return None;
         }
         // The remaining scripts have enough operations to hit a race without copies.

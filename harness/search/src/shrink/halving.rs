@@ -14,7 +14,7 @@ const FAULTS_MIN: usize = 20;
 
 impl Shrinker<'_> {
     /// Returns the plan with the shortest part of the schedule that showed the anomaly. Its workloads are unchanged.
-    pub(super) fn halve(&mut self) -> Option<Plan> {
+    pub(super) fn halve_faults(&mut self) -> Option<Plan> {
         let has_fixed_times = self.plan.faults.iter().all(|it| it.after_operations.is_none());
         if self.plan.faults.len() < FAULTS_MIN || !has_fixed_times || !self.plan.script.is_empty() {
             return None;
@@ -31,9 +31,9 @@ impl Shrinker<'_> {
         (plan.faults.len() < self.plan.faults.len()).then_some(plan)
     }
 
-    /// Returns the result of `halve` if it has at most half as many faults as `faults`, those of another candidate.
+    /// Returns the result of `halve_faults` if it has at most half as many faults as `faults`, those of another candidate.
     pub(super) fn halved_if_better(&self, faults: &[PlannedFault]) -> Option<&Plan> {
-        self.halved.as_ref().filter(|it| it.faults.len() * 2 <= faults.len())
+        self.halved_plan.as_ref().filter(|it| it.faults.len() * 2 <= faults.len())
     }
 }
 

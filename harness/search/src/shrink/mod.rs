@@ -45,7 +45,7 @@ use results::known::KnownOutcome;
 use results::{RunDirectory, Symptom};
 use run_script::{RunScript, ScriptedOperation, with_faults};
 
-pub use self::rates::is_result;
+pub use self::rates::is_shrunk_plan;
 
 /// The limits to which a script's idle periods are shortened. They are tried in this order.
 const IDLE_LIMITS: [Duration; 4] = [
@@ -62,7 +62,7 @@ const COPIES: u32 = 20;
 #[derive(Clone, Debug)]
 pub struct Shrink {
     /// Number of runs of each candidate, all at once. Most of them must show the anomaly.
-    pub tries: usize,
+    pub runs_per_candidate: usize,
     /// Whether the caller has already seen replays of the whole plan fail.
     pub was_replayed: bool,
     /// When the search stops and returns the best plan so far.
@@ -119,9 +119,9 @@ struct Shrinker<'s> {
     copies: u32,
     /// Whether a script without copies showed the anomaly in every run. Smaller candidates must then also fail in every
     /// run, because there are no copies to make up for a lost race.
-    is_reliable: bool,
+    requires_all_runs: bool,
     /// The result of halving a long fault schedule.
-    halved: Option<Plan>,
+    halved_plan: Option<Plan>,
     report: &'s dyn Fn(&str),
     /// Each candidate, with the number of its runs that showed the anomaly.
     tried: Vec<(Plan, usize)>,
@@ -166,8 +166,8 @@ impl Shrink {
             plan,
             kind,
             copies: COPIES,
-            is_reliable: false,
-            halved: None,
+            requires_all_runs: false,
+            halved_plan: None,
             report,
             tried: Vec::new(),
             earlier_result: Cell::new(earlier_result),
@@ -209,8 +209,8 @@ impl Shrinker<'_> {
     /// Saves the best plan. It is an error if no run has shown the anomaly.
     fn conclude(self, smallest: Option<Plan>) -> Result<SmallestPlan> {
         let smaller = smallest.filter(|it| *it != self.plan);
-        let Some(plan) = smaller.or_else(|| self.most_frequent()) else {
-            let (kind, runs) = (&self.kind, self.tried.len() * self.options.tries);
+        let Some(plan) = smaller.or_else(|| self.most_reproducible_plan()) else {
+            let (kind, runs) = (&self.kind, self.tried.len() * self.options.runs_per_candidate);
             let option =
                 if Instant::now() < self.options.deadline { "--times" } else { "--time-limit" };
             return Err(self.failure.unwrap_or_else(|| {
@@ -224,13 +224,13 @@ impl Shrinker<'_> {
             (self.report)("no smaller plan has failed, so the result is the whole plan");
         }
         self.save(&plan)?;
-        Ok(SmallestPlan { rate: self.rate_of(&plan), plan, kind: self.kind })
+        Ok(SmallestPlan { rate: self.repro_rate(&plan), plan, kind: self.kind })
     }
 
     fn minimize(&mut self, history: &History, anomalies: &[Anomaly]) -> Option<Plan> {
-        self.halved = self.halve();
+        self.halved_plan = self.halve_faults();
         let Some(script) = self.first_reproducing_script(history, anomalies) else {
-            return self.halved.take().or_else(|| self.minimize_with_generators());
+            return self.halved_plan.take().or_else(|| self.minimize_with_generators());
         };
         let script = self.minimize_operations(&script);
         let script = self.minimize_faults(&script);
@@ -238,7 +238,7 @@ impl Shrinker<'_> {
             return Some(plan.clone());
         }
         // A reliable script is short already, and with shorter idle periods its operations would race with its faults.
-        let limits = if self.is_reliable { &[] } else { &IDLE_LIMITS[..] };
+        let limits = if self.requires_all_runs { &[] } else { &IDLE_LIMITS[..] };
         let mut shorter = limits.iter().map(|&limit| script.with_idle_limit(limit));
         let script = shorter.find(|it| self.script_reproduces(it) == Some(true)).unwrap_or(script);
         let plan = self.minimize_nodes(script.plan(&self.plan, self.copies));
@@ -268,7 +268,7 @@ impl Shrinker<'_> {
     /// The fallback if no script showed the anomaly: clients generate operations as usual, and only faults are removed.
     fn minimize_with_generators(&mut self) -> Option<Plan> {
         let plan = self.plan.clone();
-        let ReproRate { shown, runs } = self.rate_of(&plan);
+        let ReproRate { shown, runs } = self.repro_rate(&plan);
         if shown * 2 <= runs {
             self.reproduces(&plan).filter(|it| *it)?;
         }

@@ -27,8 +27,8 @@ impl fmt::Display for ReproRate {
 impl Shrinker<'_> {
     /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time left.
     pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
-        let all = self.options.tries;
-        self.reproduces_at_least(plan, if self.is_reliable { all } else { all / 2 + 1 })
+        let all = self.options.runs_per_candidate;
+        self.reproduces_at_least(plan, if self.requires_all_runs { all } else { all / 2 + 1 })
     }
 
     /// Like `measure`, but also saves `plan` if it reproduces the anomaly and the halved schedule is not smaller.
@@ -49,7 +49,7 @@ impl Shrinker<'_> {
             // A reconfiguration depends on an earlier one that was left out.
             return Some(false);
         }
-        let (number, runs) = (self.tried.len() + 1, self.options.tries);
+        let (number, runs) = (self.tried.len() + 1, self.options.runs_per_candidate);
         let scratch = self.options.scratch.join(number.to_string());
         let result = self.options.executor.count_anomaly(plan, &self.kind, runs, &scratch);
         let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
@@ -62,24 +62,27 @@ impl Shrinker<'_> {
         Some(shown >= needed)
     }
 
-    pub(super) fn rate_of(&self, plan: &Plan) -> ReproRate {
+    pub(super) fn repro_rate(&self, plan: &Plan) -> ReproRate {
         let mut rate = ReproRate::default();
         for (_, shown) in self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan)) {
-            rate = ReproRate { shown: rate.shown + shown, runs: rate.runs + self.options.tries };
+            rate = ReproRate {
+                shown: rate.shown + shown,
+                runs: rate.runs + self.options.runs_per_candidate,
+            };
         }
         rate
     }
 
     /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
     /// The original plan is returned only if no other showed it.
-    pub(super) fn most_frequent(&self) -> Option<Plan> {
+    pub(super) fn most_reproducible_plan(&self) -> Option<Plan> {
         let shown = self.tried.iter().rev().filter(|(_, shown)| *shown > 0);
         shown.max_by_key(|(plan, shown)| (*plan != self.plan, *shown)).map(|(plan, _)| plan.clone())
     }
 
     /// Writes `plan` as the result, with its rate in a comment.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
-        let (out, rate) = (&self.options.out, self.rate_of(plan));
+        let (out, rate) = (&self.options.out, self.repro_rate(plan));
         let kind = one_line(&self.kind.to_string(), 200);
         let text = format!("# {rate} {RESULT_MARK} {kind}.\n{}", references::to_yaml(plan)?);
         if let Some(earlier) = self.earlier_result.take() {
@@ -100,7 +103,7 @@ impl Shrinker<'_> {
 const RESULT_MARK: &str = "of this plan showed:";
 
 /// Whether the file at `path` is the result of an earlier search.
-pub fn is_result(path: &Path) -> bool {
+pub fn is_shrunk_plan(path: &Path) -> bool {
     let text = decoding::read_text(path).unwrap_or_default();
     text.lines().next().is_some_and(|line| line.starts_with('#') && line.contains(RESULT_MARK))
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use checker::{Anomaly, FaultWindow};
 use plan::Plan;
 use plan::fault::Act;
-use plan::scenario::{ROUND, ROUNDS_COMPLETED, Scenario, ScenarioAct, ScenarioStep};
+use plan::scenario::{ROUND, ROUNDS_COMPLETED_KEY, Scenario, ScenarioAct, ScenarioStep};
 use plan::schedule::PlannedFault;
 use serde_json::{Value, json};
 
@@ -23,7 +23,7 @@ use super::{Shrinker, is_valid};
 const PHASE_MAX: Duration = Duration::from_secs(1);
 /// The duration of a short excerpt: enough for a race to recur, and little more than the start of a cluster takes.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
-/// The maximum number of batches, of `tries` runs each, in which one excerpt is replayed.
+/// The maximum number of batches, of `runs_per_candidate` runs each, in which one excerpt is replayed.
 const BATCHES_MAX: usize = 4;
 
 #[derive(Debug, PartialEq)]
@@ -74,7 +74,7 @@ impl Shrinker<'_> {
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
-            let ReproRate { shown, runs } = self.rate_of(plan);
+            let ReproRate { shown, runs } = self.repro_rate(plan);
             if shown * 3 < runs.max(1) {
                 break;
             }
@@ -87,7 +87,7 @@ impl Shrinker<'_> {
 
     /// Whether most runs fail in two batches. With one batch, some candidate that rarely fails would pass by luck.
     fn reproduces_twice(&mut self, plan: &Plan) -> bool {
-        let majority = self.options.tries / 2 + 1;
+        let majority = self.options.runs_per_candidate / 2 + 1;
         is_valid(plan)
             && self.measure(plan, majority) == Some(true)
             && self.reproduces(plan) == Some(true)
@@ -135,7 +135,7 @@ fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], found_at: u64)
         .iter()
         .filter(|it| it.begin.is_some_and(|at| begin <= at && at <= found_at.min(end)));
     let number = steps.filter_map(|it| it.evidence.get(ROUND)?.as_u64()).next_back();
-    let rounds = scenario.evidence.get(ROUNDS_COMPLETED).and_then(Value::as_u64).unwrap_or(0);
+    let rounds = scenario.evidence.get(ROUNDS_COMPLETED_KEY).and_then(Value::as_u64).unwrap_or(0);
     RecordedRound {
         number: number.map(|it| it as usize),
         lasting: Duration::from_nanos(end.saturating_sub(begin) / rounds.max(1)),

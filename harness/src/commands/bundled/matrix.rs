@@ -94,7 +94,7 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     }
     let text = render(&matrix, &tallies);
     let scope = search.executor.scope();
-    reporter.add_table(&name, &text, &scope);
+    reporter.add_summary_case(&name, &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(tallies.values().map(CellTally::agreement));
     let location = if verdict == Verdict::Valid || tallies.is_empty() {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bundled::scale::{PolicyFile, ScaleController, is_decision_log};
 use clap::Args;
-use run::pipeline::until_signal;
+use run::pipeline::run_until_signal;
 use run::progress::signals::Interrupted;
 use store_cli::{AccessArguments, Failure, OutputGuard};
 
@@ -66,7 +66,7 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let print = |text: &str| print_text(text).map_err(|failure| failure.error);
     let mut controller = ScaleController::new(policy, options, &log, print, arguments.dry_run)
         .map_err(Failure::usage)?;
-    let result = until_signal(async { controller.run().await.map(|never| match never {}) });
+    let result = run_until_signal(async { controller.run().await.map(|never| match never {}) });
     match result {
         Err(error) if error.is::<Interrupted>() => {
             print_text("stopped; all nodes keep running")?;

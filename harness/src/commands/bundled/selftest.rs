@@ -54,7 +54,7 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
         reporter.add(Run { message: row.summary(), directory: Some(search.runs.clone()), ..case });
     }
     let text = table(&rows);
-    reporter.add_table("", &text, &scope);
+    reporter.add_summary_case("", &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(bundled::selftest::SelftestRow::verdict));
     let location = if verdict == Verdict::Valid || rows.is_empty() {

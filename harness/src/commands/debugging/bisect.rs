@@ -93,13 +93,16 @@ fn search(
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
     let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
-    let dir =
-        reporter.out_dir(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
-    let kept_runs = (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(dir);
+    let dir = reporter
+        .create_output_dir(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
+    let kept_run_count =
+        (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(dir);
     let test_build = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
-        let dir =
-            kept_runs.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
+        let dir = kept_run_count
+            .as_deref()
+            .unwrap_or(scratch.path())
+            .join(format!("build-{}", index + 1));
         let build =
             subject.with_build(builds[index], dir.join("build.yaml")).map_err(Failure::usage)?;
         let result =
@@ -141,6 +144,6 @@ fn search(
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);
     let (message, details) = (answer.clone(), answer.clone());
-    reporter.add(Run { message, details, directory: kept_runs, scope, ..case });
+    reporter.add(Run { message, details, directory: kept_run_count, scope, ..case });
     print_text(&answer).map(|()| exit_code(verdict))
 }

@@ -9,7 +9,7 @@ use clap::Args;
 use results::Bundle;
 use store_cli::Failure;
 
-use crate::options::{Reproduction, UnpackLocation};
+use crate::options::{RecordedRun, UnpackLocation};
 use crate::output::{print_error, print_text};
 
 /// Arguments of `schism bundle`
@@ -36,7 +36,7 @@ pub(crate) struct BundleArguments {
 
 pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
     let includes: Result<Vec<_>> = arguments.include.iter().map(|it| resolve_include(it)).collect();
-    let reproduction = Reproduction::open(&arguments.run, UnpackLocation::Temporarily)?;
+    let reproduction = RecordedRun::open(&arguments.run, UnpackLocation::Temporarily)?;
     let name = reproduction.bundle_name()?;
     let secret_scanner = reproduction.screen()?;
     let mut bundle = reproduction.files(&includes.map_err(Failure::usage)?, arguments.recording)?;

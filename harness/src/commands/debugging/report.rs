@@ -1,5 +1,5 @@
 //! `schism report`: checks a finished run again and rewrites its reports. It also accepts a bundle (an archived run)
-//! and a crash state (the files left by a simulated crash). `Reproduction` stands for any of these inputs.
+//! and a crash state (the files left by a simulated crash). `RecordedRun` stands for any of these inputs.
 
 use std::path::PathBuf;
 
@@ -12,10 +12,10 @@ use run::checking;
 use run::pipeline::write_reports;
 use store_cli::{Failure, bail_usage};
 
-use crate::options::{CheckerOptions, Reproduction, UnpackLocation};
+use crate::options::{CheckerOptions, RecordedRun, UnpackLocation};
 use crate::output::{
-    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, default_runs, exit_code, hold_text,
-    print_verdict, print_with_report, style,
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, buffer_stdout, default_runs,
+    exit_code, print_verdict, print_with_report_path, style,
 };
 
 /// Arguments of `schism report`
@@ -38,10 +38,10 @@ pub(crate) struct ReportArguments {
 pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
     let work = arguments.snapshot.with_comparison(FindingsOrigin::Recorded, |reporter| {
         if arguments.snapshot.is_given() {
-            hold_text();
+            buffer_stdout();
         }
         let reproduction =
-            Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
+            RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs()))?;
         // Registers the run's secrets, so that the new reports mask them too.
         let scanner = reproduction.screen()?;
         let verdict = match reproduction.findings_without_history() {
@@ -54,7 +54,7 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
 }
 
 fn report_history(
-    reproduction: &Reproduction,
+    reproduction: &RecordedRun,
     scanner: &results::artifact::Screen,
     arguments: &ReportArguments,
     reporter: &mut Reporter,
@@ -66,8 +66,9 @@ fn report_history(
              which leaves the reports as they are"
         );
     }
-    let plan = reproduction.recorded_plan()?;
-    if let Some(command) = reproduction.required_command(&plan).filter(|_| !arguments.run_checkers)
+    let plan = reproduction.load_plan_for_check()?;
+    if let Some(command) =
+        reproduction.required_checker_command(&plan).filter(|_| !arguments.run_checkers)
     {
         let command = one_line(&command.to_string(), 2_000);
         bail_usage!(
@@ -87,7 +88,7 @@ fn report_history(
     let budget = arguments.checkers.start();
     let mut findings =
         reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
-    reproduction.keep_violations(&mut findings);
+    reproduction.merge_saved_violations(&mut findings);
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
     print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
@@ -101,7 +102,7 @@ fn report_history(
 
 /// Reports saved findings whose history is missing. Only the JUnit file can be written without a history.
 fn report_findings(
-    reproduction: &Reproduction,
+    reproduction: &RecordedRun,
     findings: &[Finding],
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
@@ -109,6 +110,6 @@ fn report_findings(
     let path = reproduction.directory()?.junit();
     let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
     results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
-    print_with_report(&(results::findings_text(findings, &[], style()) + "\n"), &path)?;
-    reproduction.add_case(findings, reporter)
+    print_with_report_path(&(results::findings_text(findings, &[], style()) + "\n"), &path)?;
+    reproduction.add_test_case(findings, reporter)
 }

@@ -13,8 +13,8 @@ use results::{Bundle, shell_word};
 use search::shrink::{NoViolation, Shrink, SmallestPlan, TargetAnomaly, describe_faults, told};
 use store_cli::{Failure, OutputGuard};
 
-use crate::options::{ExecutorOptions, Reproduction, UnpackLocation};
-use crate::output::{Reporter, ResultOptions, command_name, default_runs, print_error, print_text};
+use crate::options::{ExecutorOptions, RecordedRun, UnpackLocation};
+use crate::output::{Reporter, ResultOptions, default_runs, print_error, print_text, program_name};
 
 const AFTER_HELP: &str = "\
 The whole plan is replayed first, and no plan is saved unless it has failed.
@@ -60,16 +60,16 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
 
 fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let reproduction =
-        Reproduction::open(&arguments.directory, UnpackLocation::Below(&default_runs()))?;
+        RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs()))?;
     reproduction.require_shrinkable()?;
     let directory = reproduction.directory()?;
     let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
     let out = reproduction.resolve(&out)?;
     if arguments.out.is_some() {
         let guard = OutputGuard::new([&arguments.directory, &reproduction.plan_file()]);
-        let is_result = || search::shrink::is_result(&out);
+        let is_shrunk_plan = || search::shrink::is_shrunk_plan(&out);
         guard
-            .allow_only("--out", &out, "an earlier result of shrink", is_result)
+            .allow_only("--out", &out, "an earlier result of shrink", is_shrunk_plan)
             .map_err(Failure::usage)?;
     }
     let _entered = reproduction.enter()?;
@@ -77,7 +77,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let default_limit = Duration::from_mins(2) + plan.working_time() * 10;
     let start = Instant::now();
     let shrinker = Shrink {
-        tries: arguments.times.into(),
+        runs_per_candidate: arguments.times.into(),
         was_replayed: false,
         deadline: start + arguments.time_limit.unwrap_or(default_limit),
         scratch: batch::home(&out.with_file_name("shrinking")),
@@ -96,13 +96,13 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     print_text(&format!("Fails   in {rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;
     let repeat =
-        format!("{} replay {}{}", command_name(), shell_word(&out), arguments.network_mode.words());
+        format!("{} replay {}{}", program_name(), shell_word(&out), arguments.network_mode.words());
     print_text(&format!("Repeat  {repeat}"))?;
     if let Some(bundle) = reproduction.working_directory() {
         print_text(&format!("        in {}", bundle.display()))?;
     }
     if arguments.result.results.is_some() {
-        let copy = reporter.out_dir(&default_runs())?.join("smallest.yaml");
+        let copy = reporter.create_output_dir(&default_runs())?.join("smallest.yaml");
         batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
     // The reported test case is the shrinking itself, so it is valid although the plan fails.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use store_cli::Failure;
 
-use crate::output::protect_results;
+use crate::output::withhold_secrets;
 
 /// Arguments of `schism withhold`
 #[derive(Debug, Args)]
@@ -22,5 +22,5 @@ pub(crate) struct WithholdArguments {
 }
 
 pub(crate) fn withhold(arguments: &WithholdArguments) -> Result<u8, Failure> {
-    protect_results(&arguments.results, &arguments.runs, arguments.include_secrets).map(|()| 0)
+    withhold_secrets(&arguments.results, &arguments.runs, arguments.include_secrets).map(|()| 0)
 }

@@ -12,8 +12,8 @@ use sandbox::clock::find_program;
 use sandbox::isolation::attach;
 use store_cli::Failure;
 
-use super::client::{CLUSTER_VARIABLE, ControlClient};
-use super::sockets::DIRECTORY_VARIABLE;
+use super::client::{CLUSTER_ENV_VAR, ControlClient};
+use super::sockets::SOCKET_DIR_ENV_VAR;
 
 pub(super) fn command_or_shell(argv: &[OsString]) -> Command {
     let shell = || env::var_os("SHELL").filter(|it| !it.is_empty()).unwrap_or_else(|| "sh".into());
@@ -29,7 +29,7 @@ pub(super) fn run_attached(
     attachment: &Attachment,
     connection: &UnixStream,
 ) -> Result<attach::Exit, Failure> {
-    command.env(CLUSTER_VARIABLE, &client.name).env(DIRECTORY_VARIABLE, &client.sockets.path);
+    command.env(CLUSTER_ENV_VAR, &client.name).env(SOCKET_DIR_ENV_VAR, &client.sockets.path);
     command.envs(path_with_this_program().map(|path| ("PATH", path)));
     command.envs(&attachment.connection).envs(&attachment.exported);
     set_node_variables(command, attachment);

@@ -12,7 +12,7 @@ use store_cli::Failure;
 
 use super::sockets::{SocketDirectory, parse_name};
 
-pub(super) const CLUSTER_VARIABLE: &str = "SCHISM_CLUSTER";
+pub(super) const CLUSTER_ENV_VAR: &str = "SCHISM_CLUSTER";
 /// The exit code for a well-formed request that has timed out or failed.
 const CALL_FAILED: u8 = 1;
 
@@ -27,7 +27,7 @@ impl ClusterOption {
     pub(super) fn find(&self) -> Result<ControlClient> {
         let sockets = SocketDirectory::open()?;
         let running = sockets.running()?;
-        let wanted = self.cluster.clone().or_else(|| std::env::var(CLUSTER_VARIABLE).ok());
+        let wanted = self.cluster.clone().or_else(|| std::env::var(CLUSTER_ENV_VAR).ok());
         let name = match (wanted, &running[..]) {
             (_, []) => bail!("no cluster is running; start one with `schism up`"),
             (Some(name), _) if running.contains(&name) => name,

@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use plan::words::duration_or_seconds;
 use run::nemesis::control::{ControlAnswer, ControlRequest, StepRequest};
-use run::pipeline::without_repeated_causes;
+use run::pipeline::format_error_chain;
 use run::progress::status_line;
 use serde_json::json;
 use store_cli::{Failure, bail_usage};
 
 use super::client::{ClusterOption, ControlClient};
 use super::steps;
-use crate::output::{ResultFormat, print_data};
+use crate::output::{ResultFormat, print_stdout};
 
 const AFTER_HELP: &str = "\
 Calls:
@@ -62,10 +62,10 @@ pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
     let result = with_progress(&|| call(arguments));
     let is_json = arguments.json || arguments.output.unwrap_or_default() != ResultFormat::Text;
     match &result {
-        Ok(answer) if is_json => print_data(&answer.json.to_string())?,
-        Ok(answer) if !answer.text.is_empty() => print_data(&answer.text)?,
+        Ok(answer) if is_json => print_stdout(&answer.json.to_string())?,
+        Ok(answer) if !answer.text.is_empty() => print_stdout(&answer.text)?,
         Err(failure) if is_json => {
-            print_data(&json!({ "error": without_repeated_causes(&failure.error) }).to_string())?;
+            print_stdout(&json!({ "error": format_error_chain(&failure.error) }).to_string())?;
         }
         _ => {}
     }

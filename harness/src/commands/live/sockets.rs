@@ -14,7 +14,7 @@ use nix::libc::{O_DIRECTORY, O_NOFOLLOW};
 use nix::unistd::geteuid;
 
 /// Overrides the directory. It is set for commands that run in a cluster, because they may change `TMPDIR`.
-pub(super) const DIRECTORY_VARIABLE: &str = "SCHISM_SOCKETS";
+pub(super) const SOCKET_DIR_ENV_VAR: &str = "SCHISM_SOCKETS";
 const NAME_BYTES_MAX: usize = 64;
 
 pub(super) struct SocketDirectory {
@@ -26,7 +26,7 @@ impl SocketDirectory {
     pub(super) fn open() -> Result<SocketDirectory> {
         let user = geteuid().as_raw();
         let default = || std::env::temp_dir().join(format!("schism-{user}"));
-        let path = std::env::var_os(DIRECTORY_VARIABLE).map_or_else(default, PathBuf::from);
+        let path = std::env::var_os(SOCKET_DIR_ENV_VAR).map_or_else(default, PathBuf::from);
         let open = || {
             DirBuilder::new().recursive(true).mode(0o700).create(&path)?;
             let handle =
@@ -37,7 +37,7 @@ impl SocketDirectory {
             Ok(SocketDirectory { path: std::path::absolute(&path)?, handle })
         };
         open().with_context(|| {
-            format!("failed to use {} for control sockets ({DIRECTORY_VARIABLE} names another directory)", path.display())
+            format!("failed to use {} for control sockets ({SOCKET_DIR_ENV_VAR} names another directory)", path.display())
         })
     }
 

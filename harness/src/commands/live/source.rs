@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use targets::yaml as yaml_target;
 use workloads::{Protocol, WorkloadSpec};
 
-use crate::options::{compose, suite_text};
+use crate::options::{compose, read_suite_text};
 
 pub(super) const BUNDLED: &str = "schism";
 /// The keys that a suite for `schism up` may omit.
@@ -90,7 +90,7 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
     let mut roles = Vec::new();
     suite.cluster.nodes = 0;
     for (index, name) in names.iter().enumerate() {
-        yaml_target::for_role(name).map_err(anyhow::Error::msg)?;
+        yaml_target::find_role_base(name).map_err(anyhow::Error::msg)?;
         let standalone = target_suite(name)?;
         let first = suite.cluster.nodes + 1;
         suite.cluster.nodes += standalone.cluster.nodes;
@@ -113,7 +113,7 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
 }
 
 fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
-    let text = match suite_text(source) {
+    let text = match read_suite_text(source) {
         Err(_) if !Path::new(source).exists() => bail!(
             "`{source}` is no file, target or embedded suite; see `schism targets` and `schism suites`. \
              A command goes after `--`"
@@ -128,13 +128,13 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
     if !survey.options.workload.is_empty() || !survey.refusals.is_empty() {
         return compose::default_suite(source);
     }
-    parse(source, &compose::cluster_text(&survey)?)
+    parse(source, &compose::cluster_yaml(&survey)?)
 }
 
 /// Prefixes each workload's keyspace, so that a user's manual write to a key such as `cart:1` causes no false anomaly.
 ///
 /// This skips custom clients and checkers, and clients that derive table or stream names from the keyspace.
-pub(super) fn separate_keyspaces(suite: &mut Suite) -> Result<()> {
+pub(super) fn prefix_keyspaces(suite: &mut Suite) -> Result<()> {
     use Protocol::{
         Etcd, EtcdSerializable, EtcdTransactions, Redis, RedisCluster, RedisWait, Resp,
     };
@@ -181,7 +181,7 @@ mod tests {
         for source in suites.chain(registry::ready_made().iter().map(|it| it.name)).chain([BUNDLED])
         {
             let mut suite = load(&[source.to_owned()], &VariableValues::new()).unwrap();
-            separate_keyspaces(&mut suite).unwrap();
+            prefix_keyspaces(&mut suite).unwrap();
             validate(&suite).unwrap_or_else(|error| panic!("{source}: {error}"));
         }
     }

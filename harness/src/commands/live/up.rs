@@ -34,12 +34,12 @@ use super::attach::{command_or_shell, run_attached};
 use super::client::ControlClient;
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
-use crate::options::single_run::{check_run, create_directory, with_known_failures};
+use crate::options::single_run::{adjust_exit_code, check_run, create_directory};
 use crate::options::{CheckerOptions, VariableOptions, WaiveOption, preflight, seed};
 use crate::output::invocation::{command_line_with, quote};
 use crate::output::{
-    Reporter, ResultFormat, ResultOptions, Terminal, command_name, exit_code, failure_text,
-    print_error, runs_option,
+    Reporter, ResultFormat, ResultOptions, Terminal, exit_code, failure_text, print_error,
+    program_name, runs_flag,
 };
 
 const SAVED_SUITE: &str = "suite.yaml";
@@ -143,7 +143,7 @@ impl UpArguments {
         let wants_workload =
             self.workload || !(self.no_workload || source::is_target(&self.sources[0]));
         let running_suite = if wants_workload && !suite.workloads.is_empty() {
-            source::separate_keyspaces(&mut suite)?;
+            source::prefix_keyspaces(&mut suite)?;
             suite.clone()
         } else {
             let mut idle = Suite { workloads: Vec::new(), must_recover: false, ..suite.clone() };
@@ -232,13 +232,13 @@ impl PendingSession<'_> {
         let session = LiveSession {
             listener,
             scenario: plan.live_scenario().expect("the plan is that of a session").clone(),
-            outer_process: std::process::id(),
+            outer_pid: std::process::id(),
             command: secrets::mask(&quote(arguments.command.iter().cloned())),
             outcome: Mutex::default(),
         };
-        let network_mode = setup::enter_prepared(plan, arguments.network_mode, &Terminal)
+        let network_mode = setup::enter_network(plan, arguments.network_mode, &Terminal)
             .map_err(Failure::harness)?;
-        let progress = ProgressDisplay::counting(None);
+        let progress = ProgressDisplay::with_fault_total(None);
         let outcome = run_cluster(plan, directory, network_mode, &progress, Some(&session));
         let SessionOutcome { recording, exit_code: command_code } =
             std::mem::take(&mut *session.outcome());
@@ -251,7 +251,7 @@ impl PendingSession<'_> {
         let result =
             check_run(&plan, directory, &outcome, &repro, arguments.checkers, Some(progress));
         let status = reporter.add_run(directory.path(), &arguments.sources.join(" "));
-        let verdict_code = with_known_failures(result?, status);
+        let verdict_code = adjust_exit_code(result?, status);
         if status == Some(Status::Invalid) && !plan.suite.workloads.is_empty() {
             let keys = self.checked_keys();
             print_error(&format!(
@@ -290,7 +290,7 @@ impl PendingSession<'_> {
             format!("run {} --seed {}", shell_word(run.join(SAVED_SUITE)), self.plan.seed)
         };
         let UpArguments { runs, network_mode, checkers, .. } = self.arguments;
-        let options = runs_option(runs) + network_mode.words() + &checkers.flags();
-        format!("{} {call}{options}", command_name())
+        let options = runs_flag(runs) + network_mode.words() + &checkers.flags();
+        format!("{} {call}{options}", program_name())
     }
 }

@@ -17,9 +17,9 @@ use results::batch::{Run, Scope};
 use store_cli::{Failure, bail_usage};
 
 use crate::options::{
-    ExecutorOptions, WaiveOption, conclude, load_suite, refuse_known_gaps, suite_text,
+    ExecutorOptions, WaiveOption, conclude, ensure_gaps_waived, load_suite, read_suite_text,
 };
-use crate::output::profile::warn_about_measurements;
+use crate::output::profile::warn_if_unoptimized;
 use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
 
 const EXAMPLES: &str = "\
@@ -69,11 +69,11 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
 }
 
 fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    warn_about_measurements();
+    warn_if_unoptimized();
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
     if let Some(suite) = &arguments.suite {
         let (subject, _) = load(suite)?;
-        let runs = reporter.out_dir(&arguments.runs)?;
+        let runs = reporter.create_output_dir(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
         let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
         return run_alternately(subjects, runs, arguments, reporter);
@@ -85,8 +85,16 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
             report([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
         }
         [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
-            refuse_known_gaps(conditions::gaps(&[old], &[new], true), &waivers(&other, arguments))?;
-            run_alternately([one, other], reporter.out_dir(&arguments.runs)?, arguments, reporter)
+            ensure_gaps_waived(
+                conditions::gaps(&[old], &[new], true),
+                &waivers(&other, arguments),
+            )?;
+            run_alternately(
+                [one, other],
+                reporter.create_output_dir(&arguments.runs)?,
+                arguments,
+                reporter,
+            )
         }
         [Some(_), Some(_)] => {
             bail_usage!("only one side is a benchmark, with the key `bench`")
@@ -111,7 +119,7 @@ fn report(
     arguments: &CompareArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
-    let mut comparison = Comparison::of_directories(before, after).map_err(Failure::usage)?;
+    let mut comparison = Comparison::from_directories(before, after).map_err(Failure::usage)?;
     comparison.gaps.extend(interruption);
     let mut ruling = comparison.ruling(waivers);
     ruling.not_checked.append(&mut scope.not_checked);
@@ -136,7 +144,7 @@ fn report(
 
 /// Loads a suite or benchmark, with the conditions (such as its workload) that must match for a fair comparison.
 fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
-    let Some(text) = suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
+    let Some(text) = read_suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
         let suite = load_suite(name)?;
         let conditions = Conditions::of_suite(&suite);
         return Ok((RunSubject::new(name, SubjectFile::Suite(suite)), conditions));

@@ -11,7 +11,7 @@ use crate::output::print_text;
 /// Prints the result of every check. Returns 0 if clusters can run on this machine, else 255.
 pub(crate) fn doctor() -> Result<u8, Failure> {
     let probes = probe();
-    let mut optional = vec![try_reset()];
+    let mut optional = vec![probe_pidfd_getfd()];
     optional.extend(vm::Tools::probe());
     let (required, conclusion) = probes.split_at(probes.len() - 1);
     for probe in &[required, &optional, conclusion].concat() {
@@ -28,7 +28,7 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
 }
 
 /// Probes `pidfd_getfd`, which the fault `reset` uses to duplicate a server's sockets and reset their connections.
-fn try_reset() -> Probe {
+fn probe_pidfd_getfd() -> Probe {
     let duplicate = pidfd_open(getpid(), PidfdFlags::empty())
         .and_then(|process| pidfd_getfd(&process, process.as_raw_fd(), PidfdGetfdFlags::empty()));
     let outcome = match duplicate {

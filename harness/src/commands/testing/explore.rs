@@ -20,7 +20,7 @@ use crate::options::input::{load_suite, seed};
 use crate::options::waive::WaiveOption;
 use crate::output::console::{print_error, print_text, style};
 use crate::output::failure::exit_code;
-use crate::output::invocation::command_name;
+use crate::output::invocation::program_name;
 use crate::output::result::{Reporter, ResultOptions};
 
 /// The range of `--nodes`. It stays below `NODES_MAX`, because a generated cluster may get one spare node.
@@ -104,7 +104,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         }
         (None, _) => create_exploration(arguments, reporter)?,
     };
-    let call = state.begin_call(arguments.execution.seeds);
+    let call = state.begin_invocation(arguments.execution.seeds);
     reporter.recorder.set_exploration(call).map_err(Failure::harness)?;
     let page = home.join("report.html");
     let executor = arguments.execution.executor(arguments.network_mode)?;
@@ -112,7 +112,7 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
         home,
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
-        command: command_name(),
+        command: program_name(),
         executor: executor.with_waivers(&arguments.waive.waivers),
         report: print_error,
     };
@@ -167,7 +167,7 @@ fn create_exploration(
         lacks_fuse: !sandbox::disk::has_fuse(),
     };
     space.validate(draw_suite).map_err(Failure::usage)?;
-    let home = reporter.out_dir(&arguments.runs)?;
+    let home = reporter.create_output_dir(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
     Ok((home, lock, ExplorationState::new(space, seed(arguments.seed)?, arguments.shard)))
 }
@@ -180,7 +180,7 @@ fn begin_shard(
     reporter: &mut Reporter,
 ) -> Result<(PathBuf, File, ExplorationState), Failure> {
     let (base, state) = load(base).map_err(Failure::usage)?;
-    let home = reporter.out_dir(&arguments.runs)?;
+    let home = reporter.create_output_dir(&arguments.runs)?;
     let lock = lock(&home).map_err(Failure::usage)?;
     let state = state.into_shard(shard, &base, &home).map_err(Failure::usage)?;
     Ok((home, lock, state))

@@ -9,13 +9,13 @@ use anyhow::{Context, Result, ensure};
 use batch::home;
 use batch::runs::{BatchRecord, claim, records};
 use clap::Args;
-use run::pipeline::without_repeated_causes;
+use run::pipeline::format_error_chain;
 use search::explore::ExplorationShards;
 use store_cli::{Failure, bail_usage};
 
-use crate::output::result::conclusion_code;
+use crate::output::result::conclusion_exit_code;
 use crate::output::{
-    ResultOptions, command_name, default_runs, github, print_error, protect_results,
+    ResultOptions, default_runs, github, print_error, program_name, withhold_secrets,
 };
 
 const EXAMPLES: &str = "\
@@ -53,7 +53,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         let errors: Vec<_> = shard_errors.map(Err).collect();
         for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
             merged.join(part.unwrap_or_else(|error| {
-                let note = format!("Not merged: {}.", without_repeated_causes(&error));
+                let note = format!("Not merged: {}.", format_error_chain(&error));
                 BatchRecord { unread: vec![note], ..BatchRecord::default() }
             }));
         }
@@ -64,26 +64,26 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let options = &arguments.result;
     let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
     let _lock = claim(&directory).map_err(Failure::usage)?;
-    match explorations.unite(&directory, &command_name()) {
+    match explorations.unite(&directory, &program_name()) {
         Ok(explorations) => explorations.into_iter().for_each(|it| merged.add_exploration(it)),
         Err(error) => {
-            merged.unread.push(format!("Not united: {}.", without_repeated_causes(&error)));
+            merged.unread.push(format!("Not united: {}.", format_error_chain(&error)));
         }
     }
     for directory in merged.explorations.iter().map(|it| &it.home) {
-        protect_results(directory, &default_runs(), options.include_secrets)?;
+        withhold_secrets(directory, &default_runs(), options.include_secrets)?;
     }
     merged.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {
         results::mark_as_latest(&directory).map_err(Failure::harness)?;
     }
     let report = merged.report();
-    let code = conclusion_code(report.conclusion);
+    let code = conclusion_exit_code(report.conclusion);
     for exploration in &merged.explorations {
         print_error(&format!("Exploration  {}", exploration.home.join("report.html").display()));
     }
     github::publish_result(&report);
-    report.runs.iter().for_each(|run| options.output().run_ended(run));
+    report.runs.iter().for_each(|run| options.output().print_run_ended(run));
     options.output().conclude(&merged, &report, Some(&directory), code).map(|()| code)
 }
 

@@ -11,7 +11,7 @@ use plan::registry::built_in;
 use serde_json::{Value, json};
 use workloads::Protocol;
 
-use super::cluster_text;
+use super::cluster_yaml;
 
 const OWN_TESTS_YAML: &str =
     "{ workload: { test-template: { seconds: 60 } }, clients: 3, rate: 5, arrivals: closed-loop }";
@@ -22,7 +22,7 @@ const FAULT_SECONDS: usize = 3;
 
 /// Returns the suite's YAML. `own_client` is the YAML for the user's client, which only unknown servers need.
 pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Result<String> {
-    let mut text = cluster_text(survey)?;
+    let mut text = cluster_yaml(survey)?;
     let nodes = survey.project.nodes();
     let killable = survey.killable_nodes(subject);
     match subject {

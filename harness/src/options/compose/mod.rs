@@ -70,7 +70,7 @@ pub(crate) fn survey_with_overrides(file: &str, overrides: Vec<String>) -> Resul
 }
 
 /// Returns the start of a suite: its name, and its target without a client.
-pub(crate) fn cluster_text(survey: &Survey) -> Result<String> {
+pub(crate) fn cluster_yaml(survey: &Survey) -> Result<String> {
     let options = &survey.options;
     let mut text = format!(
         "suite: {}\ncluster:\n  target:\n    compose:\n      file: {}\n",

@@ -7,20 +7,20 @@ use results::artifact::Screen;
 use store_cli::{Failure, bail_usage};
 use vm::Recording;
 
-use super::{Reproduction, ReproductionKind, missing_state};
+use super::{RecordedRun, RecordedRunKind, missing_state};
 
-impl Reproduction {
+impl RecordedRun {
     /// Returns the bundle's name: `SUITE-SEED`, or `SUITE-SEED-cause-N` for a crash state.
     pub(crate) fn bundle_name(&self) -> Result<String, Failure> {
         let (suite, seed) = self.suite_and_seed()?;
         let name = format!("{}-{seed}", suite.replace('/', "-"));
-        let ReproductionKind::CrashState(Some(state)) = &self.kind else { return Ok(name) };
+        let RecordedRunKind::CrashState(Some(state)) = &self.kind else { return Ok(name) };
         Ok(format!("{name}-{}", state.directory.file_name().unwrap_or_default().display()))
     }
 
     /// Registers the original run's secrets so that output masks them, and returns a scanner that finds them in files.
     pub(crate) fn screen(&self) -> Result<Screen, Failure> {
-        if let ReproductionKind::CrashState(Some(state)) = &self.kind {
+        if let RecordedRunKind::CrashState(Some(state)) = &self.kind {
             secrets::add_env_file(&state.working_directory.join(".env"));
         }
         let _entered = self.enter()?;
@@ -35,14 +35,14 @@ impl Reproduction {
     ) -> Result<Bundle, Failure> {
         let directory = self.directory()?;
         let mut bundle = match &self.kind {
-            ReproductionKind::Plan | ReproductionKind::Recording => {
+            RecordedRunKind::Plan | RecordedRunKind::Recording => {
                 Bundle::collect(&directory, includes).map_err(Failure::usage)?
             }
-            ReproductionKind::CrashState(None) => return Err(missing_state()),
-            ReproductionKind::CrashState(Some(_)) if with_recording => {
+            RecordedRunKind::CrashState(None) => return Err(missing_state()),
+            RecordedRunKind::CrashState(Some(_)) if with_recording => {
                 bail_usage!("a crash state replays without --recording");
             }
-            ReproductionKind::CrashState(Some(state)) => {
+            RecordedRunKind::CrashState(Some(state)) => {
                 let (suite, _) = self.suite_and_seed()?;
                 state.bundle(&directory, &suite, includes).map_err(Failure::usage)?
             }
@@ -51,7 +51,7 @@ impl Reproduction {
             Recording::open(&self.path)
                 .and_then(|it| it.add_to(&mut bundle))
                 .map_err(Failure::usage)?;
-        } else if let ReproductionKind::Recording = self.kind {
+        } else if let RecordedRunKind::Recording = self.kind {
             bundle.warnings.push("the recording is left out; --recording adds it".to_owned());
         }
         Ok(bundle)

@@ -1,4 +1,4 @@
-//! A `Reproduction` is the input of `replay`, `report`, `check`, `shrink` and `bundle`: a saved plan, crash state or
+//! A `RecordedRun` is the input of `replay`, `report`, `check`, `shrink` and `bundle`: a saved plan, crash state or
 //! QEMU recording. It may be a directory, or a *bundle*: an archive from `schism bundle`, packed or unpacked.
 
 mod files;
@@ -19,10 +19,10 @@ use tempfile::TempDir;
 
 pub(crate) use self::open::UnpackLocation;
 use super::input::read_plan;
-use crate::output::{Reporter, command_name};
+use crate::output::{Reporter, program_name};
 
-pub(crate) struct Reproduction {
-    pub(crate) kind: ReproductionKind,
+pub(crate) struct RecordedRun {
+    pub(crate) kind: RecordedRunKind,
     /// A plan file, or the directory of a run or crash state.
     pub(crate) path: PathBuf,
     /// The root directory of the unpacked bundle, if it came from one.
@@ -31,7 +31,7 @@ pub(crate) struct Reproduction {
     _temporary: Option<TempDir>,
 }
 
-pub(crate) enum ReproductionKind {
+pub(crate) enum RecordedRunKind {
     /// A plan, alone or with its run. A replay repeats its faults.
     Plan,
     /// The data files that a simulated crash has left. It is `None` for an old bundle that lacks them.
@@ -41,26 +41,26 @@ pub(crate) enum ReproductionKind {
 }
 
 /// Restores the current directory when dropped.
-pub(crate) struct DirectoryGuard(PathBuf);
+pub(crate) struct WorkingDirGuard(PathBuf);
 
-impl DirectoryGuard {
-    fn new(directory: &Path) -> Result<DirectoryGuard, Failure> {
+impl WorkingDirGuard {
+    fn new(directory: &Path) -> Result<WorkingDirGuard, Failure> {
         let previous = env::current_dir().map_err(Failure::usage)?;
         env::set_current_dir(directory)
             .with_context(|| format!("failed to enter {}", directory.display()))
             .map_err(Failure::usage)?;
         secrets::add_env_file(".env".as_ref());
-        Ok(DirectoryGuard(previous))
+        Ok(WorkingDirGuard(previous))
     }
 }
 
-impl Drop for DirectoryGuard {
+impl Drop for WorkingDirGuard {
     fn drop(&mut self) {
         let _ = env::set_current_dir(&self.0);
     }
 }
 
-impl Reproduction {
+impl RecordedRun {
     /// Returns the run directory. Fails for a bare plan file.
     pub(crate) fn directory(&self) -> Result<RunDirectory, Failure> {
         if self.path.is_file() {
@@ -85,11 +85,11 @@ impl Reproduction {
     }
 
     /// Returns the plan for checking the history. If loading fails, retries in the original working directory.
-    pub(crate) fn recorded_plan(&self) -> Result<Plan, Failure> {
+    pub(crate) fn load_plan_for_check(&self) -> Result<Plan, Failure> {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
             let Some(original) = original.filter(|it| it.is_dir()) else { return Err(failure) };
-            let _entered = DirectoryGuard::new(&original)?;
+            let _entered = WorkingDirGuard::new(&original)?;
             read_plan(&self.plan_file())
         })
     }
@@ -101,16 +101,16 @@ impl Reproduction {
     pub(crate) fn replay_command(&self) -> String {
         let argument = match (&self.bundle, &self.kind) {
             (Some(bundle), _) => shell_word(bundle),
-            (None, ReproductionKind::CrashState(_)) => shell_word(&self.path),
-            (None, ReproductionKind::Plan | ReproductionKind::Recording) => {
+            (None, RecordedRunKind::CrashState(_)) => shell_word(&self.path),
+            (None, RecordedRunKind::Plan | RecordedRunKind::Recording) => {
                 shell_word(self.plan_file())
             }
         };
-        format!("{} replay {argument}", command_name())
+        format!("{} replay {argument}", program_name())
     }
 
     /// Adds `findings` as a test case to the command's result, and returns their verdict.
-    pub(crate) fn add_case(
+    pub(crate) fn add_test_case(
         &self,
         findings: &[Finding],
         reporter: &mut Reporter,
@@ -126,14 +126,14 @@ impl Reproduction {
     }
 
     pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
-        if let ReproductionKind::CrashState(Some(state)) = &self.kind {
+        if let RecordedRunKind::CrashState(Some(state)) = &self.kind {
             let _entered = self.enter()?;
             return Ok(match &state.subject {
                 SubjectSpec::Commands(test, seed) => {
                     (test.suite.as_deref().unwrap_or("crash").to_owned(), *seed)
                 }
                 SubjectSpec::Server(plan) => {
-                    parse_saved(plan).map(|it| (it.suite.suite, it.seed))?
+                    parse_saved_plan(plan).map(|it| (it.suite.suite, it.seed))?
                 }
             });
         }
@@ -148,8 +148,8 @@ impl Reproduction {
     /// Fails for a crash state, whose failure does not follow from a plan.
     pub(crate) fn require_shrinkable(&self) -> Result<(), Failure> {
         match self.kind {
-            ReproductionKind::Plan | ReproductionKind::Recording => Ok(()),
-            ReproductionKind::CrashState(_) => bail_usage!(
+            RecordedRunKind::Plan | RecordedRunKind::Recording => Ok(()),
+            RecordedRunKind::CrashState(_) => bail_usage!(
                 "a crash state cannot be shrunk: it is a fixed set of files, and `crash-points` has already reduced its \
                  losses. For a shorter history, search again with a shorter workload or --window"
             ),
@@ -160,7 +160,7 @@ impl Reproduction {
     /// unless the state was moved. `None` means the current directory.
     pub(crate) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
-            (None, ReproductionKind::CrashState(Some(state)))
+            (None, RecordedRunKind::CrashState(Some(state)))
                 if complete_copy(&state.directory) == self.path =>
             {
                 Some(state.working_directory.as_path()).filter(|it| it.is_dir())
@@ -178,12 +178,12 @@ impl Reproduction {
     }
 
     /// Changes to `working_directory` until the guard is dropped. Call `resolve` on relative paths first.
-    pub(crate) fn enter(&self) -> Result<Option<DirectoryGuard>, Failure> {
-        self.working_directory().map(DirectoryGuard::new).transpose()
+    pub(crate) fn enter(&self) -> Result<Option<WorkingDirGuard>, Failure> {
+        self.working_directory().map(WorkingDirGuard::new).transpose()
     }
 }
 
-pub(crate) fn parse_saved(plan: &str) -> Result<Plan, Failure> {
+pub(crate) fn parse_saved_plan(plan: &str) -> Result<Plan, Failure> {
     Plan::parse("the saved plan", plan).map_err(Failure::usage)
 }
 

@@ -1,4 +1,4 @@
-//! Opens a path as a `Reproduction`. It detects whether the path is a plan, a run directory, a QEMU recording or a
+//! Opens a path as a `RecordedRun`. It detects whether the path is a plan, a run directory, a QEMU recording or a
 //! crash state (the files left by a simulated crash), and unpacks bundles (archives from `schism bundle`).
 
 use std::path::Path;
@@ -12,17 +12,17 @@ use store_cli::Failure;
 use tempfile::TempDir;
 use vm::Recording;
 
-use super::{Reproduction, ReproductionKind};
+use super::{RecordedRun, RecordedRunKind};
 use crate::output::print_error;
 
 #[derive(Clone, Copy)]
 pub(crate) enum UnpackLocation<'a> {
     Temporarily,
     /// Unpacks into `bundles/` below this directory and keeps the files, because the new reports refer to them.
-    Below(&'a Path),
+    KeepUnder(&'a Path),
 }
 
-impl Reproduction {
+impl RecordedRun {
     /// Whether `path` is a run of schism, a crash state or a bundle, as opposed to another tool's history.
     pub(crate) fn is_at(path: &Path) -> bool {
         Bundle::is_archive(path)
@@ -32,77 +32,77 @@ impl Reproduction {
             || RunDirectory::open(path).is_ok_and(|run| Bundle::plan_of(&run).exists())
     }
 
-    pub(crate) fn open(path: &Path, unpack: UnpackLocation<'_>) -> Result<Reproduction, Failure> {
+    pub(crate) fn open(path: &Path, unpack: UnpackLocation<'_>) -> Result<RecordedRun, Failure> {
         let opened = if path.is_dir() {
-            Reproduction::open_directory(&results::artifact::complete_copy(path))
+            RecordedRun::open_directory(&results::artifact::complete_copy(path))
         } else if Bundle::is_archive(path) {
-            Reproduction::open_archive(path, unpack)
+            RecordedRun::open_archive(path, unpack)
                 .with_context(|| format!("failed to unpack {}", path.display()))
         } else {
-            Reproduction::open_plan(path)
+            RecordedRun::open_plan(path)
         };
         opened.map_err(Failure::usage)
     }
 
-    fn open_directory(path: &Path) -> Result<Reproduction> {
+    fn open_directory(path: &Path) -> Result<RecordedRun> {
         let run = RunDirectory::open(Bundle::recorded_in(path).as_deref().unwrap_or(path))?;
         let kind = if SavedState::is_in(run.path()) {
             let state = SavedState::read(run.path())?;
             if let SubjectSpec::Commands(commands, _) = &state.subject {
                 secrets::add_document(&serde_yaml::to_value(commands)?);
             }
-            ReproductionKind::CrashState(Some(Box::new(state)))
+            RecordedRunKind::CrashState(Some(Box::new(state)))
         // Older bundles have a crash state's report, marked by this network mode, but not its files.
         } else if results::load_info(&run).is_ok_and(|it| it.network_mode == NETWORK_MODE) {
-            ReproductionKind::CrashState(None)
+            RecordedRunKind::CrashState(None)
         } else if Recording::is_in(run.path()) {
-            ReproductionKind::Recording
+            RecordedRunKind::Recording
         } else {
-            refuse_collection(&run)?;
-            ReproductionKind::Plan
+            ensure_single_run(&run)?;
+            RecordedRunKind::Plan
         };
         // Symlinks are resolved now, because `latest` may soon point to another run.
         let path = run.path().canonicalize()?;
-        Ok(Reproduction { kind, path, bundle: Bundle::root_of(&run), _temporary: None })
+        Ok(RecordedRun { kind, path, bundle: Bundle::root_of(&run), _temporary: None })
     }
 
-    fn open_archive(path: &Path, unpack: UnpackLocation<'_>) -> Result<Reproduction> {
+    fn open_archive(path: &Path, unpack: UnpackLocation<'_>) -> Result<RecordedRun> {
         let parent = match unpack {
             UnpackLocation::Temporarily => env::temp_dir(),
-            UnpackLocation::Below(runs) => runs.join("bundles"),
+            UnpackLocation::KeepUnder(runs) => runs.join("bundles"),
         };
         fs::create_dir_all(&parent)
             .with_context(|| format!("failed to create {}", parent.display()))?;
         let mut temp_dir = TempDir::with_prefix_in("bundle-", parent)?;
         let root = Bundle::unpack(path, temp_dir.path())?;
-        if !Reproduction::is_at(&root) {
+        if !RecordedRun::is_at(&root) {
             bail!("it is no bundle of schism");
         }
-        let opened = Reproduction::open_directory(&root)?;
-        if let UnpackLocation::Below(_) = unpack {
+        let opened = RecordedRun::open_directory(&root)?;
+        if let UnpackLocation::KeepUnder(_) = unpack {
             temp_dir.disable_cleanup(true);
             print_error(&format!("bundle  {}", root.display()));
         }
-        Ok(Reproduction { _temporary: Some(temp_dir), ..opened })
+        Ok(RecordedRun { _temporary: Some(temp_dir), ..opened })
     }
 
-    fn open_plan(path: &Path) -> Result<Reproduction> {
+    fn open_plan(path: &Path) -> Result<RecordedRun> {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
         // The plan file of a crash state opens that state, because running the plan would crash at another point.
-        if let Some(parent) = path.parent().filter(|it| Reproduction::is_at(it))
-            && let state @ Reproduction { kind: ReproductionKind::CrashState(_), .. } =
-                Reproduction::open_directory(parent)?
+        if let Some(parent) = path.parent().filter(|it| RecordedRun::is_at(it))
+            && let state @ RecordedRun { kind: RecordedRunKind::CrashState(_), .. } =
+                RecordedRun::open_directory(parent)?
             && state.plan_file() == path
         {
             return Ok(state);
         }
-        Ok(Reproduction { kind: ReproductionKind::Plan, path, bundle: None, _temporary: None })
+        Ok(RecordedRun { kind: RecordedRunKind::Plan, path, bundle: None, _temporary: None })
     }
 }
 
 /// Fails if `run` is a directory of many runs, and suggests one of them.
-fn refuse_collection(run: &RunDirectory) -> Result<()> {
-    if Reproduction::is_at(run.path()) || run.history().exists() {
+fn ensure_single_run(run: &RunDirectory) -> Result<()> {
+    if RecordedRun::is_at(run.path()) || run.history().exists() {
         return Ok(());
     }
     let list = |path: &Path| {
@@ -110,7 +110,7 @@ fn refuse_collection(run: &RunDirectory) -> Result<()> {
         itertools::sorted(entries.map(|it| it.path()).filter(|it| it.is_dir()))
     };
     let mut below = list(run.path()).chain(list(run.path()).flat_map(|it| list(&it)));
-    let Some(example) = below.find(|it| Reproduction::is_at(it)) else { return Ok(()) };
+    let Some(example) = below.find(|it| RecordedRun::is_at(it)) else { return Ok(()) };
     bail!(
         "{} is no run directory; name a result in it, such as {}",
         run.path().display(),

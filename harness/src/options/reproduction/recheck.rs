@@ -9,19 +9,19 @@ use search::migration::crash_state;
 use store_cli::Failure;
 use workloads::CheckerCommand;
 
-use super::{Reproduction, ReproductionKind};
+use super::{RecordedRun, RecordedRunKind};
 use crate::output::print_error;
 
-impl Reproduction {
+impl RecordedRun {
     /// Returns the saved findings if they have a violation and the history is absent for a good reason: crash tests of
     /// shell commands record none, and a history with secrets may have been removed.
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
         let has_history = self.directory().is_ok_and(|it| it.history().exists());
-        let may_lack_it = matches!(self.kind, ReproductionKind::CrashState(_))
+        let may_lack_it = matches!(self.kind, RecordedRunKind::CrashState(_))
             || self.is_from_bundle()
             || results::artifact::has_withheld_files(&self.path);
         (may_lack_it && !has_history && self.saved_findings().iter().any(is_violation))
-            .then(|| self.saved_result())
+            .then(|| self.reuse_saved_findings())
     }
 
     /// Runs the plan's checkers on `history`. Checker commands are executed only with `run_checkers`.
@@ -32,9 +32,9 @@ impl Reproduction {
         run_checkers: bool,
         budget: &Budget,
     ) -> Result<Vec<Finding>, Failure> {
-        let is_crash_state = matches!(self.kind, ReproductionKind::CrashState(_));
+        let is_crash_state = matches!(self.kind, RecordedRunKind::CrashState(_));
         if is_crash_state && !crash_state::can_be_rechecked(history) {
-            return Ok(self.saved_result());
+            return Ok(self.reuse_saved_findings());
         }
         let _entered = self.enter()?;
         let saved = (!run_checkers).then(|| self.command_findings(plan, history));
@@ -42,21 +42,21 @@ impl Reproduction {
         let mut findings =
             checking::check_with_commands(plan, saved.as_deref(), history, &file, budget);
         if is_crash_state {
-            self.keep_violations(&mut findings);
+            self.merge_saved_violations(&mut findings);
         }
         Ok(findings)
     }
 
     /// Returns the plan's first checker command, unless saved findings can replace its result.
-    pub(crate) fn required_command(&self, plan: &Plan) -> Option<CheckerCommand> {
+    pub(crate) fn required_checker_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         checking::commands(plan)
             .into_iter()
             .next()
-            .filter(|_| matches!(self.kind, ReproductionKind::Plan))
+            .filter(|_| matches!(self.kind, RecordedRunKind::Plan))
     }
 
     /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
-    pub(crate) fn keep_violations(&self, findings: &mut Vec<Finding>) {
+    pub(crate) fn merge_saved_violations(&self, findings: &mut Vec<Finding>) {
         let is_invalid = findings.iter().any(is_violation);
         for saved in self.saved_findings().into_iter().filter(is_violation) {
             if findings.iter().any(|it| is_same_check(it, &saved) && is_violation(it)) {
@@ -79,8 +79,8 @@ impl Reproduction {
     /// finding, because the command's input files may be gone. Otherwise the finding is unknown.
     fn command_findings(&self, plan: &Plan, history: &History) -> Vec<Finding> {
         let mut saved = match self.kind {
-            ReproductionKind::Plan => Vec::new(),
-            ReproductionKind::CrashState(_) | ReproductionKind::Recording => self.saved_findings(),
+            RecordedRunKind::Plan => Vec::new(),
+            RecordedRunKind::CrashState(_) | RecordedRunKind::Recording => self.saved_findings(),
         };
         let finding_of = |command: &CheckerCommand| {
             let not_run = command.check(history);
@@ -90,7 +90,7 @@ impl Reproduction {
         checking::commands(plan).iter().map(finding_of).collect()
     }
 
-    fn saved_result(&self) -> Vec<Finding> {
+    fn reuse_saved_findings(&self) -> Vec<Finding> {
         print_error("note: this is the saved result; `schism replay` tests the program again");
         self.saved_findings()
     }
@@ -103,8 +103,8 @@ impl Reproduction {
         let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
         let findings = findings.unwrap_or_default();
         match self.kind {
-            ReproductionKind::CrashState(_) => crash_state::findings(&self.path, findings),
-            ReproductionKind::Plan | ReproductionKind::Recording => findings,
+            RecordedRunKind::CrashState(_) => crash_state::findings(&self.path, findings),
+            RecordedRunKind::Plan | RecordedRunKind::Recording => findings,
         }
     }
 }

@@ -16,5 +16,5 @@ mod reporter;
 
 pub(crate) use self::collected::{CollectedFindings, SnapshotForm};
 pub(crate) use self::options::{ResultOptions, record_wrong_usage};
-pub(crate) use self::output::{ResultFormat, conclusion_code};
+pub(crate) use self::output::{ResultFormat, conclusion_exit_code};
 pub(crate) use self::reporter::Reporter;

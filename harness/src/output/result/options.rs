@@ -8,7 +8,7 @@ use store_cli::{Failure, bail_usage};
 
 use super::{Reporter, ResultFormat};
 use crate::output::invocation::register_secrets;
-use crate::output::{default_runs, github, protect_results};
+use crate::output::{default_runs, github, withhold_secrets};
 
 const HEADING: &str = "Result";
 
@@ -44,11 +44,11 @@ impl ResultOptions {
         command: &str,
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
-        self.report_with_runs(command, &default_runs(), work)
+        self.with_reporter_in(command, &default_runs(), work)
     }
 
     /// Does what `report` does. Result files that contain secrets are moved to a private directory below `runs`.
-    pub(crate) fn report_with_runs(
+    pub(crate) fn with_reporter_in(
         &self,
         command: &str,
         runs: &Path,
@@ -66,7 +66,7 @@ impl ResultOptions {
             }
             let results = reporter.recorder.claimed();
             let protected =
-                results.map_or(Ok(()), |it| protect_results(it, &runs, self.include_secrets));
+                results.map_or(Ok(()), |it| withhold_secrets(it, &runs, self.include_secrets));
             reporter.finish(result.and_then(|code| protected.map(|()| code)))
         };
         report().inspect_err(github::publish_failure)

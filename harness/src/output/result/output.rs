@@ -8,7 +8,7 @@ use results::batch::{Conclusion, Report, Run, Totals};
 use serde::Serialize;
 use store_cli::{Failure, HARNESS_FAILED};
 
-use crate::output::{exit_code, print_data, print_text, style};
+use crate::output::{exit_code, print_stdout, print_text, style};
 
 /// The version of the events of `--output ndjson`.
 const NDJSON_VERSION: u64 = 1;
@@ -59,11 +59,11 @@ impl ResultFormat {
             BatchEvent::RunStarted(run) => {
                 self.line(&NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed });
             }
-            BatchEvent::RunEnded(run) => self.run_ended(run),
+            BatchEvent::RunEnded(run) => self.print_run_ended(run),
         }
     }
 
-    pub(crate) fn run_ended(self, run: &Run) {
+    pub(crate) fn print_run_ended(self, run: &Run) {
         self.line(&NdjsonEvent::RunEnded(run));
     }
 
@@ -81,7 +81,7 @@ impl ResultFormat {
                     .map(|it| format!("\nReport  {}", it.join(Report::MARKDOWN).display()));
                 print_text(&(report.text(style()) + &file.unwrap_or_default()))
             }
-            ResultFormat::Json => print_data(&record.to_json(report).map_err(Failure::harness)?),
+            ResultFormat::Json => print_stdout(&record.to_json(report).map_err(Failure::harness)?),
             ResultFormat::Ndjson => {
                 let line = NdjsonEvent::BatchEnded {
                     verdict: report.conclusion,
@@ -90,7 +90,7 @@ impl ResultFormat {
                     problems: &report.problems,
                     directory,
                 };
-                print_data(&serde_json::to_string(&line).map_err(Failure::harness)?)
+                print_stdout(&serde_json::to_string(&line).map_err(Failure::harness)?)
             }
         }
     }
@@ -100,12 +100,12 @@ impl ResultFormat {
             && let Ok(text) = serde_json::to_string(line)
         {
             // A print error must not stop the runs, whose results are also saved. Printing the final line reports it.
-            let _ = print_data(&text);
+            let _ = print_stdout(&text);
         }
     }
 }
 
-pub(crate) fn conclusion_code(conclusion: Conclusion) -> u8 {
+pub(crate) fn conclusion_exit_code(conclusion: Conclusion) -> u8 {
     match conclusion {
         Conclusion::Valid | Conclusion::Passed => exit_code(checker::Verdict::Valid),
         Conclusion::Invalid => exit_code(checker::Verdict::Invalid),

@@ -15,11 +15,11 @@ use jiff::Timestamp;
 use results::RunDirectory;
 use results::batch::{Report, Run, Scope, Status};
 use results::known::KnownOutcome;
-use run::pipeline::without_repeated_causes;
+use run::pipeline::format_error_chain;
 use run::progress::signals::Interrupted;
 use store_cli::{Failure, WRONG_USAGE};
 
-use super::output::conclusion_code;
+use super::output::conclusion_exit_code;
 use super::{CollectedFindings, ResultFormat, ResultOptions};
 use crate::output::{
     command_line, console, exit_code, github, invocation, print_error, print_text, style,
@@ -35,7 +35,7 @@ pub(crate) struct Reporter {
     /// The findings so far, if a snapshot needs them.
     pub(crate) collected: Option<CollectedFindings>,
     /// The Markdown report of the last run that was added.
-    run_report: Option<String>,
+    last_run_markdown: Option<String>,
     /// Overrides the exit code. `schism up` uses it to pass on the exit code of the user's command.
     pub(crate) exit_code: Option<u8>,
 }
@@ -48,7 +48,7 @@ impl Reporter {
     ) -> Result<Reporter, Failure> {
         let output = options.output();
         if output != ResultFormat::Text {
-            console::reserve_standard_output();
+            console::reserve_stdout_for_json();
         }
         let mut recorder = BatchRecorder::new(&invocation::arguments());
         if let Some(directory) = &options.results {
@@ -60,14 +60,14 @@ impl Reporter {
             output,
             is_silent,
             recorder,
-            run_report: None,
+            last_run_markdown: None,
             exit_code: None,
             collected: None,
         })
     }
 
     /// Creates the directory for the command's files: in `--results`, or else below `runs` and linked as `latest`.
-    pub(crate) fn out_dir(&mut self, runs: &Path) -> Result<PathBuf, Failure> {
+    pub(crate) fn create_output_dir(&mut self, runs: &Path) -> Result<PathBuf, Failure> {
         let create = |dir: &Path| {
             let created = fs::create_dir_all(dir);
             created
@@ -94,7 +94,7 @@ impl Reporter {
         seed: u64,
     ) -> Result<RunDirectory, Failure> {
         if self.recorder.claimed().is_some() {
-            return RunDirectory::open(&self.out_dir(runs)?).map_err(Failure::usage);
+            return RunDirectory::open(&self.create_output_dir(runs)?).map_err(Failure::usage);
         }
         let directory =
             RunDirectory::create(runs, suite, Timestamp::now(), seed).map_err(|error| {
@@ -118,7 +118,7 @@ impl Reporter {
     }
 
     /// Adds a summary case with the table `text` and the `scope` of all runs, unless there are no other cases.
-    pub(crate) fn add_table(&mut self, suite: &str, text: &str, scope: &Scope) {
+    pub(crate) fn add_summary_case(&mut self, suite: &str, text: &str, scope: &Scope) {
         if !self.recorder.call.runs.is_empty() {
             self.add(self.table(suite, text, scope.clone()));
         }
@@ -165,7 +165,7 @@ impl Reporter {
         let status = if is_interrupted { Status::CutShort } else { summary.verdict.into() };
         let mut run = Run {
             duration_ms: summary.duration_ms,
-            file: github::suite_file(source),
+            file: github::suite_path_in_repo(source),
             directory: Some(directory.to_owned()),
             ..Run::new(&info.suite, info.seed, status, &info.repeat)
         };
@@ -173,7 +173,7 @@ impl Reporter {
         if matches!(self.command.as_str(), "run" | "up") {
             run.apply_known_failures(&summary, &findings);
         }
-        self.run_report = Some(results::markdown(&summary, &findings));
+        self.last_run_markdown = Some(results::markdown(&summary, &findings));
         let mut cases = Vec::from_iter(Run::of_command(&summary, &findings));
         for case in &mut cases {
             case.directory.clone_from(&run.directory);
@@ -206,7 +206,7 @@ impl Reporter {
         let code = match &result {
             // `check` goes on after a file that it cannot read, and has printed the error.
             Ok(WRONG_USAGE) => WRONG_USAGE,
-            Ok(_) => conclusion_code(report.conclusion),
+            Ok(_) => conclusion_exit_code(report.conclusion),
             Err(failure) => failure.code,
         };
         // If the cases give another exit code than the command did, the reports replace its own misleading output.
@@ -217,7 +217,7 @@ impl Reporter {
             // Removes the empty output directory, which would make the corrected command reject `--results` as used.
             let _ = fs::remove_dir(results.join(&self.command));
         }
-        match (&self.run_report, &report.runs[..]) {
+        match (&self.last_run_markdown, &report.runs[..]) {
             (_, []) if result.is_err() => {}
             (Some(markdown), [_] | [_, Run { status: Status::Passed, .. }]) if !is_overruled => {
                 github::publish_run(&report, markdown);
@@ -234,7 +234,7 @@ impl Reporter {
     }
 
     fn print_epilogue(&self, report: &Report, is_overruled: bool) -> Result<(), Failure> {
-        report.runs.iter().for_each(|run| self.output.run_ended(run));
+        report.runs.iter().for_each(|run| self.output.print_run_ended(run));
         if is_overruled {
             print_text(format!("\n{}", report.text(style())).trim_end())?;
         }
@@ -250,7 +250,7 @@ impl Reporter {
             Ok(code) => (*code, None),
             Err(failure) => (failure.code, Some(&failure.error)),
         };
-        let message = error.map(|it| secrets::mask(&without_repeated_causes(it)));
+        let message = error.map(|it| secrets::mask(&format_error_chain(it)));
         let verdicts = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
         let verdict = verdicts.into_iter().find(|&it| exit_code(it) == code);
         let is_signal = |it: &anyhow::Error| {

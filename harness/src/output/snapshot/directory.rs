@@ -120,7 +120,7 @@ impl SnapshotDirectory<'_> {
     }
 
     /// Sets the status of a batch's `run` by whether it matches its snapshot. Skips unknown and interrupted runs.
-    pub(crate) fn review(self, run: &mut Run) -> anyhow::Result<()> {
+    pub(crate) fn compare_run(self, run: &mut Run) -> anyhow::Result<()> {
         let is_decided = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
         let results = run.directory.as_deref().filter(|_| is_decided).and_then(read_results);
         let Some((summary, findings)) = results.filter(|it| !it.0.run.interrupted) else {
@@ -144,7 +144,7 @@ impl SnapshotDirectory<'_> {
     }
 
     /// Returns an invalid run for each snapshot of `suite` that belongs to none of these `seeds`.
-    pub(crate) fn leftover_runs(
+    pub(crate) fn unused_snapshot_cases(
         self,
         suite: &str,
         seeds: impl Iterator<Item = u64>,
@@ -195,7 +195,7 @@ fn seed_of(snapshot: &Path) -> Option<u64> {
 }
 
 /// Whether `path` is a link to one of its own ancestors.
-fn is_cycle(path: &Path) -> bool {
+fn is_symlink_cycle(path: &Path) -> bool {
     let target = path.canonicalize().ok().filter(|_| path.is_symlink());
     let mut ancestors =
         path.ancestors().skip(1).filter_map(|it| Path::new(".").join(it).canonicalize().ok());
@@ -212,7 +212,7 @@ fn files_below(path: &Path, is_leaf: &impl Fn(&Path) -> bool) -> Result<Vec<Path
         |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));
     let mut leaves = Vec::new();
     let mut is_searched = |it: &Path| {
-        let is_visible = it == path || !is_hidden(it) && !is_cycle(it);
+        let is_visible = it == path || !is_hidden(it) && !is_symlink_cycle(it);
         leaves.extend((is_visible && is_leaf(it)).then(|| it.to_owned()));
         is_visible && !is_leaf(it)
     };

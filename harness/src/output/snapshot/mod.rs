@@ -107,7 +107,7 @@ impl SnapshotOptions {
         });
         let comparison = is_complete.then(|| self.compare(&file, &collected, origin));
         let is_match = matches!(comparison, Some(Ok(SnapshotComparison { is_match: true, .. })));
-        console::release_text(!is_match)?;
+        console::end_buffering(!is_match)?;
         let code = code?;
         let Some(comparison) = comparison.transpose()? else {
             print_error("note: the snapshot was not compared, because the result is incomplete");

@@ -47,7 +47,7 @@ impl DynamoTable {
         let mut suite = subject.parse(&values)?;
         let has_keyspaces = suite.cluster.supports(Capability::Placement);
         let suite_n = suite_n.and_then(|it| it.parse().ok());
-        let n = requested.or(suite_n).or((!subject.is_suite).then_some(REPLICAS));
+        let n = requested.or(suite_n).or((!subject.is_user_suite).then_some(REPLICAS));
         self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
@@ -86,7 +86,7 @@ impl DynamoTable {
             suite.cluster.nodes = n.into();
         } else if let Some(nodes) = self.nodes {
             suite.cluster.nodes = nodes.into();
-        } else if !subject.is_suite {
+        } else if !subject.is_user_suite {
             // External servers start slowly, so they get the fewest nodes: N, rounded up to an odd number.
             let is_lightweight = suite.cluster.target().info.is_lightweight;
             let lightweight_nodes = if n < 5 { 5 } else { 7 };
@@ -128,7 +128,7 @@ impl DynamoTable {
 
 /// Sets an external target's replicas per key to `requested` if its templates use `replicas`. Returns the resulting N.
 fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
-    let spec = suite.cluster.own_target();
+    let spec = suite.cluster.target_overrides();
     let base = spec.like.as_deref().and_then(registry::built_in).map(ReadyMadeTarget::description);
     let templates = serde_json::to_string(&spec.over(base.unwrap_or_default()))?;
     let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");

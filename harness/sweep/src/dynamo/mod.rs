@@ -167,7 +167,7 @@ impl Experiments<'_> {
         let lan = spec.lan.unwrap_or_default();
         let mut setup = Setup::default();
         let name =
-            if self.subject.is_suite { &self.cluster.suite.suite } else { &self.subject.name };
+            if self.subject.is_user_suite { &self.cluster.suite.suite } else { &self.subject.name };
         setup.target = (!self.has_keyspaces()).then(|| name.clone());
         setup.facts = TargetFacts {
             has_known_placement: self.has_keyspaces(),
@@ -179,7 +179,7 @@ impl Experiments<'_> {
         setup.n = self.cluster.n();
         setup.nodes = self.cluster.suite.client_nodes().len() as u8;
         setup.datacentres = self.cluster.datacentres();
-        let keeps_size = self.subject.is_suite || !setup.datacentres.is_empty();
+        let keeps_size = self.subject.is_user_suite || !setup.datacentres.is_empty();
         setup.probed_nodes = (keeps_size && setup.nodes > setup.n).then_some(setup.nodes);
         setup.wan_ms = self.cluster.wan_delay().map(milliseconds);
         setup.delay_ms = milliseconds(lan.delay);

@@ -13,7 +13,7 @@ pub struct SweepSubject {
     pub(super) name: String,
     text: String,
     /// Whether the user wrote the suite, which then decides the size of the cluster.
-    pub(super) is_suite: bool,
+    pub(super) is_user_suite: bool,
 }
 
 /// Where R and W are set.
@@ -37,12 +37,12 @@ impl SweepSubject {
             "phases": { "warm-up": "1s", "faults": "0s", "recovery": "0s", "quiesce": "30s" },
             "timeouts": { "startup": "5m", "setup": "3m", "connect": "10s", "recovery": "3m" },
         });
-        SweepSubject { name: name.to_owned(), text: text.to_string(), is_suite: false }
+        SweepSubject { name: name.to_owned(), text: text.to_string(), is_user_suite: false }
     }
 
     /// Returns the cluster of the user's suite `text`. `file` is the name shown in errors.
     pub fn suite(file: &str, text: &str) -> SweepSubject {
-        SweepSubject { name: file.to_owned(), text: text.to_owned(), is_suite: true }
+        SweepSubject { name: file.to_owned(), text: text.to_owned(), is_user_suite: true }
     }
 
     pub(super) fn variables(&self) -> Result<VariableValues> {

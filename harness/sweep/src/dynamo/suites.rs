@@ -62,7 +62,7 @@ impl Experiments<'_> {
                 let fault = column.preset.expect("the column is ready-made");
                 let about = column.about.clone();
                 let mut suite = self.build_suite(suite.clone(), &row, column, setup)?;
-                suite.suite = grid.next_name(&row.name, &name);
+                suite.suite = grid.next_cell_name(&row.name, &name);
                 validate(&suite).map_err(|it| anyhow!("the options give no valid suite: {it}"))?;
                 let cell = grid.push(&heading(&row.name, ""), &heading(&name, &about), suite);
                 if !self.is_lightweight() {
@@ -207,7 +207,7 @@ impl Experiments<'_> {
         });
         suite.cluster.keyspaces = serde_json::from_value(settings.collect())?;
         suite.cluster.timeout = self.timeout(fault);
-        if !self.subject.is_suite {
+        if !self.subject.is_user_suite {
             suite.timeouts = Timeouts::default();
         }
         // A new node accepts requests only after one request timeout, and after round trips for each keyspace.

@@ -131,7 +131,8 @@ fn variables_give_each_setting_a_cluster_of_its_own() {
         grid_of(&SweepSubject::suite("s.yaml", SUITE), "--n 4 --r 1,3 --w 2 --fault kill").unwrap();
     assert_eq!((setup.n, setup.nodes), (4, 5));
     assert_eq!(guaranteed(&setup, &grid), "R=3 W=2");
-    let commands = grid.cells.iter().map(|it| it.suite.cluster.own_target().start[1..].join(""));
+    let commands =
+        grid.cells.iter().map(|it| it.suite.cluster.target_overrides().start[1..].join(""));
     assert_eq!(commands.collect_vec(), ["411", "412", "432", "412", "432"]);
 }
 

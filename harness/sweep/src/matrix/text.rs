@@ -11,7 +11,7 @@ use crate::prediction::Prediction;
 use crate::{Cell, CellTally, Grid};
 
 /// Prefix of results that theory did not predict.
-const DISAGREES: &str = "!!";
+const MISMATCH_MARK: &str = "!!";
 
 const LEGEND: &str =
     "✓ held, ✗ violated, ? unknown, ~ no prediction, · not run; !! not as predicted";
@@ -45,7 +45,7 @@ fn mark(tally: &CellTally<'_>, prediction: &Prediction) -> String {
     let mark = if tally.is_violated(prediction) { '✗' } else { '✓' };
     match tally.agreement_with(prediction) {
         Verdict::Valid => format!("{property}{mark}"),
-        Verdict::Invalid => format!("{DISAGREES}{property}{mark}"),
+        Verdict::Invalid => format!("{MISMATCH_MARK}{property}{mark}"),
         Verdict::Unknown => format!("{property}?"),
     }
 }
@@ -67,7 +67,7 @@ pub fn describe_mismatches(tally: &CellTally<'_>) -> Vec<String> {
             "" => "every property",
             property => property,
         };
-        Some(format!("{DISAGREES} {}: {property} was {result}", tally.cell.title()))
+        Some(format!("{MISMATCH_MARK} {}: {property} was {result}", tally.cell.title()))
     };
     tally.cell.predictions.iter().filter_map(describe).collect()
 }

@@ -12,7 +12,7 @@ use plan::suite::{Suite, ValidationError};
 use plan::targets::templates::CLIENTS_DIRECTORY;
 use plan::targets::{Description, LoginSpec, NodeContext};
 use plan::{Plan, registry};
-use regex_lite::{Captures, Regex};
+use regex_lite::{PacketCaptures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
@@ -89,7 +89,7 @@ impl YamlTarget {
 
     /// Whether an image or a program is named MariaDB. Follows links, because Debian's `mysqld` links to `mariadbd`.
     fn runs_mariadb(&self) -> bool {
-        self.by_role.iter().chain([&self.description]).any(|it| {
+        self.role_descriptions.iter().chain([&self.description]).any(|it| {
             let path =
                 it.program.as_ref().and_then(|it| find_program(it.as_ref())?.canonicalize().ok());
             let name = it.image.clone().or(path.map(|it| it.display().to_string()));
@@ -131,10 +131,10 @@ impl YamlTarget {
 
     /// Returns the client, with `{{clients}}` in its command replaced by the path of the Python files in the local
     /// `node_dir`. No other variable is expanded, because a client belongs to no node.
-    pub(crate) fn client_in(&self, node_dir: &Path) -> LoginDriver {
+    pub(crate) fn client_for_node_dir(&self, node_dir: &Path) -> LoginDriver {
         let Protocol::Command(argv) = &self.client else { return self.authenticated_client() };
         let directory = node_dir.join(CLIENTS_DIRECTORY).display().to_string();
-        let path = |found: &Captures<'_>| match found.get(1) {
+        let path = |found: &PacketCaptures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),
         };

@@ -26,10 +26,10 @@ impl YamlTarget {
             None => roles.is_empty(),
         };
         let mut all = self.render_for(&self.description.connection, variables, &serves_clients)?;
-        let mut by_role = Vec::new();
+        let mut role_descriptions = Vec::new();
         for (index, role) in roles.iter().enumerate() {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
-            let mut templates = self.by_role[index].connection.clone();
+            let mut templates = self.role_descriptions[index].connection.clone();
             if role.like.is_some() && is_variable(&format!("_{prefix}")) {
                 templates.insert(format!("SCHISM_{prefix}_NODES"), "{{addresses}}".to_owned());
             }
@@ -39,10 +39,12 @@ impl YamlTarget {
                     it.path.splice(1..1, ["roles".into(), index.into()]);
                     it
                 })?;
-            by_role.extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
+            role_descriptions
+                .extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
         }
-        let counts = all.keys().chain(by_role.iter().map(|(_, name, _)| name)).cloned().counts();
-        for (prefix, name, value) in by_role {
+        let counts =
+            all.keys().chain(role_descriptions.iter().map(|(_, name, _)| name)).cloned().counts();
+        for (prefix, name, value) in role_descriptions {
             if counts[&name] > 1 {
                 all.insert(format!("{prefix}_{name}"), value.clone());
             }

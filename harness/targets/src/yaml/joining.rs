@@ -56,7 +56,7 @@ impl YamlTarget {
             compose: None,
             base: None,
             description: overrides.over(base),
-            by_role: Vec::new(),
+            role_descriptions: Vec::new(),
             role_bases: Vec::new(),
         };
         // Render the templates once with example values, to report their errors now.

@@ -14,7 +14,7 @@ impl YamlTarget {
     /// Returns the renderer for one node, with `variables` plus those for replica placement and connection strings.
     pub(super) fn templates(&self, variables: TemplateVariables) -> Templates {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
-        let members = variables.clone().within_target(&groups).members.len();
+        let members = variables.clone().scoped_to_own_cluster(&groups).members.len();
         let replicas = self.description_of(&variables.node).replicas;
         let replicas = replicas.map_or(members, |it| it.min(members));
         // An error is ignored here, because `validate_templates` has already reported it.

@@ -78,7 +78,7 @@ impl YamlTarget {
         let index = index.expect("plans name only nodes of the cluster");
         let variables =
             TemplateVariables { node: subject.clone(), number: index + 1, ..via.into() };
-        let number = variables.within_target(&via.groups).number;
+        let number = variables.scoped_to_own_cluster(&via.groups).number;
         let ip = via.nodes[index].address.ip();
         let templates = with_subject(self.templates(via.into()), subject, number, ip);
         Ok(templates.command("membership", command)?)

@@ -33,7 +33,7 @@ use plan::targets::{
 use tokio::net::TcpStream;
 use workloads::{Driver, Leadership, Protocol};
 
-pub use self::ready_made::for_role;
+pub use self::ready_made::find_role_base;
 
 /// A target that YAML defines: its description, completed with what it inherits through `like`.
 #[derive(Clone, Debug, PartialEq)]
@@ -45,7 +45,7 @@ pub struct YamlTarget {
     base: Option<ReadyMadeTarget>,
     description: Description,
     /// The complete description of each role.
-    by_role: Vec<Description>,
+    role_descriptions: Vec<Description>,
     /// The target that each role names in `like`.
     role_bases: Vec<Option<ReadyMadeTarget>>,
 }
@@ -80,7 +80,7 @@ impl YamlTarget {
             description.membership = None;
         }
         let role_bases = ready_made::find_bases(&description)?;
-        ready_made::assign_clients(&mut description, &role_bases)?;
+        ready_made::select_client_role(&mut description, &role_bases)?;
         let client = description.client.get_or_insert(clients::NO_CLIENT).clone();
         operations::validate(&description.operations)?;
         validate_replicas(&description, &client)?;
@@ -89,12 +89,12 @@ impl YamlTarget {
                 role.nodes.push(role.name.clone());
             }
         }
-        let by_role = ready_made::describe_roles(&description, &role_bases);
+        let role_descriptions = ready_made::describe_roles(&description, &role_bases);
         let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
-        let name = name.or(tested.and_then(|index| server_name(&by_role[index])));
+        let name = name.or(tested.and_then(|index| server_name(&role_descriptions[index])));
         let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (overrides.compose.clone(), base.copied());
-        Ok(YamlTarget { name, client, compose, base, description, by_role, role_bases })
+        Ok(YamlTarget { name, client, compose, base, description, role_descriptions, role_bases })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
@@ -191,7 +191,7 @@ impl Target for YamlTarget {
             isolated_reads: self.description.isolated_reads,
             quorums: quorums.clone().unwrap_or_default(),
             job_hint: "If it is meant to exit, give it a role with `job: true`",
-            ..TargetInfo::new(&self.name, self.restrict(self.authenticated_client()))
+            ..TargetInfo::new(&self.name, self.restrict_operations(self.authenticated_client()))
         }
     }
 
@@ -261,7 +261,7 @@ impl ClientEnvironment for YamlTarget {
     }
 
     fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {
-        Some(self.restrict(self.client_in(&node.local_home)))
+        Some(self.restrict_operations(self.client_for_node_dir(&node.local_home)))
     }
 
     fn check_prerequisites(&self) -> Result<()> {

@@ -36,22 +36,22 @@ pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(),
 }
 
 impl YamlTarget {
-    pub(super) fn restrict(&self, client: LoginDriver) -> Arc<dyn Driver> {
+    pub(super) fn restrict_operations(&self, client: LoginDriver) -> Arc<dyn Driver> {
         let operations = self.description.operations.clone();
         if operations.is_empty() {
             Arc::new(client)
         } else {
-            Arc::new(Restricted { client, operations })
+            Arc::new(RestrictedDriver { client, operations })
         }
     }
 }
 
-struct Restricted {
+struct RestrictedDriver {
     client: LoginDriver,
     operations: BTreeMap<String, Vec<String>>,
 }
 
-impl Driver for Restricted {
+impl Driver for RestrictedDriver {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
         let key = DATATYPES.iter().find(|(_, it)| *it == datatype);
         let mut declared =

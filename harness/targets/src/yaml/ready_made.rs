@@ -23,7 +23,7 @@ pub(super) fn find_bases(
 
 fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
     let Some(name) = &role.like else { return Ok(None) };
-    let base = for_role(name)?;
+    let base = find_role_base(name)?;
     if role.kind() == NodeKind::Job {
         return Err("cannot be combined with `job`".to_owned());
     }
@@ -34,7 +34,7 @@ fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
 }
 
 /// Returns the built-in target `name`, or the reason why it cannot be the base of a role.
-pub fn for_role(name: &str) -> Result<ReadyMadeTarget, String> {
+pub fn find_role_base(name: &str) -> Result<ReadyMadeTarget, String> {
     let has_no_roles = |it: &&ReadyMadeTarget| it.description().roles.is_empty();
     let why = match registry::built_in(name) {
         Some(base) if has_no_roles(&base) => return Ok(*base),
@@ -53,7 +53,7 @@ fn refuse(role: usize, key: &str, message: impl Into<String>) -> ValidationError
 }
 
 /// Picks the role with a base that serves clients, if any. `target` inherits that base's client and replica settings.
-pub(super) fn assign_clients(
+pub(super) fn select_client_role(
     target: &mut Description,
     bases: &[Option<ReadyMadeTarget>],
 ) -> Result<(), ValidationError> {
@@ -122,7 +122,11 @@ impl YamlTarget {
     }
 
     pub(super) fn ready_made_roles(&self) -> impl Iterator<Item = (&NodeRole, &Description)> {
-        self.description.roles.iter().zip(&self.by_role).filter(|(it, _)| it.like.is_some())
+        self.description
+            .roles
+            .iter()
+            .zip(&self.role_descriptions)
+            .filter(|(it, _)| it.like.is_some())
     }
 
     pub(super) fn has_ready_made_roles(&self) -> bool {

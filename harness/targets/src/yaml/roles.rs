@@ -30,7 +30,7 @@ impl YamlTarget {
                 program: description.program.clone(),
                 ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMadeRole {
                     has_standing: description.client.as_ref().is_some_and(Protocol::has_standing),
-                    has_promote: !description.promote.is_empty(),
+                    has_promote_command: !description.promote.is_empty(),
                 }),
             }
         });
@@ -43,15 +43,15 @@ impl YamlTarget {
 
     /// Returns the settings of `node`: those of its role, or else of the target.
     pub(super) fn description_of(&self, node: &str) -> &Description {
-        self.role_index(node).map_or(&self.description, |index| &self.by_role[index])
+        self.role_index(node).map_or(&self.description, |index| &self.role_descriptions[index])
     }
 
     /// Returns the settings of each role, or else those of the target.
     pub(super) fn node_descriptions(&self) -> &[Description] {
-        if self.by_role.is_empty() {
+        if self.role_descriptions.is_empty() {
             std::slice::from_ref(&self.description)
         } else {
-            &self.by_role
+            &self.role_descriptions
         }
     }
 
@@ -67,7 +67,7 @@ impl YamlTarget {
     }
 
     pub(super) fn validate_roles(&self) -> Result<(), ValidationError> {
-        if let Some(index) = self.by_role.iter().position(|it| !it.has_command()) {
+        if let Some(index) = self.role_descriptions.iter().position(|it| !it.has_command()) {
             let message = "needs `start`, because the target has none";
             return Err(ValidationError::at(steps!["target", "roles", index], message));
         }

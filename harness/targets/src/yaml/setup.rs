@@ -57,7 +57,7 @@ impl YamlTarget {
                 self.run_setup(&base.description().setup, suite, nodes).await?;
                 self.prepare_for_clients(suite, nodes).await?;
             }
-            self.run_setup(&self.by_role[index].setup, suite, nodes).await
+            self.run_setup(&self.role_descriptions[index].setup, suite, nodes).await
         };
         set_up.await.with_context(|| {
             format!("`setup` of the role `{}` failed", self.description.roles[index].name)
@@ -96,7 +96,7 @@ impl YamlTarget {
     /// Waits until the client's `init` succeeds on every node that serves clients, or the client itself is broken.
     async fn await_init(&self, suite: &Suite, nodes: &[NodeContext]) {
         let Some(config) = suite.workloads.first() else { return };
-        let client = self.client_in(&nodes[0].local_home);
+        let client = self.client_for_node_dir(&nodes[0].local_home);
         let Ok(connector) = workloads::connector(&*config.workload.build(), &client, &[]) else {
             return;
         };

@@ -162,15 +162,15 @@ fn a_server_that_never_starts_ends_the_exploration_with_the_cause() {
 #[ignore = "slow tier"]
 fn marks_add_up_over_runs_and_show_what_was_never_reached() {
     let scratch = Scratch::new();
-    let runs_of = |mark: &str| {
+    let runs_of_shards = |mark: &str| {
         let table = scratch.schism("marks", 0);
         let row = table.lines().find(|row| row.starts_with(&format!("{mark} "))).expect(&table);
         row.rsplit_once('.').unwrap().1.split_whitespace().next().unwrap().to_owned()
     };
     scratch.schism("run single-node --seed 1", 0);
-    assert_eq!(["local-batch", "merge", "hint-replayed"].map(runs_of), ["1", "1", "never"]);
+    assert_eq!(["local-batch", "merge", "hint-replayed"].map(runs_of_shards), ["1", "1", "never"]);
     scratch.schism("run fallback-replicas --seed 1", 0);
-    assert_eq!(["local-batch", "hint-replayed"].map(runs_of), ["1", "1"]);
+    assert_eq!(["local-batch", "hint-replayed"].map(runs_of_shards), ["1", "1"]);
     assert!(scratch.read("runs/fallback-replicas/latest/report.html").contains("hint-replayed"));
 }
 

@@ -160,7 +160,7 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
         connector,
         recorder: recorder.clone(),
         timeout: TIMEOUT,
-        silence_max: TIMEOUT,
+        response_timeout: TIMEOUT,
     };
     assert_eq!(reads.run().await.expect("it could record"), []);
     recorder.finish().expect("it could sync");

@@ -81,7 +81,12 @@ async fn a_follower_that_its_leader_calls_current_reports_its_own_progress() {
     // The second request is never answered.
     let consumers = vec![consumer("n2", 9), String::new(), consumer("n1", 4)];
     let server = start([(INFO, info(Some("n2"), "n1", 9)), (CREATE, consumers)]).await;
-    let standing = Protocol::Nats.replica_standing(server, TIMEOUT).await.unwrap().unwrap();
+    let standing = Protocol::Nats
+        .with_login(workloads::Login::default())
+        .replica_standing(server, TIMEOUT)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(standing.progress, "4");
 }
 

@@ -158,7 +158,10 @@ async fn cas_needs_a_server_that_refuses_a_wrong_etag_and_accepts_the_right_one(
         (412, 503, "Err("),
     ] {
         let server = Server::start([200, 200, wrong, right].map(|it| reply(it, "")).into()).await;
-        let result = format!("{:?}", Protocol::S3.probe_cas(server.address).await);
+        let result = format!(
+            "{:?}",
+            Protocol::S3.with_login(workloads::Login::default()).probe_cas(server.address).await
+        );
         assert!(result.contains(expected), "{wrong}, {right}: {result}");
     }
 }

@@ -17,7 +17,7 @@ use results::bench::{Check, Gate, GateMetric, Step};
 
 use self::tolerance::Metric;
 pub use self::tolerance::{ROUNDS_MAX, Tolerance};
-use super::figure::DelayAccounting;
+use super::figure::GeneratorDelay;
 use super::{ALPHA, BenchRound, Ratio, conditions};
 use crate::runner::BenchChecks;
 
@@ -28,7 +28,7 @@ pub struct GateRounds<'r> {
     /// The rounds of the version under test. *Requires* at least three.
     pub candidate: &'r [BenchRound],
     /// Whether the rounds of both sides ran alternately, so that they are compared in pairs.
-    pub are_pairs: bool,
+    pub are_paired: bool,
 }
 
 /// One metric of one step, with its tolerance.
@@ -43,14 +43,14 @@ impl GateRounds<'_> {
     /// Returns the verdict. Metrics are checked only if the sides are comparable, or `waivers` accept the mismatch.
     pub fn judge(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
         let [old, new] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
-        let gaps = conditions::gaps(&old, &new, self.are_pairs).into_iter();
+        let gaps = conditions::gaps(&old, &new, self.are_paired).into_iter();
         let mut conclusion =
             BenchChecks { checks: self.threshold_checks(), gaps: gaps.map(Gap::from).collect() };
         let is_compared = !self.baseline.is_empty()
             && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
         let limits = self.limits(tolerances);
         let confidence = 1.0 - ALPHA / limits.len() as f64;
-        let measure = |limit: &Limit| self.measure(*limit, confidence, DelayAccounting::Included);
+        let measure = |limit: &Limit| self.measure(*limit, confidence, GeneratorDelay::Included);
         let mut metrics = limits.iter().map(measure).collect_vec();
         if is_compared {
             for (limit, measured) in limits.iter().zip(&mut metrics) {
@@ -93,7 +93,7 @@ impl GateRounds<'_> {
         &self,
         Limit { step, metric, percent }: Limit,
         confidence: f64,
-        delays: DelayAccounting,
+        delays: GeneratorDelay,
     ) -> GateMetric {
         let name = self.steps()[step].name();
         let values = |rounds: &[BenchRound]| {
@@ -109,8 +109,8 @@ impl GateRounds<'_> {
         measured.baseline = values(self.baseline);
         measured.candidate = values(self.candidate);
         let GateMetric { baseline, candidate, .. } = &measured;
-        let are_pairs = self.are_pairs && baseline.len() == candidate.len();
-        let compare = if are_pairs { Ratio::of_pairs } else { Ratio::of_unpaired };
+        let are_paired = self.are_paired && baseline.len() == candidate.len();
+        let compare = if are_paired { Ratio::from_paired } else { Ratio::from_unpaired };
         measured.ratio =
             compare(baseline, candidate, confidence).map(|it| [it.low, it.value, it.high]);
         measured
@@ -140,7 +140,7 @@ impl GateRounds<'_> {
         };
         let relation = if is_within { "within" } else { "beyond" };
         let result = format!("{change} is {relation} the tolerance of {percent}%");
-        let undelayed = self.measure(limit, confidence, DelayAccounting::Removed);
+        let undelayed = self.measure(limit, confidence, GeneratorDelay::Removed);
         let is_robust =
             ratio_of(&undelayed).is_none_or(|it| metric.is_within(it, percent) == Some(is_within));
         let late_gap = (!is_robust).then(|| {

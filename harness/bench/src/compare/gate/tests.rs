@@ -55,7 +55,7 @@ fn trial(
         })
         .unzip();
     let gate = judge(
-        &GateRounds { baseline: &baseline, candidate: &candidate, are_pairs: true },
+        &GateRounds { baseline: &baseline, candidate: &candidate, are_paired: true },
         "p99=10%",
         &[],
     );
@@ -118,7 +118,7 @@ fn gate(edits: [Edit; 2], waived: &[Reason]) -> (Verdict, Vec<Reason>) {
     });
     let waivers = waived.iter().map(|it| format!("{it}=a test").parse().unwrap()).collect_vec();
     let Gate { ruling, .. } = judge(
-        &GateRounds { baseline: &baseline, candidate: &candidate, are_pairs: false },
+        &GateRounds { baseline: &baseline, candidate: &candidate, are_paired: false },
         "10%",
         &waivers,
     );

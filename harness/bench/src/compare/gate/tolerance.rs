@@ -7,7 +7,7 @@ use results::Percentile;
 use results::bench::{Period, Step};
 
 use crate::compare::Ratio;
-use crate::compare::figure::DelayAccounting;
+use crate::compare::figure::GeneratorDelay;
 use crate::compare::ratio::quantile;
 use crate::definition::split_period;
 
@@ -78,8 +78,8 @@ impl Metric {
     }
 
     /// Returns the metric's value in `step`, including estimates for timed-out operations. `None` with too few samples.
-    pub(super) fn value(self, step: &Step, delays: DelayAccounting) -> Option<f64> {
-        let is_undelayed = delays == DelayAccounting::Removed;
+    pub(super) fn value(self, step: &Step, delays: GeneratorDelay) -> Option<f64> {
+        let is_undelayed = delays == GeneratorDelay::Removed;
         let (measured, undelayed, percentile) = match self {
             Metric::Throughput => {
                 let rate = Some(step.throughput()).filter(|it| *it > 0.0)?;

@@ -72,7 +72,7 @@ async fn poll(next: &Configuration, node: &str, address: SocketAddr) -> &'static
 #[cfg(test)]
 mod tests {
     use plan::configuration::{Reconfiguration, Weights};
-    use plan::suite::smoke_with;
+    use plan::suite::smoke_suite_with;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
     use tokio::task::JoinHandle;
@@ -81,7 +81,8 @@ mod tests {
 
     /// Returns a configuration before and after `n5` has lost its share of the ring.
     fn before_and_after() -> (Configuration, Configuration) {
-        let suite = smoke_with("", &["reconfigure: { weights: { n5: 0 }, at: 1s, lasting: 1s }"]);
+        let suite =
+            smoke_suite_with("", &["reconfigure: { weights: { n5: 0 }, at: 1s, lasting: 1s }"]);
         let before = Configuration::initial(&suite.expect("valid"));
         let without_n5 = Weights::from([("n5".to_owned(), 0)]);
         let change = Reconfiguration { weights: without_n5, ..Reconfiguration::default() };

@@ -227,12 +227,12 @@ impl Nemesis for Reconfigure {
 #[cfg(test)]
 mod tests {
     use plan::Plan;
-    use plan::suite::smoke_with;
+    use plan::suite::smoke_suite_with;
 
     use super::*;
 
     fn refusal(of_cluster: &str, faults: &[&str]) -> String {
-        smoke_with(of_cluster, faults).expect_err("a mistake")
+        smoke_suite_with(of_cluster, faults).expect_err("a mistake")
     }
 
     #[test]
@@ -268,7 +268,7 @@ mod tests {
     #[test]
     fn weights_of_the_start_bound_what_keyspaces_ask_for() {
         let grow = "reconfigure: { weights: { n4: 1, n5: 1 }, at: 1s, lasting: 1s }";
-        assert!(smoke_with("  weights: { n4: 0, n5: 0 }\n", &[grow]).is_ok());
+        assert!(smoke_suite_with("  weights: { n4: 0, n5: 0 }\n", &[grow]).is_ok());
         let refused = refusal("  weights: { n3: 0, n4: 0, n5: 0 }\n", &[grow]);
         assert!(refused.contains("cluster.keyspaces.register.n: n must be from 1 to"), "{refused}");
         let refused = refusal("  weights: { n6: 0 }\n", &[grow]);
@@ -281,14 +281,14 @@ mod tests {
         let five = "reconfigure: { keyspaces: { register: { n: 5 } }, at: 5s, lasting: 1s }";
         let join =
             |at| format!("reconfigure: {{ weights: {{ n4: 1, n5: 1 }}, at: {at}, lasting: 1s }}");
-        assert!(smoke_with(weights, &[five, &join("1s")]).is_ok());
+        assert!(smoke_suite_with(weights, &[five, &join("1s")]).is_ok());
         let refused = refusal(weights, &[five, &join("9s")]);
         assert!(refused.contains("faults[0].reconfigure.keyspaces.register.n"), "{refused}");
     }
 
     #[test]
     fn changes_are_drawn_so_that_each_is_possible_and_finds_all_nodes_free() {
-        let suite = smoke_with(
+        let suite = smoke_suite_with(
             "",
             &[
                 "kill: { every: 1s, lasting: 500ms }",

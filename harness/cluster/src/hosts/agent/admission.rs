@@ -13,7 +13,7 @@ use sandbox::isolation;
 
 use crate::hosts::protocol::{Hello, Welcome};
 use crate::hosts::turn::try_lock;
-use crate::instance::own_program;
+use crate::instance::schism_binary;
 
 /// How long the agent of an earlier run may take to end, and the interval between two attempts.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -38,7 +38,7 @@ pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<
     } else {
         isolation::stay_outside()?;
     }
-    let (home, program) = (std::path::absolute(home)?, own_program()?);
+    let (home, program) = (std::path::absolute(home)?, schism_binary()?);
     Ok(Admitted { welcome: Welcome { address, home, program, ssh_port }, _lock: lock })
 }
 

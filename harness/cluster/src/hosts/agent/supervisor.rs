@@ -17,7 +17,7 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use crate::hosts::protocol::{FromAgent, NodeCall, ProcessStatus};
 use crate::instance::{Instance, LOG};
-use crate::sync_watch::SyncWatch;
+use crate::sync_watch::FsyncWatch;
 use crate::tasks::block_on;
 use crate::{clocks, tasks};
 
@@ -29,7 +29,7 @@ const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 struct Supervisor {
     home: PathBuf,
     instance: Option<Instance>,
-    sync_watch: Option<SyncWatch>,
+    sync_watch: Option<FsyncWatch>,
     /// The node's log, positioned after the output that was already read.
     log: File,
     /// The first bytes of a UTF-8 character that the node has not finished writing.
@@ -81,7 +81,7 @@ impl Supervisor {
                 });
             }
             NodeCall::WatchDisk => {
-                self.sync_watch = Some(SyncWatch::start(&self.home));
+                self.sync_watch = Some(FsyncWatch::start(&self.home));
                 Ok(Value::Null)
             }
             NodeCall::SlowestSync => {
@@ -89,7 +89,7 @@ impl Supervisor {
                 return self.reply_later(call_id, async { watch?.finish().await });
             }
             NodeCall::ReadClock { client, timeout } => {
-                return self.reply_later(call_id, clocks::read_time(client, timeout));
+                return self.reply_later(call_id, clocks::measure_clock_offset(client, timeout));
             }
         };
         self.send_status();

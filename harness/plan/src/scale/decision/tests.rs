@@ -9,8 +9,8 @@ const POLICY: &str = "{ min: 3, max: 6, operations: { grow: 100, shrink: 50 }, \
                       p99: { grow: 50ms, shrink: 20ms }, disk-bytes: { grow: 1e9, shrink: 8e8 }, \
                       every: 1s, for: 10s, pause: 60s }";
 
-fn scaler() -> Scaler {
-    Scaler::new(serde_yaml::from_str(POLICY).expect("a policy"))
+fn scaler() -> Autoscaler {
+    Autoscaler::new(serde_yaml::from_str(POLICY).expect("a policy"))
 }
 
 /// Returns the load of an idle cluster with `members` members.
@@ -31,7 +31,11 @@ fn busy(members: usize, operations: f64) -> ClusterLoad {
     ClusterLoad { operations_per_second: operations * members as f64, ..load(members) }
 }
 
-fn look(scaler: &mut Scaler, second: u64, load: Result<ClusterLoad, ScalingObstacle>) -> Decision {
+fn look(
+    scaler: &mut Autoscaler,
+    second: u64,
+    load: Result<ClusterLoad, ScalingObstacle>,
+) -> Decision {
     scaler.decide(&Observation { at: Duration::from_secs(second), load })
 }
 
@@ -151,7 +155,7 @@ struct Drawn {
 
 /// Returns the decisions of `scaler` for the load that `next` returns for each second.
 fn decided(
-    mut scaler: Scaler,
+    mut scaler: Autoscaler,
     seed: u64,
     mut next: impl FnMut() -> f64,
 ) -> Vec<(u64, ScalingAction, usize)> {
@@ -228,7 +232,7 @@ fn a_steady_load_never_makes_a_cluster_grow_and_shrink() {
     let mut changed = 0;
     for seed in 0..100 {
         let total = Seed(seed).stream("load").random_range(0.0..900.0);
-        let decided = decided(Scaler::new(policy.clone()), seed, || total);
+        let decided = decided(Autoscaler::new(policy.clone()), seed, || total);
         let first = decided.first().map(|(_, action, _)| *action);
         let is_one_way = decided.iter().all(|(_, action, _)| Some(*action) == first);
         assert!(is_one_way, "seed {seed}: {total} operations/s cause {decided:?}");

@@ -29,9 +29,9 @@ pub(super) struct RoundAnswers<'a> {
     /// The largest number of nodes that answered the same read.
     pub(super) copies: usize,
     /// Whether a client has declined a local read as unsupported.
-    pub(super) has_declined: bool,
+    pub(super) has_unsupported_error: bool,
     /// Whether a node has said that it is no replica of a key.
-    pub(super) has_non_replica: bool,
+    pub(super) has_not_replica_error: bool,
     /// How the replies to the final transactions differ, if the target cannot compare its replicas itself.
     pub(super) comparison: Option<Comparison>,
 }
@@ -96,10 +96,11 @@ impl<'a> RoundAnswers<'a> {
             missing_answers.iter().any(|it| is_silent(it))
         };
         let copies = reads.values().map(|nodes| nodes.values().filter(|it| it.is_ok()).count());
-        let comparison = (kind == RoundKind::Transactions && cx.compares()).then(|| {
-            let reads = reads.values().filter_map(replies);
-            differences(&*checked.workload, cx.history, reads)
-        });
+        let comparison =
+            (kind == RoundKind::Transactions && cx.must_compare_replicas()).then(|| {
+                let reads = reads.values().filter_map(replies);
+                differences(&*checked.workload, cx.history, reads)
+            });
         let silent = silent.into_values().map(MissingAnswer::of);
         let mut answers = RoundAnswers {
             comparison,
@@ -110,8 +111,8 @@ impl<'a> RoundAnswers<'a> {
             missing_answers: missing_answers.into_iter().map(MissingAnswer::of).collect(),
             awaits_recovery,
             copies: copies.max().unwrap_or_default(),
-            has_declined: operations.iter().any(|it| has_error(it, NOT_SUPPORTED)),
-            has_non_replica: operations.iter().any(|it| has_error(it, NOT_A_REPLICA)),
+            has_unsupported_error: operations.iter().any(|it| has_error(it, NOT_SUPPORTED)),
+            has_not_replica_error: operations.iter().any(|it| has_error(it, NOT_A_REPLICA)),
         };
         answers.add_comparison(&quorum);
         answers
@@ -155,7 +156,8 @@ impl<'a> RoundAnswers<'a> {
 impl<'a> Quorum<'a> {
     /// Returns who must answer a round of this `kind`. `checked` is the workload, with its checkers.
     fn of(cx: &'a RuleContext<'_>, checked: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
-        let is_awaited = checked.has_obligations(kind) || checked.awaiting(kind).next().is_some();
+        let is_awaited =
+            checked.has_obligations(kind) || checked.checkers_awaiting(kind).next().is_some();
         let is_only_view =
             kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(checked.keyspace());
         let has_transactions = matches!(kind, RoundKind::Comparison | RoundKind::Transactions);

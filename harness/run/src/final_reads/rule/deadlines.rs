@@ -38,7 +38,7 @@ pub(super) struct Deadlines {
 pub(super) enum NodeRecovery {
     /// They have all answered, from this time on.
     Since(u64),
-    Awaited,
+    Pending,
 }
 
 /// When data that a stage misses becomes a violation.
@@ -95,23 +95,23 @@ impl Deadlines {
     }
 
     /// Returns the earliest time at which the `quiesce` period that ends at `due` may have begun.
-    pub(super) fn start_of(&self, due: u64) -> u64 {
+    pub(super) fn quiesce_start(&self, due: u64) -> u64 {
         due.saturating_sub(self.quiesce + self.stalled)
     }
 
     /// Returns until when nodes that were isolated at `began` may leave reads unanswered.
-    pub(super) fn end_of_isolation(&self, began: u64) -> u64 {
+    pub(super) fn isolation_deadline(&self, began: u64) -> u64 {
         let limit = self.recovery.max(self.silence);
         began + limit + self.stalled.min(limit * EXTENSIONS_MAX)
     }
 
     /// Returns a deadline so far after `time` that a round planned for `time` precedes it, even if it begins late.
-    pub(super) fn never_due(&self, time: u64) -> u64 {
+    pub(super) fn unreachable_deadline(&self, time: u64) -> u64 {
         time + self.quiesce.max(self.silence).max(self.recovery)
     }
 
     /// Returns the deadline for local reads, assuming that all nodes have answered from the start.
-    pub(super) fn due_after_start(&self) -> StageDeadlines {
+    pub(super) fn local_read_deadline(&self) -> StageDeadlines {
         self.due(RoundKind::Local, self.recovered_from_start())
     }
 
@@ -134,13 +134,13 @@ impl Deadlines {
         }
         let planned = match recovery {
             NodeRecovery::Since(time) => time.max(self.start) + wait,
-            NodeRecovery::Awaited => self.start + wait.max(self.recovery),
+            NodeRecovery::Pending => self.start + wait.max(self.recovery),
         };
         StageDeadlines { time: planned + self.stalled, limit: planned + wait * EXTENSIONS_MAX }
     }
 
     /// Returns until when nodes that do not answer may still be recovering.
-    pub(super) fn end_of_recovery(&self) -> u64 {
+    pub(super) fn recovery_deadline(&self) -> u64 {
         self.start + self.recovery + self.stalled.min(self.recovery * EXTENSIONS_MAX)
     }
 

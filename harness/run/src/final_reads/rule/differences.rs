@@ -61,7 +61,7 @@ fn hash(text: &str) -> String {
 
 /// Returns until when indeterminate updates may explain the differences in the latest of `rounds`, if they can. Each
 /// group of effects has `phases.quiesce` to reach all nodes, from when its newest effect was first observed.
-pub(super) fn spread_deadline(
+pub(super) fn propagation_deadline(
     cx: &RuleContext<'_>,
     checked: &CheckedWorkload,
     rounds: &[RoundAnswers<'_>],

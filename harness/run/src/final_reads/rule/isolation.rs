@@ -17,7 +17,7 @@ use checker::notes::{ReadIsolation, RunNote as _};
 
 use super::deadlines::nanos;
 use super::stage::ReadStage;
-use super::{FinalReadAction, RoundRequest, RuleContext, WaitReason};
+use super::{FinalReadAction, RoundRequest, RuleContext, WaitRequest};
 
 /// The pause before unanswered reads are repeated.
 const PAUSE: u64 = nanos(Duration::from_millis(500));
@@ -64,10 +64,10 @@ pub(super) fn next(
             if all().any(ReadStage::has_misses)
                 && all().all(|it| it.missing_answer().is_none()) =>
         {
-            if cx.repaired.is_some_and(|it| it <= first.began) {
+            if cx.repaired_at.is_some_and(|it| it <= first.began) {
                 return Some(FinalReadAction::Repair);
             }
-            let due = cx.deadlines.due_after_start();
+            let due = cx.deadlines.local_read_deadline();
             let awaited = "the replicas to converge (`phases.quiesce`)";
             (awaited, due.time.min(due.limit), time >= due.time)
         }
@@ -75,7 +75,7 @@ pub(super) fn next(
     };
     if time < until {
         let cause = Some((awaited.to_owned(), until));
-        return Some(FinalReadAction::Wait(WaitReason { until, cause }));
+        return Some(FinalReadAction::Wait(WaitRequest { until, cause }));
     }
     Some(set_isolation(true, is_due))
 }
@@ -94,7 +94,7 @@ fn read(
     active: Isolation,
     time: u64,
 ) -> FinalReadAction {
-    let deadline = cx.deadlines.end_of_isolation(active.began);
+    let deadline = cx.deadlines.isolation_deadline(active.began);
     let is_first = cx.isolations.len() == 1;
     let next_round = |stage: &ReadStage<'_>| match stage.last() {
         Some(last) if last.round.began >= active.began => {
@@ -109,7 +109,7 @@ fn read(
         .iter()
         .filter_map(|(index, stage)| Some((next_round(stage)?, *index, stage)))
         .collect();
-    let due = if active.is_due { active.began } else { cx.deadlines.never_due(time) };
+    let due = if active.is_due { active.began } else { cx.deadlines.unreachable_deadline(time) };
     let ready = unfinished.iter().filter(|(until, ..)| *until <= time);
     let requests: Vec<RoundRequest> =
         ready.map(|(_, index, stage)| stage.isolated_request(*index, due)).collect();
@@ -118,7 +118,7 @@ fn read(
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
         Some(until) => {
             let awaited = "the isolated nodes to answer (`timeouts.recovery`)".to_owned();
-            FinalReadAction::Wait(WaitReason { until, cause: Some((awaited, deadline)) })
+            FinalReadAction::Wait(WaitRequest { until, cause: Some((awaited, deadline)) })
         }
     }
 }

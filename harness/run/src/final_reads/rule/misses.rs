@@ -9,7 +9,7 @@ use checker::notes::{RoundKind, TargetState};
 use checker::{Convergence, Obligation, Obligations, Reason, Status, Verdict};
 
 use super::answers::RoundAnswers;
-use super::differences::spread_deadline;
+use super::differences::propagation_deadline;
 use super::{CheckedWorkload, RuleContext};
 
 #[derive(Default)]
@@ -59,12 +59,12 @@ impl MissedObligations {
         }
         if let Some(comparison) = &last.comparison {
             misses.differing.clone_from(&comparison.differing);
-            match spread_deadline(cx, checked, rounds).filter(|due| *due > last.round.began) {
+            match propagation_deadline(cx, checked, rounds).filter(|due| *due > last.round.began) {
                 Some(due) => misses.keys.extend(comparison.differing.clone().map(|key| (key, due))),
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
-        misses.lacks_data |= checked.awaiting(note.reads).any(|(checker, needs)| {
+        misses.lacks_data |= checked.checkers_awaiting(note.reads).any(|(checker, needs)| {
             let finding = checker.check(cx.history);
             // An early crash state is often too short to decide, and no wait changes that.
             let is_missing = match finding.verdict() {

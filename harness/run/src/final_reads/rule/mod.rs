@@ -37,7 +37,7 @@ pub(super) use self::differences::differences;
 use self::isolation::Isolation;
 use self::stage::ReadStage;
 pub(crate) use self::subject::CheckedWorkload;
-use crate::history::notes::gap_note;
+use crate::history::notes::gap_event;
 
 const STAGES: &[RoundKind] = &[
     RoundKind::Local,
@@ -47,7 +47,7 @@ const STAGES: &[RoundKind] = &[
     RoundKind::Drain,
 ];
 /// The stages that show whether replicas have converged.
-const CONVERGING: &[RoundKind] = STAGES.split_at(2).0;
+const CONVERGENCE_STAGES: &[RoundKind] = STAGES.split_at(2).0;
 
 /// Decides the final reads of all workloads of a plan.
 pub struct FinalReadRule<'p> {
@@ -76,7 +76,7 @@ pub(crate) enum FinalReadAction {
     /// Run the repair command again, and record that.
     Repair,
     Record(Vec<Event>),
-    Wait(WaitReason),
+    Wait(WaitRequest),
     /// Record these notes, and stop.
     Finish(Vec<Event>, FinalReadSummary),
 }
@@ -94,11 +94,11 @@ pub struct RoundRequest {
     pub(crate) abandoned: BTreeMap<String, String>,
     /// The nodes whose ordinary reads are recorded as replica reads, with the `version` that marks them. Only checkers
     /// of the final state see replica reads, which suits a node that may lag or that clients never use.
-    pub(crate) as_replica_reads: BTreeMap<String, &'static str>,
+    pub(crate) replica_read_markers: BTreeMap<String, &'static str>,
 }
 
 /// A pause between rounds.
-pub struct WaitReason {
+pub struct WaitRequest {
     /// In nanoseconds since the run began.
     pub until: u64,
     /// What is awaited, for the progress message, and its deadline. `None` between rounds that pass.
@@ -126,7 +126,7 @@ struct RuleContext<'a> {
     isolated_reads: Option<IsolatedRead>,
     isolations: Vec<Isolation>,
     /// When the latest repair ended. `None`: the replicas must converge without one.
-    repaired: Option<u64>,
+    repaired_at: Option<u64>,
     /// Whether the replicas have converged. `None`: the final reads have yet to show that.
     is_quiescent: Option<bool>,
 }
@@ -145,7 +145,7 @@ impl<'p> FinalReadRule<'p> {
     /// Returns what to do next. *Panics* unless `history` has the note that begins the final reads.
     pub(crate) fn next(&self, history: &History, now: CurrentTime) -> FinalReadAction {
         let cx = RuleContext::new(self, history, now);
-        let mut kinds = if cx.is_quiescent.is_none() { CONVERGING } else { STAGES };
+        let mut kinds = if cx.is_quiescent.is_none() { CONVERGENCE_STAGES } else { STAGES };
         if cx.isolated_reads.is_some() {
             if let Some(action) = self.read_in_isolation(&cx, now) {
                 return action;
@@ -219,7 +219,7 @@ impl<'p> FinalReadRule<'p> {
 
     /// Returns the notes that say whether the replicas have converged.
     fn conclude_convergence(&self, cx: &RuleContext<'_>) -> Vec<Event> {
-        let stages = self.all_stages(cx, CONVERGING);
+        let stages = self.all_stages(cx, CONVERGENCE_STAGES);
         let differing = stages.iter().find_map(ReadStage::differing_key);
         let is_only_ready = differing.is_none() && !stages.iter().any(ReadStage::has_compared);
         let quiesce =
@@ -228,7 +228,7 @@ impl<'p> FinalReadRule<'p> {
         notes.push(quiesce.to_event(0));
         if is_only_ready && cx.facts.members.len() > 1 {
             let gap = "whether replicas agree: no two nodes were read and compared";
-            notes.push(gap_note(Gap::scope(gap)));
+            notes.push(gap_event(Gap::scope(gap)));
         }
         notes
     }
@@ -258,7 +258,7 @@ impl<'p> FinalReadRule<'p> {
             stages.iter().filter(|it| it.kind == RoundKind::Local && cx.isolated_reads.is_some());
         if isolated.any(|it| it.has_pending_keys() && it.missing_answer().is_none()) {
             let reason = "the isolated reads ended before a difference between copies was due";
-            notes.push(gap_note(Reason::FinalReadsCutShort.because(reason)));
+            notes.push(gap_event(Reason::FinalReadsCutShort.because(reason)));
         }
         let drains = || stages.iter().filter(|it| it.kind == RoundKind::Drain);
         for ReadStage { checked, .. } in
@@ -319,16 +319,17 @@ impl<'a> RuleContext<'a> {
         }
         let has_peers = facts.members.len() > 1;
         let repeated = notes.iter().rfind(|it| it.f.name() == Repaired::NAME);
-        let repaired = (rule.has_repair && has_peers).then(|| repeated.unwrap_or(&notes[0]).time);
+        let repaired_at =
+            (rule.has_repair && has_peers).then(|| repeated.unwrap_or(&notes[0]).time);
         RuleContext {
             plan,
             history,
             rounds: Rounds::of(history),
             facts,
-            deadlines: deadlines.not_before(repaired),
+            deadlines: deadlines.not_before(repaired_at),
             isolated_reads: rule.isolated_reads.filter(|_| has_peers),
             isolations,
-            repaired,
+            repaired_at,
             is_quiescent,
         }
     }
@@ -339,7 +340,7 @@ impl<'a> RuleContext<'a> {
     }
 
     /// Whether replicas must be compared by reading them, because the target cannot compare them itself.
-    fn compares(&self) -> bool {
+    fn must_compare_replicas(&self) -> bool {
         self.facts.target == TargetState::Ready && self.facts.members.len() > 1
     }
 
@@ -366,6 +367,6 @@ fn starvation_notes(cx: &RuleContext<'_>, stages: &[ReadStage<'_>]) -> Vec<Event
         "the machine left the nodes too little time to converge before the final reads ended";
     vec![
         cx.deadlines.starvation_note(end).to_event(0),
-        gap_note(Reason::FinalReadsCutShort.because(reason)),
+        gap_event(Reason::FinalReadsCutShort.because(reason)),
     ]
 }

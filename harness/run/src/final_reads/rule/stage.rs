@@ -18,17 +18,17 @@ use workloads::Invocation;
 use super::answers::{MissingAnswer, RoundAnswers};
 use super::deadlines::{NodeRecovery, StageDeadlines, nanos};
 use super::misses::MissedObligations;
-use super::{CheckedWorkload, CurrentTime, RoundRequest, RuleContext, WaitReason};
+use super::{CheckedWorkload, CurrentTime, RoundRequest, RuleContext, WaitRequest};
 use crate::clients::local_reads;
 
 /// Consecutive rounds that must hold. One could hold by chance, if a load-balanced read avoids a stale replica.
 const ROUNDS_MIN: usize = 3;
-const ROUNDS_AFTER_GOING_BACK: usize = 8;
+const ROUNDS_AFTER_REGRESSION: usize = 8;
 /// While some keys still miss data, a round reads only a sample of at most this many of them.
 const SAMPLE_KEYS: usize = 64;
 /// The mean pause between rounds that hold, and the shortest mean pause after a miss.
 const PAUSE: u64 = nanos(Duration::from_millis(100));
-const PAUSE_AFTER_GOING_BACK_MAX: u64 = nanos(Duration::from_secs(1));
+const REGRESSION_PAUSE_MAX: u64 = nanos(Duration::from_secs(1));
 /// A shorter stall makes no request between nodes time out.
 const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
@@ -57,17 +57,18 @@ impl<'a> ReadStage<'a> {
             let answers = RoundAnswers::of(cx, checked, round, rounds.last());
             rounds.push(answers);
         }
-        let compares = cx.facts.target == TargetState::Ready && kind <= RoundKind::Comparison;
+        let must_compare_replicas =
+            cx.facts.target == TargetState::Ready && kind <= RoundKind::Comparison;
         let mut stage = ReadStage {
             cx,
             checked,
             kind,
             invocations,
             rounds,
-            has_obligations: compares
+            has_obligations: must_compare_replicas
                 || kind == RoundKind::Transactions
                 || checked.has_obligations(kind)
-                || checked.awaiting(kind).next().is_some(),
+                || checked.checkers_awaiting(kind).next().is_some(),
             misses: MissedObligations::default(),
         };
         stage.misses = MissedObligations::of(cx, checked, stage.own_rounds());
@@ -94,7 +95,7 @@ impl<'a> ReadStage<'a> {
             // Messages that a drain leaves unacknowledged are redelivered only after it ends.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
             recovery = match rounds.iter().position(|it| !it.awaits_recovery) {
-                None => NodeRecovery::Awaited,
+                None => NodeRecovery::Pending,
                 Some(0) if !is_drain => recovery,
                 Some(first) => NodeRecovery::Since(rounds[first].ended),
             };
@@ -112,7 +113,7 @@ impl<'a> ReadStage<'a> {
         let since =
             self.rounds.iter().rev().take_while(|it| !it.missing_answers.is_empty()).last()?;
         let deadlines = &self.cx.deadlines;
-        let until = deadlines.end_of_recovery().max(since.round.began + deadlines.silence);
+        let until = deadlines.recovery_deadline().max(since.round.began + deadlines.silence);
         (last.ended < until || !last.round.is_due()).then(|| until.max(self.due().time))
     }
 
@@ -129,7 +130,7 @@ impl<'a> ReadStage<'a> {
     }
 
     /// Returns the time from which rounds that hold count towards ending the stage.
-    fn counts_from(&self) -> u64 {
+    fn passes_count_from(&self) -> u64 {
         let due = if self.misses.went_back { self.due().time } else { 0 };
         due.max(self.cx.deadlines.background_end)
     }
@@ -144,12 +145,12 @@ impl<'a> ReadStage<'a> {
             _ if self.cx.is_crash_state() || !self.has_obligations => 1,
             // Draining a queue consumes its messages, so a further round could not confirm them.
             RoundKind::Drain if self.checked.awaits(AwaitedData::Messages) => 1,
-            _ if self.misses.went_back => ROUNDS_AFTER_GOING_BACK,
+            _ if self.misses.went_back => ROUNDS_AFTER_REGRESSION,
             _ => ROUNDS_MIN,
         };
         let rounds = self.own_rounds();
         let is_confirmed = self.held() >= needed
-            && rounds[rounds.len() - needed].round.began >= self.counts_from();
+            && rounds[rounds.len() - needed].round.began >= self.passes_count_from();
         is_confirmed || self.starved_at().is_some()
     }
 
@@ -163,8 +164,8 @@ impl<'a> ReadStage<'a> {
     }
 
     /// Returns when the next round begins.
-    pub(super) fn wait(&self) -> WaitReason {
-        let Some(last) = self.last() else { return WaitReason { until: 0, cause: None } };
+    pub(super) fn wait(&self) -> WaitRequest {
+        let Some(last) = self.last() else { return WaitRequest { until: 0, cause: None } };
         let keyspace = self.checked.keyspace();
         let due = self.due();
         let quiesce = nanos(self.cx.plan.suite.phases.quiesce);
@@ -181,9 +182,9 @@ impl<'a> ReadStage<'a> {
             let deadlines = [due.time.min(due.limit), latest].into_iter();
             let until =
                 deadlines.filter(|it| *it > last.round.began).fold(last.ended + pause, u64::min);
-            return WaitReason { until, cause: Some(cause) };
+            return WaitRequest { until, cause: Some(cause) };
         }
-        if !last.round.note.is_sample && last.round.began < self.counts_from() {
+        if !last.round.note.is_sample && last.round.began < self.passes_count_from() {
             let background = self.cx.deadlines.background_end;
             let (awaited, until) = if last.round.began < background {
                 ("the end of `background-work`".to_owned(), background)
@@ -192,16 +193,16 @@ impl<'a> ReadStage<'a> {
                     format!("{keyspace} to converge, because a copy went back (`phases.quiesce`)");
                 (awaited, due.time.min(due.limit))
             };
-            return WaitReason { until, cause: Some((awaited, until)) };
+            return WaitRequest { until, cause: Some((awaited, until)) };
         }
         let pause = if self.misses.went_back {
-            (quiesce / 16).clamp(PAUSE, PAUSE_AFTER_GOING_BACK_MAX)
+            (quiesce / 16).clamp(PAUSE, REGRESSION_PAUSE_MAX)
         } else if last.round.note.is_sample || self.cx.facts.target == TargetState::Idle {
             0
         } else {
             PAUSE
         };
-        WaitReason { until: last.ended + self.jitter(pause), cause: None }
+        WaitRequest { until: last.ended + self.jitter(pause), cause: None }
     }
 
     /// Returns a random pause with this `mean`, so that rounds do not synchronize with a periodic bug.
@@ -250,7 +251,7 @@ impl<'a> ReadStage<'a> {
             invocations,
             nodes,
             abandoned: self.abandoned(),
-            as_replica_reads: checked.reads_recorded_as_local(cx, kind),
+            replica_read_markers: checked.reads_recorded_as_local(cx, kind),
         }
     }
 
@@ -304,16 +305,16 @@ impl<'a> ReadStage<'a> {
         let keyspace = self.checked.keyspace();
         let copies = self.rounds.iter().map(|it| it.copies).max()?;
         if copies == 0 {
-            let has_declined = self.rounds.iter().any(|it| it.has_declined);
-            let has_substitute = has_declined && self.checked.has_ordinary_reads;
+            let has_unsupported_error = self.rounds.iter().any(|it| it.has_unsupported_error);
+            let has_substitute = has_unsupported_error && self.checked.has_ordinary_reads;
             let is_demanded = self.checked.demands_local_reads;
             return has_substitute.then(|| local_reads::unsupported(keyspace, is_demanded));
         }
         // If nodes do reject keys that they do not own, an extra answer comes from a fallback replica with a copy.
-        let knows_owners =
-            self.cx.isolated_reads.is_none() && self.rounds.iter().any(|it| it.has_non_replica);
+        let knows_owners = self.cx.isolated_reads.is_none()
+            && self.rounds.iter().any(|it| it.has_not_replica_error);
         let replicas = self.checked.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
-        Some(local_reads::unowned_answers(keyspace, copies, replicas))
+        Some(local_reads::unknown_replicas_note(keyspace, copies, replicas))
     }
 
     /// Returns the note that voids the latest round's deadline, if its client reads showed a violation while the
@@ -333,10 +334,11 @@ impl<'a> ReadStage<'a> {
 
     /// Whether to repair again, because copies differ by an indeterminate update that appeared after the last repair.
     pub(super) fn needs_repair(&self) -> bool {
-        let Some((repaired, last)) = self.cx.repaired.zip(self.last()) else { return false };
-        let is_new =
-            |due: u64| due > last.round.note.due && self.cx.deadlines.start_of(due) > repaired;
-        last.round.began > repaired && self.misses.keys.iter().any(|(_, due)| is_new(*due))
+        let Some((repaired_at, last)) = self.cx.repaired_at.zip(self.last()) else { return false };
+        let is_new = |due: u64| {
+            due > last.round.note.due && self.cx.deadlines.quiesce_start(due) > repaired_at
+        };
+        last.round.began > repaired_at && self.misses.keys.iter().any(|(_, due)| is_new(*due))
     }
 
     pub(super) fn has_misses(&self) -> bool {

@@ -11,7 +11,7 @@ use plan::targets::IsolatedRead;
 use workloads::{Invocation, Workload};
 
 use super::RuleContext;
-use crate::clients::local_reads::{INFERRED, ISOLATED};
+use crate::clients::local_reads::{INFERRED, ISOLATED_READ_VERSION};
 use crate::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::evidence::workload_history::WorkloadHistory;
 
@@ -70,7 +70,7 @@ impl CheckedWorkload {
             RoundKind::Local if cx.rounds.lacks_local_reads(self.keyspace()) => Vec::new(),
             RoundKind::Local if cx.isolated_reads == Some(IsolatedRead::Read) => as_ordinary(local),
             RoundKind::Local => local,
-            RoundKind::Comparison if cx.compares() => transactions(),
+            RoundKind::Comparison if cx.must_compare_replicas() => transactions(),
             RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(local),
             RoundKind::Transactions if has_had_time => transactions(),
             RoundKind::Drain if has_had_time => start_drain(&*self.workload, history),
@@ -102,7 +102,7 @@ impl CheckedWorkload {
         kind: RoundKind,
     ) -> BTreeMap<String, &'static str> {
         if kind == RoundKind::Local && cx.isolated_reads == Some(IsolatedRead::Read) {
-            return cx.facts.members.iter().map(|it| (it.clone(), ISOLATED)).collect();
+            return cx.facts.members.iter().map(|it| (it.clone(), ISOLATED_READ_VERSION)).collect();
         }
         let mut nodes =
             if kind == RoundKind::Ordinary { cx.facts.members.clone() } else { Vec::new() };
@@ -126,7 +126,10 @@ impl CheckedWorkload {
     }
 
     /// Returns the checkers that wait for data from rounds of this `kind`, but have no expectations per key.
-    pub(super) fn awaiting(&self, kind: RoundKind) -> impl Iterator<Item = (&dyn Checker, &Needs)> {
+    pub(super) fn checkers_awaiting(
+        &self,
+        kind: RoundKind,
+    ) -> impl Iterator<Item = (&dyn Checker, &Needs)> {
         let checkers = self.checkers.iter().map(Box::as_ref).zip(&self.needs);
         checkers.filter(move |(_, needs)| match needs.awaited_data {
             _ if needs.obligations.is_some() => false,

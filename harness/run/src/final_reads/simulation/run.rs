@@ -22,7 +22,7 @@ use super::requests::{first_read, request_of};
 use super::server::{Data, QUIESCE, Routing, Server};
 use crate::checking::derive_findings;
 use crate::clients::worker::{complete, invoked};
-use crate::final_reads::rule::{CurrentTime, FinalReadRule, RoundRequest, WaitReason};
+use crate::final_reads::rule::{CurrentTime, FinalReadRule, RoundRequest, WaitRequest};
 use crate::final_reads::shell::{FinalReader, execute};
 use crate::final_reads::{comparison, drain};
 
@@ -290,7 +290,7 @@ impl Simulation<'_> {
     fn send(&mut self, request: &RoundRequest, node: usize) {
         let name = &request.nodes[node];
         let workload = self.plan.suite.workloads[request.load].workload.build();
-        let follow_up = drain::begin_pass(&*workload, self.events.len(), 1);
+        let follow_up = drain::follow_up_generator(&*workload, self.events.len(), 1);
         let mut is_unreachable = request.abandoned.contains_key(name)
             || self.scenario.server.nodes[node].has_crashed(self.server_time());
         let mut pending = request.invocations.clone();
@@ -305,7 +305,7 @@ impl Simulation<'_> {
             {
                 pending.extend(follow_up(&read, result));
             }
-            if let Some(marker) = request.as_replica_reads.get(name) {
+            if let Some(marker) = request.replica_read_markers.get(name) {
                 read.f = Function::ReadReplica;
                 if let Completion::Ok(_, version) = &mut completion {
                     *version = Some((*marker).to_owned());
@@ -330,7 +330,7 @@ impl FinalReader for Simulation<'_> {
         Ok(())
     }
 
-    async fn wait(&mut self, WaitReason { until, .. }: WaitReason) -> Result<()> {
+    async fn wait(&mut self, WaitRequest { until, .. }: WaitRequest) -> Result<()> {
         assert!(until > self.time * MS, "the rule waits for the past");
         self.advance_to(until.div_ceil(MS));
         anyhow::ensure!(self.scenario.interruption.is_none_or(|it| self.time < START + it));

@@ -20,7 +20,8 @@ use plan::scenario::Scenario;
 
 /// One injection of a fault while it is applied to a cluster, like Jepsen's `Nemesis`.
 ///
-/// *Order of calls*: `inject poll* heal measure?`.
+/// *Order of calls*: `inject poll* heal poll* measure?`. `poll` follows `heal` only after [`Healed::Continues`].
+/// A fault that repeats an action does so in `poll`, and `heal` ends it, because the plan reserves its nodes only until then.
 #[async_trait]
 pub trait Nemesis: Send + 'static {
     /// Injects the fault.
@@ -31,7 +32,7 @@ pub trait Nemesis: Send + 'static {
     }
     /// Ends the fault.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed>;
-    /// Whether the fault's work is done. `poll` is called until then, even after `heal` returned [`Healed::Continues`].
+    /// Whether the fault's work is done. `poll` is called until then, even after `heal` returned [`Healed::StillRunning`].
     fn is_over(&self) -> bool {
         true
     }
@@ -100,7 +101,7 @@ pub enum Healed {
     /// These nodes were just restarted. The scheduler waits for them in the background, so other faults begin on time.
     Started(Vec<String>),
     /// The fault's work, such as a membership change, is still running. It is polled until [`Nemesis::is_over`].
-    Continues,
+    StillRunning,
 }
 
 impl Healed {

@@ -4,7 +4,7 @@
 use anyhow::Result;
 use async_trait::async_trait;
 use checker::FaultWindow;
-use cluster::off_disk::{describe_recovery, remedy};
+use cluster::off_disk::{describe_outside_read, remedy};
 use cluster::{Cluster, DataLocation};
 use plan::targets::Capability;
 
@@ -25,7 +25,8 @@ impl OnDisk {
                 cluster.disk(node)?.locate_data()?;
             if let Some(file) = recovered_from {
                 cluster.watched_disks.remove(node);
-                evidence.note(FaultWindow::NOT_COMPLETE, describe_recovery(cluster, node, &file));
+                evidence
+                    .note(FaultWindow::NOT_COMPLETE, describe_outside_read(cluster, node, &file));
                 evidence.set_effective(false);
                 continue;
             }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::{FaultWindow, Kind};
 use cluster::Cluster;
-use plan::scenario::{ROUND, ROUNDS_COMPLETED, ScenarioAct};
+use plan::scenario::{ROUND, ROUNDS_COMPLETED_KEY, ScenarioAct};
 use plan::schedule::PlannedFault;
 use tokio::sync::watch;
 
@@ -53,19 +53,19 @@ impl FaultScheduler {
         self.scenarios.paused.subscribe()
     }
 
-    pub(crate) fn runs_scenario(&self) -> bool {
+    pub(crate) fn has_active_scenario(&self) -> bool {
         !self.scenarios.active.is_empty()
     }
 
     /// Whether `fault` is an active scenario that has not completed a round yet, and may get extra time to do so.
-    pub(crate) fn lacks_round(&self, fault: u64) -> bool {
+    pub(crate) fn awaits_first_round(&self, fault: u64) -> bool {
         let scenario = self.scenarios.active.get(&fault);
         scenario.is_some_and(|it| it.completed == 0 && !self.scenarios.has_given_up)
     }
 
     /// Whether the scenario `fault`, which is `waited` past its planned end, may continue in order to complete a round.
     pub(crate) fn is_in_overtime(&self, fault: u64, waited: Duration) -> bool {
-        let scenario = self.scenarios.active.get(&fault).filter(|_| self.lacks_round(fault));
+        let scenario = self.scenarios.active.get(&fault).filter(|_| self.awaits_first_round(fault));
         scenario.and_then(|it| it.act.overtime).is_some_and(|limit| waited < limit)
     }
 
@@ -103,7 +103,7 @@ impl FaultScheduler {
     /// Allocates a number for a fault that a step starts, and notes the `round` and `step` in its evidence.
     fn number_step_fault(&mut self, cluster: &Cluster, round: usize, step: usize) -> u64 {
         let fault = self.next_fault_number(cluster);
-        let note = self.step_notes.entry(fault).or_default();
+        let note = self.step_evidence.entry(fault).or_default();
         note.insert(ROUND.into(), round.into());
         note.insert(FaultWindow::STEP.into(), step.into());
         fault
@@ -111,11 +111,17 @@ impl FaultScheduler {
 
     /// Attaches the label by which `schism ctl` knows `fault`, so that logs and reports use the same name.
     fn set_label(&mut self, fault: u64, label: &str) {
-        self.step_notes.entry(fault).or_default().insert(FaultWindow::LABEL.into(), label.into());
+        self.step_evidence
+            .entry(fault)
+            .or_default()
+            .insert(FaultWindow::LABEL.into(), label.into());
     }
 
     fn allow_no_effect(&mut self, fault: u64) {
-        self.step_notes.entry(fault).or_default().insert(FaultWindow::OPTIONAL.into(), true.into());
+        self.step_evidence
+            .entry(fault)
+            .or_default()
+            .insert(FaultWindow::OPTIONAL.into(), true.into());
     }
 
     /// Returns the reason if `fault` was requested, but is not safe to inject yet.
@@ -139,7 +145,7 @@ impl ActiveScenario {
     }
 
     fn record_end(&self, scheduler: &FaultScheduler) -> Result<()> {
-        let mut evidence = Evidence::default().with(ROUNDS_COMPLETED, self.completed);
+        let mut evidence = Evidence::default().with(ROUNDS_COMPLETED_KEY, self.completed);
         evidence.set_effective(self.completed > 0);
         if let Some(why) = self.abandoned.first() {
             evidence.note("rounds abandoned", self.abandoned.len());

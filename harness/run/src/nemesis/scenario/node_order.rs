@@ -1,9 +1,9 @@
 //! Orders the nodes by leadership for one pass through a scenario. Selectors such as `leader` or `minority` pick their
-//! nodes by position in this order (`Bindings::order`).
+//! nodes by position in this order (`NodeBindings::order`).
 
 use cluster::leadership::LeaderQuery;
 use itertools::Itertools as _;
-use plan::fault::selector::Bindings;
+use plan::fault::selector::NodeBindings;
 
 use super::RoundContext;
 
@@ -15,7 +15,7 @@ pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<S
 
 /// Sorts the nodes: the leader, its followers (last those `held` by a kill or pause), and then other roles.
 pub(super) fn put_leader_first(
-    bindings: &mut Bindings,
+    bindings: &mut NodeBindings,
     query: &mut LeaderQuery,
     cx: &RoundContext<'_>,
 ) -> Result<(), &'static str> {
@@ -28,6 +28,6 @@ pub(super) fn put_leader_first(
     bindings.order.sort_by_key(|it| {
         (is_led_by_other(it), !role(it).contains(&leader), *it != leader, held.contains(it))
     });
-    bindings.led_by_others = bindings.order.iter().filter(|it| is_led_by_other(it)).count();
+    bindings.other_role_count = bindings.order.iter().filter(|it| is_led_by_other(it)).count();
     Ok(())
 }

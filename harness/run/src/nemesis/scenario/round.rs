@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Result;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
-use plan::fault::selector::Bindings;
+use plan::fault::selector::NodeBindings;
 use plan::fault::{Act, FaultTag, TimedAct};
 use plan::scenario::{FaultStep, ScenarioAct, ScenarioStep, Trigger};
 use plan::schedule::PlannedFault;
@@ -21,7 +21,7 @@ use tokio::time::Instant;
 
 use super::RoundContext;
 use super::node_order::{known_leaders, put_leader_first};
-use super::trigger::Listener;
+use super::trigger::TriggerListener;
 use crate::nemesis::FaultScheduler;
 
 pub(super) enum RoundState {
@@ -49,14 +49,14 @@ pub(super) struct ScenarioRound {
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
     /// Empty until the round has begun.
-    pub(super) bindings: Bindings,
+    pub(super) bindings: NodeBindings,
     leader: LeaderQuery,
     /// The index of the current step.
     step: usize,
     step_started_at: Instant,
     /// The random fraction of its maximum for which the current step sleeps, if it is a `sleep-up-to`.
     sleep_fraction: f64,
-    listener: Option<Listener>,
+    listener: Option<TriggerListener>,
     pub(super) faults: Vec<StepFault>,
     /// The numbers of the faults that have ended, by a `stop` step or because their duration was over.
     pub(super) stopped: Vec<u64>,
@@ -152,7 +152,7 @@ impl ScenarioRound {
             }
             Some(step) => {
                 let listener = self.listener.as_ref().filter(|_| step.is_wait());
-                let progress = listener.and_then(Listener::progress).unwrap_or_default();
+                let progress = listener.and_then(TriggerListener::progress).unwrap_or_default();
                 format!("at steps[{}], while it {}{progress}{delay}", self.step, step.describe())
             }
             None => "before the last fault was over".to_owned(),
@@ -161,7 +161,9 @@ impl ScenarioRound {
 
     /// Binds the selectors once all nodes are free of faults and any needed leader is known. Returns whether it did.
     fn bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
-        if !cx.scheduler.recovering.is_empty() || !cx.scheduler.claimed_nodes().is_empty() {
+        if !cx.scheduler.recovering.is_empty()
+            || !cx.scheduler.reserved_or_pending_nodes().is_empty()
+        {
             return false;
         }
         let mut bindings = self.members(&self.act.steps, cx.cluster);
@@ -178,7 +180,7 @@ impl ScenarioRound {
     }
 
     /// Returns the bindings of `steps` among the current members, in the round's random order.
-    pub(super) fn members(&self, steps: &[ScenarioStep], cluster: &Cluster) -> Bindings {
+    pub(super) fn members(&self, steps: &[ScenarioStep], cluster: &Cluster) -> NodeBindings {
         let mut members = self.shuffled_nodes.clone();
         members.retain(|node| !cluster.is_spare(node));
         scenario::bindings(steps, members, &cluster.plan.suite)
@@ -190,7 +192,7 @@ impl ScenarioRound {
         steps: &[ScenarioStep],
         query: &mut LeaderQuery,
         cx: &RoundContext<'_>,
-    ) -> Result<Bindings, &'static str> {
+    ) -> Result<NodeBindings, &'static str> {
         let mut bindings = self.members(steps, cx.cluster);
         put_leader_first(&mut bindings, query, cx)?;
         let new_leader = self.bindings.new_leader.clone();
@@ -201,7 +203,7 @@ impl ScenarioRound {
             let former = self.bindings.leaders.iter();
             leaders.extend(former.filter(|it| !bindings.order.contains(it)).cloned());
         }
-        Ok(Bindings { new_leader, leaders, ..bindings })
+        Ok(NodeBindings { new_leader, leaders, ..bindings })
     }
 
     /// Works on `step`, and returns whether it is done.
@@ -261,7 +263,7 @@ impl ScenarioRound {
             && (distance == 0
                 || !matches!(trigger, Trigger::Operations { .. } | Trigger::Convergence))
         {
-            self.listener = Listener::start(trigger, &self.bindings, cx)?;
+            self.listener = TriggerListener::start(trigger, &self.bindings, cx)?;
         }
         Ok(())
     }
@@ -289,10 +291,10 @@ impl ScenarioRound {
     }
 
     /// Returns the acts that `source` will draw after `steps_before` other steps, without consuming random numbers.
-    pub(super) fn preview(
+    pub(super) fn preview_acts(
         &mut self,
         source: &FaultStep,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         steps_before: usize,
         suite: &Suite,
     ) -> Result<Vec<Act>, ValidationError> {

@@ -10,7 +10,7 @@ use checker::{Effect, Event, Function, Kind, Process, object_effect};
 use cluster::Cluster;
 use logs::Watcher;
 use plan::fault::FilePattern;
-use plan::fault::selector::Bindings;
+use plan::fault::selector::NodeBindings;
 use plan::scenario::{Selection, Trigger};
 use regex_lite::Regex;
 
@@ -21,7 +21,7 @@ use crate::history::recorder::Observer;
 use crate::lock;
 
 /// Listens for one event on some nodes.
-pub(super) enum Listener {
+pub(super) enum TriggerListener {
     Convergence(ConvergenceQuery),
     Exit(Vec<String>),
     Log(Vec<Watcher>),
@@ -29,13 +29,13 @@ pub(super) enum Listener {
     Operations { countdown: Arc<Mutex<Countdown>>, count: u64, deadline: Option<Instant> },
 }
 
-impl Listener {
+impl TriggerListener {
     /// Starts to listen for `trigger`. Returns `None` for leader changes and recovery, which the caller detects itself.
     pub(super) fn start(
         trigger: &Trigger,
-        bindings: &Bindings,
+        bindings: &NodeBindings,
         cx: &mut RoundContext<'_>,
-    ) -> Result<Option<Listener>> {
+    ) -> Result<Option<TriggerListener>> {
         let select = |selection: &Selection| {
             selection.nodes(bindings, &cx.cluster.plan.suite).map_err(ImpossibleStep::from)
         };
@@ -45,18 +45,18 @@ impl Listener {
             | Trigger::LeaderOf(_)
             | Trigger::NewLeaderOf(_)
             | Trigger::Recovery => return Ok(None),
-            Trigger::Convergence => Listener::Convergence(ConvergenceQuery::default()),
-            Trigger::Exit(nodes) => Listener::Exit(select(nodes)?),
+            Trigger::Convergence => TriggerListener::Convergence(ConvergenceQuery::default()),
+            Trigger::Exit(nodes) => TriggerListener::Exit(select(nodes)?),
             Trigger::Log { pattern, nodes } => {
                 let pattern = Regex::new(pattern)?;
                 let watch =
                     |node: &String| Watcher::new(log_file(cx.cluster, node), pattern.clone());
-                Listener::Log(select(nodes)?.iter().map(watch).collect())
+                TriggerListener::Log(select(nodes)?.iter().map(watch).collect())
             }
             Trigger::File { pattern, nodes } => {
                 let nodes = select(nodes)?;
                 let initial_count = count_file_operations(cx.cluster, &nodes, pattern)?;
-                Listener::File { pattern: pattern.clone(), nodes, initial_count }
+                TriggerListener::File { pattern: pattern.clone(), nodes, initial_count }
             }
             Trigger::Operations { count, names, at_most, nodes } => {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
@@ -64,14 +64,14 @@ impl Listener {
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
                 cx.scheduler.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
                 let deadline = at_most.and_then(|it| Instant::now().checked_add(it));
-                Listener::Operations { countdown, count: *count, deadline }
+                TriggerListener::Operations { countdown, count: *count, deadline }
             }
         }))
     }
 
     /// Describes how many of the awaited operations have succeeded, as the end of a sentence in an error message.
     pub(super) fn progress(&self) -> Option<String> {
-        let Listener::Operations { countdown, count, .. } = self else { return None };
+        let TriggerListener::Operations { countdown, count, .. } = self else { return None };
         let remaining = lock(countdown).remaining;
         Some(match count - remaining {
             0 => ", and got none".to_owned(),
@@ -81,13 +81,13 @@ impl Listener {
 
     pub(super) fn has_fired(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
         Ok(match self {
-            Listener::Convergence(query) => query.poll(cx),
-            Listener::Exit(nodes) => nodes.iter().any(|node| !cx.cluster.is_running(node)),
-            Listener::Log(logs) => logs.iter_mut().any(|log| log.poll().unwrap_or(false)),
-            Listener::File { pattern, nodes, initial_count } => {
+            TriggerListener::Convergence(query) => query.poll(cx),
+            TriggerListener::Exit(nodes) => nodes.iter().any(|node| !cx.cluster.is_running(node)),
+            TriggerListener::Log(logs) => logs.iter_mut().any(|log| log.poll().unwrap_or(false)),
+            TriggerListener::File { pattern, nodes, initial_count } => {
                 count_file_operations(cx.cluster, nodes, pattern)? > *initial_count
             }
-            Listener::Operations { countdown, count, deadline } => {
+            TriggerListener::Operations { countdown, count, deadline } => {
                 let remaining = lock(countdown).remaining;
                 let is_past_deadline = deadline.is_some_and(|it| Instant::now() >= it);
                 if is_past_deadline && remaining > 0 {

@@ -89,16 +89,16 @@ impl ElectionWatch {
     }
 
     /// Whether the end of the run, which is already delayed by `waited`, must keep waiting for a single leader.
-    pub(crate) fn is_settling(&self, waited: Duration) -> bool {
+    pub(crate) fn should_await_leader(&self, waited: Duration) -> bool {
         // Wait for twice the limit, because machine stalls do not count towards the duration of concurrent leaders.
         let awaits_demotion = self.deadline.is_none()
             && !self.has_missed_deadline
             && waited < self.multiple_leaders_max * 2;
-        self.is_pending() && (awaits_demotion || self.may_wait(waited))
+        self.is_pending() && (awaits_demotion || self.has_time_left(waited))
     }
 
     /// Whether a step of the run that is already delayed by `waited` may keep waiting for an election.
-    pub(crate) fn may_wait(&self, waited: Duration) -> bool {
+    pub(crate) fn has_time_left(&self, waited: Duration) -> bool {
         !self.has_missed_deadline
             && !self.groups_with_leader.is_empty()
             && self.deadline.is_some_and(|it| waited < it * DEADLINES_MAX)
@@ -108,7 +108,7 @@ impl ElectionWatch {
     pub(crate) fn finish(&mut self, suite: &Suite) -> Result<()> {
         let is_undecided = !self.has_missed_deadline
             && self.unsettled_periods.values().any(|it| !it.seems_settled());
-        self.record_remaining()?;
+        self.record_open_periods()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
             // A suite like this is refused, but an exploration or shrinking can derive such a plan.
@@ -128,7 +128,7 @@ impl ElectionWatch {
         }
     }
 
-    pub(crate) fn record_remaining(&mut self) -> Result<()> {
+    pub(crate) fn record_open_periods(&mut self) -> Result<()> {
         std::mem::take(&mut self.unsettled_periods).values().try_for_each(|it| self.record(it))
     }
 

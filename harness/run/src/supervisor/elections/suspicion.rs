@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use checker::notes::Period;
 use cluster::Cluster;
-use cluster::leadership::{ReportedRoles, ask_within};
+use cluster::leadership::{ReportedRoles, query_roles_within};
 use cluster::probe::Probe;
-use cluster::starvation::LostTime;
+use cluster::starvation::StallTimer;
 use cluster::tasks::JoinSet;
 use itertools::Itertools as _;
 use tokio::time::{Instant, sleep};
@@ -41,7 +41,7 @@ pub(super) struct UnsettledPeriod {
     polling_duration: Duration,
     polled_at: Instant,
     /// Measures *stall time*, in which nodes waited for a CPU or the harness did not run. `None` until the first poll.
-    stall_meter: Option<LostTime>,
+    stall_meter: Option<StallTimer>,
     /// The total stall time at the last sighting. `None` if a node has failed to answer a query since.
     previous_stall_time: Option<Duration>,
     query: JoinSet<ReportedRoles>,
@@ -94,7 +94,7 @@ impl UnsettledPeriod {
     /// Keeps querying the nodes for their roles, which also updates the journal. `leaders` come from the journal.
     pub(super) fn poll(&mut self, cluster: &Cluster, leaders: &[String]) {
         self.advance_to(Instant::now());
-        let stall_meter = self.stall_meter.get_or_insert_with(|| LostTime::start(cluster));
+        let stall_meter = self.stall_meter.get_or_insert_with(|| StallTimer::start(cluster));
         if let Some(Ok(roles)) = self.query.try_join_next() {
             let stall_time = stall_meter.total(cluster);
             self.observe(&roles, Instant::now(), stall_time);
@@ -107,7 +107,7 @@ impl UnsettledPeriod {
             probes.retain(|name, _| self.majority.contains(name));
             self.query.spawn(async move {
                 sleep(pause).await;
-                ask_within(probes, Probe::request_timeout).await
+                query_roles_within(probes, Probe::request_timeout).await
             });
         }
     }

@@ -34,7 +34,7 @@ pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> 
             exported: workloads::exported::environment(),
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
             network: if suite.cluster.hosts.is_empty() {
-                NetworkAccess::of_this_run(session.outer_process, hosts)?
+                NetworkAccess::of_this_run(session.outer_pid, hosts)?
             } else {
                 Some(NetworkAccess::of_hosts(hosts))
             },

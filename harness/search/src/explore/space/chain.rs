@@ -70,8 +70,8 @@ fn draw_fault<'o>(
         let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }
-    let repeatable = candidates.iter().filter(|it| it.spec.timing().every.is_some());
-    let fault = &faults::choose(slot, repeatable, choices).spec;
+    let read_only_invocation = candidates.iter().filter(|it| it.spec.timing().every.is_some());
+    let fault = &faults::choose(slot, read_only_invocation, choices).spec;
     (fault, fault.timing().lasting)
 }
 

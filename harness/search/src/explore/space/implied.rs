@@ -138,7 +138,7 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
 fn blast_radius(fault: &FaultSpec) -> AtOnce {
     let CommonOptions { nodes, at_once, .. } = fault.common();
     let selects = |selector: &str| nodes.iter().any(|it| it == selector);
-    if nodes.is_empty() || selects("all") || fault.adds_nodes_to_leader() {
+    if nodes.is_empty() || selects("all") || fault.targets_leader_and_others() {
         at_once
     } else if at_once == AtOnce::All && (selects("followers") || selects("others")) {
         AtOnce::Majority

@@ -6,9 +6,9 @@ use checker::{Finding, Reason};
 use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
 use store_cli::Failure;
 
-use crate::options::Reproduction;
+use crate::options::RecordedRun;
 use crate::options::crash_sandbox::{enter_sandbox, failure};
-use crate::options::reproduction::parse_saved;
+use crate::options::reproduction::parse_saved_plan;
 use crate::output::{print_error, print_text, style};
 
 /// Error fragments that mean that a program or its script was not found or could not be executed.
@@ -23,8 +23,8 @@ const NOT_STARTED: [&str; 6] = [
 
 /// Starts the program on a fresh copy of the state, up to `times` times, and stops at the first failure. `Detected` is
 /// no failure: it means that the program has correctly reported corrupted data.
-pub(crate) fn check_state(
-    reproduction: &Reproduction,
+pub(crate) fn replay_crash_state(
+    reproduction: &RecordedRun,
     state: &SavedState,
     times: u16,
 ) -> Result<Finding, Failure> {
@@ -33,7 +33,7 @@ pub(crate) fn check_state(
         print_error("note: the state was moved, so its commands run in the current directory");
     }
     let plan = match &state.subject {
-        SubjectSpec::Server(plan) => Some(parse_saved(plan)?),
+        SubjectSpec::Server(plan) => Some(parse_saved_plan(plan)?),
         SubjectSpec::Commands(..) => None,
     };
     enter_sandbox(plan.as_ref())?;

@@ -9,7 +9,7 @@ use vm::Recording;
 
 use crate::options::single_run::{check_run, create_directory};
 use crate::options::{CheckerOptions, read_plan};
-use crate::output::{Reporter, Terminal, command_name, print_header, runs_option};
+use crate::output::{Reporter, Terminal, print_run_header, program_name, runs_flag};
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Exact replay")]
@@ -49,9 +49,9 @@ pub(super) fn replay_exactly(
     // Replays get their own subdirectory, so that the suite's `latest` link still points to the recording.
     let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
-    let options = runs_option(runs) + &checkers.flags();
-    let repro_command = format!("{} replay --exact {source}{options}", command_name());
-    print_header(&plan, &directory, &repro_command);
+    let options = runs_flag(runs) + &checkers.flags();
+    let repro_command = format!("{} replay --exact {source}{options}", program_name());
+    print_run_header(&plan, &directory, &repro_command);
     let outcome = batch::recording::replay(&recording, &directory, stop, &Terminal);
     let code = check_run(&plan, &directory, &outcome, &repro_command, checkers, None);
     reporter.add_run(directory.path(), &original.to_string_lossy());

@@ -16,16 +16,16 @@ use plan::Plan;
 use results::{RunDirectory, shell_word};
 use store_cli::{Failure, bail_usage};
 
-use self::crash_state::check_state;
+use self::crash_state::replay_crash_state;
 use self::exact::{ExactArguments, replay_exactly};
-use crate::options::reproduction::{ReproductionKind, missing_state};
+use crate::options::reproduction::{RecordedRunKind, missing_state};
 use crate::options::single_run::{create_directory, execute};
 use crate::options::{
-    CheckerOptions, ExecutorOptions, Reproduction, UnpackLocation, conclude, preflight,
+    CheckerOptions, ExecutorOptions, RecordedRun, UnpackLocation, conclude, preflight,
 };
 use crate::output::{
-    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, command_name, exit_code, print_error,
-    print_text, runs_option, style,
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, exit_code, print_error, print_text,
+    program_name, runs_flag, style,
 };
 
 /// Arguments of `schism replay`
@@ -76,46 +76,46 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
         if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
     let work = arguments.snapshot.with_comparison(origin, |reporter| {
         let reproduction =
-            Reproduction::open(&arguments.plan, UnpackLocation::Below(&arguments.runs))?;
-        replay_reproduction(&reproduction, arguments, reporter)
+            RecordedRun::open(&arguments.plan, UnpackLocation::KeepUnder(&arguments.runs))?;
+        dispatch_replay(&reproduction, arguments, reporter)
     });
-    arguments.result.report_with_runs("replay", &arguments.runs, work)
+    arguments.result.with_reporter_in("replay", &arguments.runs, work)
 }
 
 /// Chooses the kind of replay from the input, `reproduction`, and from the options.
-fn replay_reproduction(
-    reproduction: &Reproduction,
+fn dispatch_replay(
+    reproduction: &RecordedRun,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     match &reproduction.kind {
-        ReproductionKind::CrashState(None) => Err(missing_state()),
-        ReproductionKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
+        RecordedRunKind::CrashState(None) => Err(missing_state()),
+        RecordedRunKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
             bail_usage!("--record and --exact need a run, not a crash state")
         }
-        ReproductionKind::CrashState(Some(state)) => {
-            let finding = check_state(reproduction, state, arguments.times)?;
+        RecordedRunKind::CrashState(Some(state)) => {
+            let finding = replay_crash_state(reproduction, state, arguments.times)?;
             print_text(&format!("Verdict {}", finding.verdict()))?;
-            reproduction.add_case(&[finding], reporter).map(exit_code)
+            reproduction.add_test_case(&[finding], reporter).map(exit_code)
         }
-        ReproductionKind::Plan | ReproductionKind::Recording if arguments.exact.exact => {
+        RecordedRunKind::Plan | RecordedRunKind::Recording if arguments.exact.exact => {
             let runs = reproduction.resolve(&arguments.runs)?;
             let _entered = reproduction.enter()?;
             let ReplayArguments { exact, checkers, .. } = arguments;
             replay_exactly(&reproduction.path, &runs, exact, *checkers, reporter)
         }
-        ReproductionKind::Recording => {
+        RecordedRunKind::Recording => {
             print_error("note: this runs the plan again; --exact replays the recording");
             replay_plan(reproduction, arguments, reporter)
         }
-        ReproductionKind::Plan => replay_plan(reproduction, arguments, reporter),
+        RecordedRunKind::Plan => replay_plan(reproduction, arguments, reporter),
     }
 }
 
 /// Runs the plan on a new cluster. `repeat` is set only if a parent `schism` process has started this one as part of a
 /// batch. It is the command that the reports show for reproducing the run.
 fn replay_plan(
-    reproduction: &Reproduction,
+    reproduction: &RecordedRun,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
@@ -140,8 +140,8 @@ fn replay_plan(
         return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
-        Some(_) => (unused_directory(&reproduction.plan_file())?, String::new()),
-        None => (create_directory(&plan, runs, reporter)?, runs_option(runs)),
+        Some(_) => (open_prepared_run_dir(&reproduction.plan_file())?, String::new()),
+        None => (create_directory(&plan, runs, reporter)?, runs_flag(runs)),
     };
     let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
         let command = reproduction.replay_command();
@@ -154,7 +154,7 @@ fn replay_plan(
 }
 
 /// Opens the run directory that the parent process has prepared around `plan`. Fails if it already has a history.
-fn unused_directory(plan: &Path) -> Result<RunDirectory, Failure> {
+fn open_prepared_run_dir(plan: &Path) -> Result<RunDirectory, Failure> {
     let directory = RunDirectory::open(plan.parent().unwrap_or(plan)).map_err(Failure::usage)?;
     if !batch::executor::is_child() || directory.history().exists() {
         bail_usage!("--repeat is internal; use --times to repeat a plan");
@@ -173,7 +173,7 @@ fn replay_many(
     let mut executor =
         arguments.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
-    let runs = reporter.out_dir(&runs.join("replays"))?;
+    let runs = reporter.create_output_dir(&runs.join("replays"))?;
     let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
     let (mut outcomes, total) = (Vec::new(), tasks.size_hint().0);
@@ -183,7 +183,7 @@ fn replay_many(
     let result = executor.for_each(tasks, work, |_, outcome| {
         if arguments.record && outcome.verdict == Verdict::Invalid {
             let command =
-                format!("{} replay --exact {}", command_name(), shell_word(&outcome.directory));
+                format!("{} replay --exact {}", program_name(), shell_word(&outcome.directory));
             print_text(&format!("Recorded a failure: {command}")).map_err(|it| it.error)?;
         }
         reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use bench::compare::text::{figure_cells, summary};
-use bench::compare::{Comparison, FigureChange, PropertyChange, flatten};
+use bench::compare::text::{metric_cells, summary};
+use bench::compare::{Comparison, MetricChange, PropertyChange, flatten};
 use results::browse::{Catalogue, Difference, ListedRun, Query, State};
 
 use super::listed_run::{PLAN, plan};
@@ -40,7 +40,7 @@ fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> 
         findings.ok().with_context(|| format!("{path} has no findings"))?;
     }
     let [before, after] = runs.map(|run| root.path.join(&run.path));
-    Comparison::of_directories(&before, &after)
+    Comparison::from_directories(&before, &after)
 }
 
 /// Returns a headline naming the properties (`promises`) that only one run violated; `broken` counts violating runs per
@@ -60,8 +60,8 @@ fn property_row(change: &PropertyChange) -> [String; 3] {
     [change.promise.as_str(), before, after].map(str::to_owned)
 }
 
-fn metric_row(change: &FigureChange) -> [String; 4] {
-    let [name, before, after] = figure_cells(change);
+fn metric_row(change: &MetricChange) -> [String; 4] {
+    let [name, before, after] = metric_cells(change);
     [name, before, after, format!("{:.2}", change.medians[1] / change.medians[0])]
 }
 

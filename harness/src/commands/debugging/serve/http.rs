@@ -22,7 +22,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
 
-use super::pages::{HTML, Site};
+use super::pages::{HTML_MEDIA_TYPE, Site};
 use super::reply::{HttpError, HttpReply};
 
 /// The accepted `Host` names. The port is not checked, because an SSH tunnel can change it.
@@ -71,12 +71,13 @@ async fn handle_request(
         reply.await.map_err(|error| HttpError::failure(format!("answer: {error}")))?
     };
     Ok(match reply.await {
-        Ok(HttpReply::Page(page)) => response(StatusCode::OK, HTML, full_body(page)),
+        Ok(HttpReply::Page(page)) => response(StatusCode::OK, HTML_MEDIA_TYPE, full_body(page)),
         Ok(HttpReply::File(file, media_type)) => {
             response(StatusCode::OK, media_type, streamed_body(file))
         }
         Ok(HttpReply::Redirect(url)) => {
-            let mut response = response(StatusCode::SEE_OTHER, HTML, full_body(String::new()));
+            let mut response =
+                response(StatusCode::SEE_OTHER, HTML_MEDIA_TYPE, full_body(String::new()));
             let url = HeaderValue::try_from(url).expect("the URL is percent-encoded");
             response.headers_mut().insert(header::LOCATION, url);
             response
@@ -84,7 +85,7 @@ async fn handle_request(
         Err(HttpError { status, message }) => {
             let page =
                 results::browse::refusal(status.canonical_reason().unwrap_or("Error"), &message);
-            response(status, HTML, full_body(page.unwrap_or_default()))
+            response(status, HTML_MEDIA_TYPE, full_body(page.unwrap_or_default()))
         }
     })
 }

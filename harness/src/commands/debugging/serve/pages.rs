@@ -17,7 +17,7 @@ use super::index::RunIndex;
 use super::reply::{HttpError, HttpReply};
 use super::root::DocumentRoot;
 
-pub(super) const HTML: &str = "text/html; charset=utf-8";
+pub(super) const HTML_MEDIA_TYPE: &str = "text/html; charset=utf-8";
 
 #[derive(Debug)]
 pub(super) struct Site {
@@ -103,7 +103,7 @@ fn open(path: &Path) -> io::Result<HttpReply> {
     let (file, mut head) = (File::open(path)?, [0; 512]);
     let length = file.read_at(&mut head, 0)?;
     let media_type = match path.extension().and_then(|it| it.to_str()) {
-        Some("html") => HTML,
+        Some("html") => HTML_MEDIA_TYPE,
         Some("svg") => "image/svg+xml",
         Some("json") => "application/json",
         _ if head[..length].contains(&0) => "application/octet-stream",

@@ -23,10 +23,12 @@ use results::{RunInfo, Style};
 use store_cli::Failure;
 
 use super::{
-    BenchArguments, NO_THRESHOLDS, PreparedBenchmark, case, describe_machine, interruption,
+    BenchArguments, NO_THRESHOLDS_NOTE, PreparedBenchmark, case, describe_machine, interruption,
 };
-use crate::options::{ExecutorOptions, refuse_known_gaps};
-use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_with_report, style};
+use crate::options::{ExecutorOptions, ensure_gaps_waived};
+use crate::output::{
+    Reporter, ResultOptions, exit_code, print_error, print_with_report_path, style,
+};
 
 const DEFAULT_ROUNDS: u64 = 5;
 /// The arguments that are not forwarded to a round's child process, because the executor sets them itself.
@@ -61,7 +63,7 @@ impl GateArguments {
             "rounds need the same steps each time: give --rates, such as 1000 or closed-loop, instead of a ramp"
         );
         ensure!(
-            benchmark.has_periods() || !self.tolerance.iter().any(Tolerance::needs_periods),
+            benchmark.has_faults_or_spike() || !self.tolerance.iter().any(Tolerance::needs_periods),
             "--tolerance: periods need faults or a spike"
         );
         for path in [&self.baseline, &self.candidate].into_iter().flatten() {
@@ -87,7 +89,7 @@ impl GateArguments {
             .with_rates(rates);
         let mut gaps = conditions::gaps(&BenchRound::gate_conditions(stored), &[planned], false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
-        gaps.extend(benchmark.lack_of_samples(percentiles).filter(|_| self.baseline.is_some()));
+        gaps.extend(benchmark.sample_shortfall(percentiles).filter(|_| self.baseline.is_some()));
         gaps
     }
 }
@@ -101,8 +103,8 @@ pub(super) fn run(
     options.check(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
     let stored = options.baseline.as_deref().filter(|it| it.is_dir()).map(read_stored);
     let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
-    refuse_known_gaps(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
-    let dir = reporter.out_dir(&arguments.runs.join(&prepared.info.suite))?;
+    ensure_gaps_waived(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
+    let dir = reporter.create_output_dir(&arguments.runs.join(&prepared.info.suite))?;
     let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), dir.clone())?;
     // The gate is first saved as interrupted, so that an aborted one is never mistaken for a baseline that has passed.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
@@ -111,21 +113,22 @@ pub(super) fn run(
     unfinished.save(&dir).map_err(Failure::harness)?;
     execute(&schedule, &prepared.info.suite).map_err(Failure::harness)?;
     let [before, after] = schedule.sides();
-    let are_pairs = schedule.before.is_some();
-    let baseline = if are_pairs { read_rounds(&before).map_err(Failure::harness)? } else { stored };
+    let are_paired = schedule.before.is_some();
+    let baseline =
+        if are_paired { read_rounds(&before).map_err(Failure::harness)? } else { stored };
     let candidate = read_rounds(&after).map_err(Failure::harness)?;
-    let rounds = GateRounds { baseline: &baseline, candidate: &candidate, are_pairs };
+    let rounds = GateRounds { baseline: &baseline, candidate: &candidate, are_paired };
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
     let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
-    gate.ruling.not_checked.retain(|it| options.baseline.is_none() || it != NO_THRESHOLDS);
+    gate.ruling.not_checked.retain(|it| options.baseline.is_none() || it != NO_THRESHOLDS_NOTE);
     let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
     let [old, new] =
         [baseline, candidate].map(|side| side.into_iter().map(|it| it.directory).collect_vec());
     gate.write(&dir, &steps, [&old, &new]).map_err(Failure::harness)?;
     let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
     reporter.add(Run { directory: Some(dir.clone()), ..case });
-    print_with_report(&format!("\n{}\n", gate.text(style())), &dir.join("report.html"))?;
+    print_with_report_path(&format!("\n{}\n", gate.text(style())), &dir.join("report.html"))?;
     Ok(exit_code(gate.ruling.verdict()))
 }
 

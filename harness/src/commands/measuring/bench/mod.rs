@@ -20,16 +20,16 @@ use procfs::Current as _;
 use results::batch::Run;
 use results::bench::{Bench, Check, Recording, Step};
 use results::{RunInfo, Style};
-use run::pipeline::{SealOnDrop, setup, until_signal};
+use run::pipeline::{MaskSecretsOnDrop, run_until_signal, setup};
 use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use crate::options::{WaiveOption, preflight, refuse_known_gaps, seed, suite_text};
-use crate::output::profile::{IS_OPTIMIZED, warn_about_measurements};
+use crate::options::{WaiveOption, ensure_gaps_waived, preflight, read_suite_text, seed};
+use crate::output::profile::{IS_OPTIMIZED, warn_if_unoptimized};
 use crate::output::{
-    Reporter, ResultOptions, Terminal, command_line, exit_code, print_error, print_with_report,
-    style,
+    Reporter, ResultOptions, Terminal, command_line, exit_code, print_error,
+    print_with_report_path, style,
 };
 
 const EXAMPLES: &str = "\
@@ -51,7 +51,7 @@ Exit codes: 0 every threshold and tolerance was met, 1 one was missed or a node 
 measurement has a gap that is not waived, 254 wrong usage or settings that cannot pass, 255 the
 harness failed or was interrupted.";
 
-const NO_THRESHOLDS: &str = "latency and throughput, without --thresholds";
+const NO_THRESHOLDS_NOTE: &str = "latency and throughput, without --thresholds";
 
 /// Arguments of `schism bench`
 #[derive(Debug, Args)]
@@ -105,7 +105,7 @@ struct PreparedBenchmark {
 }
 
 fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
-    let text = suite_text(&arguments.suite).map_err(Failure::usage)?;
+    let text = read_suite_text(&arguments.suite).map_err(Failure::usage)?;
     let mut options = arguments.options.clone();
     options.is_external = !arguments.address.is_empty();
     options.is_gate = arguments.gate.is_given();
@@ -113,11 +113,11 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
         Benchmark::parse(&arguments.suite, &text, &options).map_err(Failure::usage)?;
     benchmark.suite.waive.extend_from_slice(&arguments.waive.waivers);
     let percentiles = benchmark.thresholds.iter().filter_map(Threshold::percentile);
-    refuse_known_gaps(benchmark.lack_of_samples(percentiles), &benchmark.suite.waive)?;
+    ensure_gaps_waived(benchmark.sample_shortfall(percentiles), &benchmark.suite.waive)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
     let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
     preflight::check(&plan.suite, arguments.network_mode)?;
-    warn_about_measurements();
+    warn_if_unoptimized();
     let info = info(arguments, &benchmark, &plan);
     Ok(PreparedBenchmark { text, benchmark, plan, info, addresses })
 }
@@ -131,7 +131,7 @@ fn measure(
     let origin = tokio::time::Instant::now();
     let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
-    let _mask_logs_on_drop = SealOnDrop(directory.path(), &Terminal);
+    let _mask_logs_on_drop = MaskSecretsOnDrop(directory.path(), &Terminal);
     let omitted = omissions(&benchmark);
     let avoids_replicas = benchmark.client_protocol.needs_primary()
         && (!arguments.skip_load || benchmark.has_writes());
@@ -147,10 +147,10 @@ fn measure(
     let result = if arguments.address.is_empty() {
         info.network_mode =
             setup::enter(&plan, arguments.network_mode, &Terminal).map_err(Failure::harness)?;
-        until_signal(session.on_cluster(&plan, &directory))
+        run_until_signal(session.run_on_cluster(&plan, &directory))
     } else {
         let nodes = info.nodes.iter().cloned().zip(addresses).collect();
-        until_signal(session.on_servers(Servers { nodes, avoids_replicas }))
+        run_until_signal(session.run_on_servers(Servers { nodes, avoids_replicas }))
     };
     let recordings: Vec<Recording> = received_steps.try_iter().collect();
     let (mut conclusion, error) = match result {
@@ -173,7 +173,7 @@ fn measure(
             reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
         }
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
-        print_with_report(&format!("\n{}\n", bench.text(style())), &directory.report_html())?;
+        print_with_report_path(&format!("\n{}\n", bench.text(style())), &directory.report_html())?;
     }
     error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
 }
@@ -198,7 +198,7 @@ fn interruption() -> Gap {
 /// Lists what this benchmark does not test by design. Reports mention these gaps, but the verdict ignores them.
 fn omissions(benchmark: &Benchmark) -> Vec<Gap> {
     let faults = benchmark.omits_faults.then_some("the suite's faults, without --faults");
-    let thresholds = benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS);
+    let thresholds = benchmark.thresholds.is_empty().then_some(NO_THRESHOLDS_NOTE);
     faults.into_iter().chain(thresholds).map(Gap::scope).collect()
 }
 

@@ -18,7 +18,7 @@ use sweep::{DynamoTable, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
 use crate::options::conclude;
-use crate::output::{Reporter, ResultOptions, print_error, print_with_report, style};
+use crate::output::{Reporter, ResultOptions, print_error, print_with_report_path, style};
 
 /// The suite name in the JUnit and JSON reports.
 const SUITE: &str = "dynamo";
@@ -85,9 +85,9 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
         ..reporter.case(SUITE, "recommendations", completeness)
     });
     let scope = deduplicate(runner.executor.scope());
-    reporter.add_table(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
+    reporter.add_summary_case(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
-    print_with_report(&text, &dir.join("report.html"))?;
+    print_with_report_path(&text, &dir.join("report.html"))?;
     conclude(verdict.max(completeness), result)
 }
 
@@ -97,11 +97,11 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     let name = name.unwrap_or_else(|| "schism".to_owned());
     let targets = registry::target_names();
     let is_target = targets.contains(&name);
-    let is_suite = |file: &&Path| {
+    let is_user_suite = |file: &&Path| {
         file.exists() && !(is_target && file.is_dir())
             || !is_target && EmbeddedSuite::named(&name).is_some()
     };
-    if let Some(file) = file.filter(is_suite) {
+    if let Some(file) = file.filter(is_user_suite) {
         return Ok(SweepSubject::suite(&name, &read_file(file)?));
     }
     ensure!(

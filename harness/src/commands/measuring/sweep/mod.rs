@@ -22,9 +22,10 @@ use store_cli::Failure;
 use sweep::{Axes, Fault, Faults, Grid, Measurements, SweepRunner, Table, Variation, vary};
 
 use crate::options::{ExecutorOptions, WaiveOption, conclude};
-use crate::output::profile::warn_about_measurements;
+use crate::output::profile::warn_if_unoptimized;
 use crate::output::{
-    Reporter, ResultOptions, command_line, print_error, print_verbatim, print_with_report, style,
+    Reporter, ResultOptions, command_line, print_error, print_verbatim, print_with_report_path,
+    style,
 };
 
 const EXAMPLES: &str = "\
@@ -97,10 +98,10 @@ struct RunnerOptions {
 impl RunnerOptions {
     /// Creates the sweep's directory, and starts its time limit.
     fn prepare(&self, reporter: &mut Reporter) -> Result<SweepRunner, Failure> {
-        warn_about_measurements();
+        warn_if_unoptimized();
         let runner = SweepRunner {
             seeds: self.execution.seeds(),
-            home: reporter.out_dir(&self.runs)?,
+            home: reporter.create_output_dir(&self.runs)?,
             executor: self.execution.executor(self.network_mode)?.with_waivers(&self.waive.waivers),
             repeat: command_line(),
         };
@@ -140,10 +141,10 @@ fn run_cells(
             "" => sweep.text(style),
             policies => format!("{}\n{}", sweep.text(style), style.wrap("", policies)),
         };
-        reporter.add_table(&name, &text(Style::PLAIN), &scope);
+        reporter.add_summary_case(&name, &text(Style::PLAIN), &scope);
         sweep.write_with(&runner.home, &policies, &samples).map_err(Failure::harness)?;
         let text = format!("\n{}\n{}", text(style()), scope.text(style()));
-        print_with_report(&text, &runner.home.join("report.html"))?;
+        print_with_report_path(&text, &runner.home.join("report.html"))?;
     }
     conclude(verdict, result)
 }
@@ -154,7 +155,11 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Pa
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
         let (directory, verdict) = (output_dir.join(&cell.worst_run), verdict(cell));
-        let gaps = if verdict == Verdict::Unknown { gaps_of(cell, output_dir) } else { Vec::new() };
+        let gaps = if verdict == Verdict::Unknown {
+            undecided_reasons(cell, output_dir)
+        } else {
+            Vec::new()
+        };
         let lines = gaps.iter().map(ToString::to_string);
         let details = lines.chain(remedies(&gaps, WaiverSyntax::Option)).unique().join("\n");
         reporter.add(Run {
@@ -171,7 +176,7 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Pa
     Verdict::worst(sweep.cells.iter().map(verdict))
 }
 
-fn gaps_of(cell: &Cell, output_dir: &Path) -> Vec<Undecided> {
+fn undecided_reasons(cell: &Cell, output_dir: &Path) -> Vec<Undecided> {
     let runs = cell.runs.iter().filter_map(|it| read_results(&output_dir.join(it)));
     runs.flat_map(|(_, findings)| findings).flat_map(|it| it.undecided).collect()
 }

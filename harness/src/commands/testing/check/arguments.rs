@@ -188,7 +188,7 @@ impl CheckArguments {
 
     /// Returns the first given option that changes how a history is interpreted. Such options are rejected for a run
     /// directory, whose plan already fixes the interpretation.
-    pub(super) fn interpreting_option(&self) -> Option<&'static str> {
+    pub(super) fn option_conflicting_with_plan(&self) -> Option<&'static str> {
         let options = [
             ("--model", self.model.is_some()),
             ("--initial", self.initial.as_ref().is_some_and(|it| !it.is_nil())),

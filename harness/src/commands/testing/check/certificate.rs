@@ -11,12 +11,12 @@ use checker::model::FailedCas;
 use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undecided, Verdict};
 use store_cli::OutputGuard;
 
-use super::selection::{SelectedFindings, is_about};
-use crate::options::Reproduction;
+use super::selection::{SelectedFindings, checks_property};
+use crate::options::RecordedRun;
 use crate::output::print_error;
 
 /// Fails if writing to `path` would overwrite anything but an earlier certificate.
-pub(super) fn guard_output(guard: &OutputGuard, path: &Path) -> Result<()> {
+pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<()> {
     let parse = |file| serde_json::from_reader::<_, Certificate>(BufReader::new(file));
     let is_certificate = || File::open(path).is_ok_and(|file| parse(file).is_ok());
     guard.allow_only("--certificate", path, "a certificate", is_certificate)
@@ -39,7 +39,8 @@ pub(super) fn issue(
         property.certificate(history, terms).context("no certificate exists for this property")?;
     let implied = checker::selection::implied_checker(history, property, terms).map(|it| it.name());
     let mut violations = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
-    let is_violated = violations.any(|it| is_about(it, property) || implied == Some(&it.checker));
+    let is_violated =
+        violations.any(|it| checks_property(it, property) || implied == Some(&it.checker));
     ensure!(
         !is_violated || certificate.keys.iter().any(|it| !matches!(it.claim, Claim::Valid { .. })),
         "no certificate exists for this violation: it depends on mismatches or final values, which only the run's workload checks, or on etcd's model"
@@ -50,7 +51,7 @@ pub(super) fn issue(
     let is_undecided = || {
         !matches!(certificate::verify(history, &certificate), Ok(Verdict::Valid | Verdict::Invalid))
     };
-    let undecided = unproven(&certificate).filter(|_| is_undecided());
+    let undecided = unproven_reason(&certificate).filter(|_| is_undecided());
     match Ruling::of_findings(findings).verdict() {
         Verdict::Valid => return Ok(undecided.map(|it| Finding::unknown("certificate", &it))),
         Verdict::Invalid => {
@@ -67,7 +68,7 @@ pub(super) fn issue(
 pub(super) fn verify(
     history: &History,
     path: &Path,
-    run: Option<&Reproduction>,
+    run: Option<&RecordedRun>,
 ) -> Result<SelectedFindings> {
     let name = path.display();
     let text = decoding::read(path).with_context(|| format!("failed to read {name}"))?;
@@ -76,14 +77,16 @@ pub(super) fn verify(
     let verdict = certificate::verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
     let property = certificate.property;
-    let saved = run.map_or_default(Reproduction::saved_findings);
+    let saved = run.map_or_default(RecordedRun::saved_findings);
     ensure!(
         verdict != Verdict::Valid
-            || !saved.iter().any(|it| is_about(it, property) && it.verdict() == Verdict::Invalid),
+            || !saved
+                .iter()
+                .any(|it| checks_property(it, property) && it.verdict() == Verdict::Invalid),
         "{name} proves nothing about this run, whose workload found a violation of {property} that no certificate covers"
     );
     let undecided = (verdict == Verdict::Unknown).then(|| {
-        unproven(&certificate)
+        unproven_reason(&certificate)
             .unwrap_or_else(|| Reason::Unproven.because("the certificate has no claim"))
     });
     let anomalies = if verdict == Verdict::Invalid { anomalies(&certificate) } else { Vec::new() };
@@ -99,7 +102,7 @@ pub(super) fn verify(
 }
 
 /// Returns the reason for an unknown verdict, if the certificate's claim for some key is unknown.
-fn unproven(certificate: &Certificate) -> Option<Undecided> {
+fn unproven_reason(certificate: &Certificate) -> Option<Undecided> {
     certificate.keys.iter().find_map(|OfKey { key, claim, .. }| {
         let Claim::Unknown { why } = claim else { return None };
         let key = key.as_ref().map_or_default(|it| format!(" of {it}"));

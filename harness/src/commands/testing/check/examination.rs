@@ -18,7 +18,7 @@ use super::reading::{self, TimedHistory};
 use super::selection::{self, SelectedFindings};
 use super::source::HistorySource;
 use super::{MESSAGE_CHARS, certificate, exporting, pictures};
-use crate::options::Reproduction;
+use crate::options::RecordedRun;
 use crate::output::print_error;
 
 /// The checker name under which gaps in the input files are reported.
@@ -32,7 +32,7 @@ struct HistoryCheck<'a> {
     path: &'a Path,
     source: &'a HistorySource,
     /// The run whose plan decides how the history is checked.
-    run: Option<&'a Reproduction>,
+    run: Option<&'a RecordedRun>,
     arguments: &'a CheckArguments,
     guard: OutputGuard,
     warnings: Vec<String>,
@@ -48,7 +48,7 @@ pub(super) fn check_history<'a>(
     let source = HistorySource::at(path).map_err(Failure::usage)?;
     let names_no_property = arguments.named_properties.is_empty();
     let run = source.run.as_ref().filter(|it| names_no_property || it.plan_file().exists());
-    if let Some(option) = run.and(arguments.interpreting_option()) {
+    if let Some(option) = run.and(arguments.option_conflicting_with_plan()) {
         bail_usage!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
              that without the plan",
@@ -57,7 +57,7 @@ pub(super) fn check_history<'a>(
     }
     let waivers = &arguments.waive.waivers;
     if !arguments.needs_history()
-        && let Some(findings) = run.and_then(Reproduction::findings_without_history)
+        && let Some(findings) = run.and_then(RecordedRun::findings_without_history)
     {
         let selected = selection::select_properties(findings, &arguments.properties());
         return Ok(HistoryResult::of(path, selected.map_err(Failure::usage)?, waivers));
@@ -73,7 +73,7 @@ pub(super) fn check_history<'a>(
         not_checked: Vec::new(),
     };
     let (history, selected) = check.read_and_check()?;
-    let plan = run.and_then(|run| run.recorded_plan().ok());
+    let plan = run.and_then(|run| run.load_plan_for_check().ok());
     let planned = plan.iter().flat_map(|it| &it.suite.waive);
     let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
     Ok(HistoryResult {
@@ -89,10 +89,10 @@ pub(super) fn check_history<'a>(
 impl HistoryCheck<'_> {
     fn read_and_check(&mut self) -> Result<(History, SelectedFindings), Failure> {
         if let Some(path) = &self.arguments.certificate {
-            certificate::guard_output(&self.guard, path).map_err(Failure::usage)?;
+            certificate::ensure_safe_to_write(&self.guard, path).map_err(Failure::usage)?;
         }
         let mut reading = self.read(reading::read).map_err(Failure::usage)?;
-        self.note_input(&reading.history);
+        self.record_input_problems(&reading.history);
         let mut selected = if let Some(path) = &self.arguments.verify {
             certificate::verify(&reading.history, path, self.run).map_err(Failure::usage)?
         } else {
@@ -122,7 +122,7 @@ impl HistoryCheck<'_> {
     }
 
     /// Records warnings and gaps for truncated, empty and unread input files.
-    fn note_input(&mut self, history: &History) {
+    fn record_input_problems(&mut self, history: &History) {
         let input = history.input();
         input.warnings.iter().for_each(|warning| self.warn(warning.clone()));
         self.gaps.extend(input.truncation.iter().map(|it| Reason::IncompleteHistory.because(it)));
@@ -147,14 +147,14 @@ impl HistoryCheck<'_> {
         }
         let duration = start.elapsed();
         if self.run.is_none() && is_violated(&selected) {
-            self.refuse_ambiguous_fields(&reading.history)?;
+            self.reject_ambiguous_fields(&reading.history)?;
         }
         if is_violated(&selected)
             && let Some(warning) = checker::mixed_types(&reading.history)
         {
             self.warn(warning);
         }
-        self.not_checked.extend(self.unchecked_mismatches(&reading.history, &selected));
+        self.not_checked.extend(self.unchecked_cas_note(&reading.history, &selected));
         self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;
         if self.arguments.stats {
             print_error(&reading.stats(duration));
@@ -210,7 +210,7 @@ impl HistoryCheck<'_> {
     }
 
     /// Fails if a field that the parser has ignored may explain the violation. Otherwise warns about ignored fields.
-    fn refuse_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
+    fn reject_ambiguous_fields(&mut self, history: &History) -> Result<(), Failure> {
         let (input, files) = (history.input(), &self.source.files);
         let fields = if input.has_unexamined_fields && reading::can_reread(files) {
             let reader = reading::open(files).map_err(Failure::usage)?;
@@ -237,11 +237,7 @@ impl HistoryCheck<'_> {
     }
 
     /// Returns a "not checked" note if the linearizability check has ignored failed compare-and-sets.
-    fn unchecked_mismatches(
-        &self,
-        history: &History,
-        selected: &SelectedFindings,
-    ) -> Option<String> {
+    fn unchecked_cas_note(&self, history: &History, selected: &SelectedFindings) -> Option<String> {
         let ledger = history.ledger();
         let is_skipped = self.run.is_none()
             && !self.arguments.failed_cas_observes
@@ -270,7 +266,7 @@ impl HistoryCheck<'_> {
         }
         if let Some(path) = &arguments.certificate {
             // An export may have created the file meanwhile.
-            certificate::guard_output(&self.guard, path)?;
+            certificate::ensure_safe_to_write(&self.guard, path)?;
             let property =
                 arguments.certified_property()?.unwrap_or_else(|| checker::usual_property(history));
             let property = property.applied_to(history);

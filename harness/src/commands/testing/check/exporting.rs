@@ -23,7 +23,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     );
     let mut taken = HashSet::new();
     let files: Vec<_> = if is_directory {
-        keys.into_iter().map(|key| (key, file_of(key, path, &mut taken))).collect()
+        keys.into_iter().map(|key| (key, unique_file_for_key(key, path, &mut taken))).collect()
     } else {
         vec![(keys.first().copied().unwrap_or_default(), path.to_owned())]
     };
@@ -47,7 +47,7 @@ fn is_export(history: &History, key: &str, path: &Path) -> bool {
 
 /// Returns a file name for `key` that is not in `taken`, and adds it. Names that differ only in case are equal, because
 /// some file systems ignore case.
-fn file_of(key: &str, directory: &Path, taken: &mut HashSet<String>) -> PathBuf {
+fn unique_file_for_key(key: &str, directory: &Path, taken: &mut HashSet<String>) -> PathBuf {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '_');
     let letter = |letter: char| if is_plain(letter) { letter } else { '-' };
     let name: String = key.chars().map(letter).take(FILE_NAME_BYTES_MAX).collect();

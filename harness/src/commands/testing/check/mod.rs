@@ -22,7 +22,7 @@ use self::history_result::HistoryResult;
 use self::selection::SelectedFindings;
 use self::source::HistorySource;
 use crate::output::{
-    FindingsOrigin, Reporter, exit_code, failure_text, hold_text, print_error, print_text,
+    FindingsOrigin, Reporter, buffer_stdout, exit_code, failure_text, print_error, print_text,
 };
 
 /// The maximum length of a printed path or error message.
@@ -50,7 +50,7 @@ fn check_all(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     if arguments.snapshot.is_given() && !arguments.normalized && !arguments.result.json {
-        hold_text();
+        buffer_stdout();
     }
     let mut all = Vec::new();
     for path in paths {

@@ -58,7 +58,7 @@ pub(super) fn read(
     format: Option<Format>,
     independent: Independent,
 ) -> Result<TimedHistory> {
-    let read = |order| read_in(order, files, format, independent);
+    let read = |order| read_with_order(order, files, format, independent);
     let is_unsorted = |error: &anyhow::Error| {
         matches!(error.downcast_ref::<HistoryError>(), Some(HistoryError::Order { .. }))
     };
@@ -77,7 +77,7 @@ pub(super) fn sorted(
     independent: Independent,
 ) -> Result<TimedHistory> {
     ensure!(can_reread(files), "pass it as a file to check it in timestamp order as well");
-    read_in(Order::Times, files, format, independent)
+    read_with_order(Order::Times, files, format, independent)
 }
 
 /// Whether the files can be read more than once, unlike standard input.
@@ -85,7 +85,7 @@ pub(super) fn can_reread(files: &[PathBuf]) -> bool {
     files.iter().all(|file| file.is_file())
 }
 
-fn read_in(
+fn read_with_order(
     order: Order,
     files: &[PathBuf],
     format: Option<Format>,

@@ -11,7 +11,7 @@ use results::printable::one_line;
 use store_cli::{Failure, bail_usage};
 
 use super::arguments::{BANK_OPTIONS_ERROR, CheckArguments};
-use crate::options::Reproduction;
+use crate::options::RecordedRun;
 
 /// The checkers which confirm that a keyspace was really tested. Its other verdicts mean nothing without them.
 const EVIDENCE_CHECKERS: [&str; 2] = ["activity", "evidence"];
@@ -25,7 +25,7 @@ pub(super) struct SelectedFindings {
 
 /// Checks `history`, against the plan of `run` if there is one.
 pub(super) fn check(
-    run: Option<&Reproduction>,
+    run: Option<&RecordedRun>,
     history: &History,
     arguments: &CheckArguments,
     terms: &Terms,
@@ -46,12 +46,12 @@ pub(super) fn check(
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     };
     let mut findings =
-        run.recheck(&run.recorded_plan()?, history, arguments.run_checkers, &terms.budget)?;
+        run.recheck(&run.load_plan_for_check()?, history, arguments.run_checkers, &terms.budget)?;
     // Measurements such as staleness have no verdict, so they may be added even if the plan lacks them.
     properties.dedup();
     for measurement in properties.iter().filter(|it| it.is_measurement()) {
-        if terms.quorum.is_some() || !findings.iter().any(|it| is_about(it, *measurement)) {
-            findings.retain(|it| !is_about(it, *measurement));
+        if terms.quorum.is_some() || !findings.iter().any(|it| checks_property(it, *measurement)) {
+            findings.retain(|it| !checks_property(it, *measurement));
             findings.push(measurement.checker(terms).check(history));
         }
     }
@@ -89,7 +89,7 @@ pub(super) fn select_properties(
     if properties.is_empty() {
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     }
-    let is_checked = |property: &Property| findings.iter().any(|it| is_about(it, *property));
+    let is_checked = |property: &Property| findings.iter().any(|it| checks_property(it, *property));
     if let Some(missing) = properties.iter().find(|it| !is_checked(it)) {
         let checked = Property::all().filter(is_checked).join(", ");
         bail!(
@@ -98,7 +98,7 @@ pub(super) fn select_properties(
             if checked.is_empty() { "none" } else { &checked }
         );
     }
-    let is_named = |finding: &Finding| properties.iter().any(|it| is_about(finding, *it));
+    let is_named = |finding: &Finding| properties.iter().any(|it| checks_property(finding, *it));
     let keyspaces: BTreeSet<_> =
         findings.iter().filter(|it| is_named(it)).filter_map(|it| it.keyspace.clone()).collect();
     let (findings, others): (Vec<_>, Vec<_>) = findings.into_iter().partition(|finding| {
@@ -107,7 +107,7 @@ pub(super) fn select_properties(
                 Some(keyspace) => {
                     keyspaces.contains(keyspace) && EVIDENCE_CHECKERS.contains(&&*finding.checker)
                 }
-                None => !Property::all().any(|it| is_about(finding, it)),
+                None => !Property::all().any(|it| checks_property(finding, it)),
             }
     });
     let failed = others.iter().filter(|it| it.verdict() != Verdict::Valid);
@@ -121,7 +121,7 @@ fn describe_omission(finding: &Finding) -> String {
 }
 
 /// Whether `finding` is the result of the checker of `property`.
-pub(super) fn is_about(finding: &Finding, property: Property) -> bool {
+pub(super) fn checks_property(finding: &Finding, property: Property) -> bool {
     property.checker(&Terms::default()).name() == finding.checker
         // For transactions, `causal` means the isolation level of that name.
         || property == Property::Causal && Level::CAUSAL.name() == finding.checker

@@ -13,7 +13,7 @@ use results::RunDirectory;
 use store_cli::Failure;
 use walkdir::{DirEntry, WalkDir};
 
-use crate::options::{Reproduction, UnpackLocation};
+use crate::options::{RecordedRun, UnpackLocation};
 
 /// How many levels below a directory to search for runs. Jepsen's are in `store/NAME/TIME`.
 const SEARCH_DEPTH: usize = 3;
@@ -22,15 +22,15 @@ pub(super) struct HistorySource {
     /// The files to concatenate into one history.
     pub(super) files: Vec<PathBuf>,
     /// The run or crash state, if the history was recorded by schism.
-    pub(super) run: Option<Reproduction>,
+    pub(super) run: Option<RecordedRun>,
     /// The client files of an etcd robustness report that are not read into the history.
     pub(super) unread: Vec<PathBuf>,
 }
 
 impl HistorySource {
     pub(super) fn at(path: &Path) -> Result<HistorySource> {
-        if !path.is_dir() && !Reproduction::is_at(path) {
-            let unread = rest_of_report(path)?;
+        if !path.is_dir() && !RecordedRun::is_at(path) {
+            let unread = other_client_files(path)?;
             return Ok(HistorySource { unread, ..HistorySource::file(path.to_owned()) });
         }
         // The directory of a suite holds many runs, and a link to the newest.
@@ -49,31 +49,33 @@ impl HistorySource {
     pub(super) fn is_at(path: &Path) -> bool {
         let jepsen_files = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
         !path.is_dir()
-            || Reproduction::is_at(path)
+            || RecordedRun::is_at(path)
             || jepsen_files.iter().any(|it| path.join(it).exists())
-            || client_files(path).iter().any(|it| is_operations(it))
+            || client_files(path).iter().any(|it| is_operations_file(it))
             || path.join("latest").is_symlink()
     }
 
     /// Whether `file` is named like the operations or watches of an etcd client, perhaps compressed.
     pub(super) fn has_events(file: &Path) -> bool {
-        [file, &file.with_extension("")].iter().any(|it| is_operations(it) || is_watches(it))
+        [file, &file.with_extension("")]
+            .iter()
+            .any(|it| is_operations_file(it) || is_watch_file(it))
     }
 
     fn file(path: PathBuf) -> HistorySource {
         HistorySource { files: vec![path], run: None, unread: Vec::new() }
     }
 
-    fn of_schism(path: &Path) -> Result<HistorySource, Failure> {
-        let run = Reproduction::open(path, UnpackLocation::Temporarily)?;
+    fn from_schism_run(path: &Path) -> Result<HistorySource, Failure> {
+        let run = RecordedRun::open(path, UnpackLocation::Temporarily)?;
         run.screen()?;
         let history = run.directory()?.history();
         Ok(HistorySource { run: Some(run), ..HistorySource::file(history) })
     }
 
     fn in_directory(path: &Path) -> Result<Option<HistorySource>> {
-        if Reproduction::is_at(path) || RunDirectory::open(path)?.history().exists() {
-            let source = HistorySource::of_schism(path).map_err(|failure| failure.error)?;
+        if RecordedRun::is_at(path) || RunDirectory::open(path)?.history().exists() {
+            let source = HistorySource::from_schism_run(path).map_err(|failure| failure.error)?;
             // The user may have compressed the history.
             if source.files[0].exists() || jepsen_history(path).is_none() {
                 return Ok(Some(source));
@@ -94,12 +96,12 @@ impl HistorySource {
         }
         let (mut files, mut unread): (Vec<_>, _) = client_files(path)
             .into_iter()
-            .partition(|file| is_operations(file) || is_watches(file));
+            .partition(|file| is_operations_file(file) || is_watch_file(file));
         // etcd writes `watch.json` only for a client that has watched, so an empty one has lost its events.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
-        unread.extend(files.extract_if(.., |file| is_watches(file) && is_empty(file)));
+        unread.extend(files.extract_if(.., |file| is_watch_file(file) && is_empty(file)));
         // A compressed operations file must not be skipped, because other clients may have read that client's writes.
-        if let Some(file) = unread.iter().find(|it| is_operations(&it.with_extension(""))) {
+        if let Some(file) = unread.iter().find(|it| is_operations_file(&it.with_extension(""))) {
             ensure!(
                 files.contains(&file.with_extension("")),
                 "{} has the operations of a client, and is not read: unpack it first",
@@ -107,8 +109,8 @@ impl HistorySource {
             );
         }
         // Operations come first, because the format is detected from the first JSON object.
-        files.sort_by_key(|file| is_watches(file));
-        let has_operations = files.iter().any(|file| is_operations(file));
+        files.sort_by_key(|file| is_watch_file(file));
+        let has_operations = files.iter().any(|file| is_operations_file(file));
         Ok(has_operations.then_some(HistorySource { files, run: None, unread }))
     }
 }
@@ -163,11 +165,11 @@ fn client_files(report: &Path) -> Vec<PathBuf> {
     files
 }
 
-fn is_operations(file: &Path) -> bool {
+fn is_operations_file(file: &Path) -> bool {
     file.ends_with("operations.json")
 }
 
-fn is_watches(file: &Path) -> bool {
+fn is_watch_file(file: &Path) -> bool {
     file.ends_with("watch.json")
 }
 
@@ -177,15 +179,16 @@ fn is_client(path: &Path) -> bool {
 
 /// If `path` is one client's file in an etcd report, returns the report's other client files. Fails if they have
 /// operations, because reads of their writes would look like anomalies.
-fn rest_of_report(path: &Path) -> Result<Vec<PathBuf>> {
+fn other_client_files(path: &Path) -> Result<Vec<PathBuf>> {
     let absolute = std::path::absolute(path)?;
     let client = absolute.parent().filter(|client| is_client(client));
-    let report = client.and_then(Path::parent).filter(|_| is_operations(path) || is_watches(path));
+    let report =
+        client.and_then(Path::parent).filter(|_| is_operations_file(path) || is_watch_file(path));
     let Some(report) = report else { return Ok(Vec::new()) };
     let mut rest = client_files(report);
     rest.retain(|file| *file != absolute);
     ensure!(
-        !rest.iter().any(|file| is_operations(file)),
+        !rest.iter().any(|file| is_operations_file(file)),
         "{} has the operations of only one client: check the whole report, {}",
         path.display(),
         path.ancestors().nth(2).filter(|given| given.is_dir()).unwrap_or(report).display()

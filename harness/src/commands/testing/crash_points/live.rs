@@ -10,12 +10,12 @@ use plan::Plan;
 use plan::suite::Suite;
 use results::batch::{Run, Scope};
 use results::gaps::remedies_text;
-use search::crash_points::live::{CrashTrial, Enumeration, EnumerationTally, NoOperations};
+use search::crash_points::live::{CrashTrial, Enumeration, LiveCrashResults, NoFileOperations};
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::options::conclude;
-use crate::output::{Reporter, command_name, exit_code, print_error, print_text, style};
+use crate::output::{Reporter, exit_code, print_error, print_text, program_name, style};
 
 /// Runs the trials for each seed until one has a violation, and prints the results.
 pub(super) fn enumerate(
@@ -24,7 +24,7 @@ pub(super) fn enumerate(
     enumeration: &Enumeration,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    let (start, mut tally) = (Instant::now(), EnumerationTally::default());
+    let (start, mut tally) = (Instant::now(), LiveCrashResults::default());
     let mut result = Ok(());
     for seed in arguments.execution.seeds().iter() {
         print_error(&format!("seed {seed}: counting the file operations of {}", suite.suite));
@@ -66,7 +66,7 @@ pub(super) fn enumerate(
         }
     }
     match result {
-        Err(error) if verdict == Verdict::Invalid || error.is::<NoOperations>() => {
+        Err(error) if verdict == Verdict::Invalid || error.is::<NoFileOperations>() => {
             print_error(&format!("stopped early: {error:#}"));
             Ok(exit_code(verdict))
         }
@@ -75,7 +75,7 @@ pub(super) fn enumerate(
 }
 
 /// Adds a test case for each trial that was not valid, and one with the summary table.
-fn add_cases(tally: &EnumerationTally, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
+fn add_cases(tally: &LiveCrashResults, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
     for CrashTrial { fault, outcome, .. } in &tally.trials {
         if outcome.conclusion() != Verdict::Valid {
             let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
@@ -95,7 +95,7 @@ fn add_cases(tally: &EnumerationTally, suite: &str, mut scope: Scope, reporter: 
 }
 
 fn replay_command(outcome: &RunOutcome) -> String {
-    format!("{} replay {}", command_name(), results::shell_word(&outcome.directory))
+    format!("{} replay {}", program_name(), results::shell_word(&outcome.directory))
 }
 
 fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Failure> {

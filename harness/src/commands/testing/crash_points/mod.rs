@@ -22,15 +22,15 @@ use plan::suite::{Suite, SuiteError, known_failures, validate};
 use plan::words::duration_or_seconds;
 use sandbox::disk::recording::Model;
 use search::crash_points::live::Enumeration;
-use search::crash_points::server::needs_live_runs;
+use search::crash_points::server::live_runs_reason;
 use store_cli::{Failure, bail_usage};
 
 pub(crate) use self::recorded::worker;
 use crate::options::crash_sandbox::enter_sandbox;
-use crate::options::{ExecutorOptions, WaiveOption, load_suite, suite_text};
+use crate::options::{ExecutorOptions, WaiveOption, load_suite, read_suite_text};
 use crate::output::{
-    FindingsOrigin, Reporter, ResultOptions, SnapshotForm, SnapshotOptions, command_name,
-    print_error,
+    FindingsOrigin, Reporter, ResultOptions, SnapshotForm, SnapshotOptions, print_error,
+    program_name,
 };
 
 const AFTER_HELP: &str = "\
@@ -164,7 +164,7 @@ impl CrashPointsArguments {
             limit_bytes: self.trace_limit << 20,
             fsync_delay: spec.hold.max(FSYNC_DELAY),
             home,
-            replay_command: format!("{} replay", command_name()),
+            replay_command: format!("{} replay", program_name()),
         }
     }
 
@@ -211,7 +211,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
         return test_commands(arguments, commands, "the commands", reporter);
     }
     let name = arguments.suite.as_deref().expect("clap requires a suite or the commands");
-    match suite_text(name) {
+    match read_suite_text(name) {
         Ok(text) if Commands::is_in(&text) => {
             plan::references::register(Some(name), &text);
             let commands = Commands::parse(&text)
@@ -240,7 +240,7 @@ fn test_commands(
         );
     }
     let (suite, home) =
-        (commands.suite.as_deref().unwrap_or(name), reporter.out_dir(&arguments.runs)?);
+        (commands.suite.as_deref().unwrap_or(name), reporter.create_output_dir(&arguments.runs)?);
     let mut options = arguments.options(suite, &CrashPointSpec::default(), home);
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
@@ -266,12 +266,13 @@ fn test_server(
         );
     }
     let (suite, spec) = arguments.load_suite(name)?;
-    let mut options = arguments.options(&suite.suite, &spec, reporter.out_dir(&arguments.runs)?);
+    let mut options =
+        arguments.options(&suite.suite, &spec, reporter.create_output_dir(&arguments.runs)?);
     options.accepts_first_start |= suite.accept_first_start_failures;
     options.known_failures.clone_from(&suite.known_failures);
     options.waivers.clone_from(&suite.waive);
     options.model.append_holes |= suite.cluster.append_holes == Some(true);
-    let why_live = if arguments.live { Some("--live is given") } else { needs_live_runs(&suite) };
+    let why_live = if arguments.live { Some("--live is given") } else { live_runs_reason(&suite) };
     if why_live.is_none() {
         enter_sandbox(Some(&Plan::resolve(suite.clone(), 1)))?;
     }

@@ -10,7 +10,9 @@ use store_cli::Failure;
 
 use super::CrashPointsArguments;
 use crate::options::crash_sandbox::failure;
-use crate::output::{Reporter, command_line, exit_code, print_error, print_with_report, style};
+use crate::output::{
+    Reporter, command_line, exit_code, print_error, print_with_report_path, style,
+};
 
 /// Searches with each seed. Returns the exit code, or `None` if only live runs can test the subject.
 pub(super) fn search(
@@ -43,7 +45,10 @@ pub(super) fn search(
     };
     reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
-    print_with_report(&format!("\n{}", report.text(style())), &output_dir.join("report.html"))?;
+    print_with_report_path(
+        &format!("\n{}", report.text(style())),
+        &output_dir.join("report.html"),
+    )?;
     match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Cancelled::Signal, _))) => {
             Err(Failure::harness(Cancelled::Signal))

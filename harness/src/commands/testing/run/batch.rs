@@ -17,8 +17,8 @@ use store_cli::{Failure, bail_usage};
 use super::options::RunOptions;
 use crate::options::{ExecutorOptions, preflight, seed};
 use crate::output::{
-    Reporter, ResultFormat, SnapshotDirectory, Terminal, command_name, failure_text, github,
-    print_error,
+    Reporter, ResultFormat, SnapshotDirectory, Terminal, failure_text, github, print_error,
+    program_name,
 };
 
 /// The options of `schism run` that make a batch.
@@ -70,7 +70,7 @@ pub(super) fn run(
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
     let completed = Cell::new(0);
-    let compare_snapshot = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.review(run));
+    let compare_snapshot = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.compare_run(run));
     let result = batch.execute(&mut reporter.recorder, &compare_snapshot, &|event| {
         print_progress(&batch, &event, &completed);
         output.event(&batch, &event);
@@ -81,7 +81,7 @@ pub(super) fn run(
         snapshots.filter(|_| options.execution.seeds.is_some() && shard.has_run(0))
     {
         for suite in suites {
-            for run in snapshots.leftover_runs(suite, seeds.iter())? {
+            for run in snapshots.unused_snapshot_cases(suite, seeds.iter())? {
                 reporter.add(run);
             }
         }
@@ -184,6 +184,6 @@ fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failur
     let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());
     let record = if arguments.record { " --record" } else { "" };
     let command =
-        format!("{} run {quoted}{control}{record}{network_mode}{checkers}", command_name());
-    Ok(BatchSuite { suite, file: github::suite_file(source), command })
+        format!("{} run {quoted}{control}{record}{network_mode}{checkers}", program_name());
+    Ok(BatchSuite { suite, file: github::suite_path_in_repo(source), command })
 }

@@ -17,11 +17,11 @@ use store_cli::{Failure, bail_usage};
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
-use crate::options::single_run::{create_directory, execute, plan_text, with_known_failures};
+use crate::options::single_run::{adjust_exit_code, create_directory, execute, plan_yaml};
 use crate::options::{preflight, seed};
 use crate::output::{
-    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, Terminal, command_name, github, help,
-    hold_text, print_text, print_verbatim, runs_option,
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, Terminal, buffer_stdout, github,
+    help, print_text, print_verbatim, program_name, runs_flag,
 };
 
 /// Arguments of `schism run`
@@ -66,7 +66,7 @@ pub(crate) fn run(
             "run",
             snapshot.with_comparison(FindingsOrigin::Live, |reporter| match suites {
                 [source] if *batch == BatchArguments::default() && !options.plan_only => {
-                    hold_text();
+                    buffer_stdout();
                     run_one(source, options, reporter)
                 }
                 _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
@@ -93,14 +93,14 @@ fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
 fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     let plan = resolve(source, arguments)?;
     setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
-    print_verbatim(plan_text(&plan)?.trim_end()).map(|()| 0)
+    print_verbatim(plan_yaml(&plan)?.trim_end()).map(|()| 0)
 }
 
 /// Runs a suite in this process.
 fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
     let plan = resolve(source, arguments)?;
     let seed = plan.seed;
-    let (command, runs) = (command_name(), runs_option(&arguments.runs));
+    let (command, runs) = (program_name(), runs_flag(&arguments.runs));
     let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());
     let control = if arguments.is_control { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
@@ -113,7 +113,7 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let RunOptions { network_mode, record, checkers, .. } = *arguments;
     let result = execute(&plan, &directory, network_mode, record, &repro_command, checkers);
     let status = reporter.add_run(directory.path(), source);
-    result.map(|code| with_known_failures(code, status))
+    result.map(|code| adjust_exit_code(code, status))
 }
 
 /// Runs the suite `stale-reads`, whose weak quorums return stale reads during a partition.

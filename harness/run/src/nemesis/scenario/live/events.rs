@@ -13,7 +13,7 @@ use super::faults::poll_recovery;
 use super::{Binding, CallState, LiveScenario, OpenCall};
 use crate::nemesis::control::{CallError, ControlAnswer};
 use crate::nemesis::scenario::RoundContext;
-use crate::nemesis::scenario::trigger::{Listener, log_file};
+use crate::nemesis::scenario::trigger::{TriggerListener, log_file};
 
 impl LiveScenario {
     pub(super) fn await_event(
@@ -56,7 +56,7 @@ impl LiveScenario {
             }
         };
         if let CallState::Done = state {
-            self.record_wait(trigger.clone(), call.arrived);
+            self.record_await_step(trigger.clone(), call.arrived);
         }
         Ok(state)
     }
@@ -99,7 +99,7 @@ impl LiveScenario {
         trigger: &Trigger,
         step: &ScenarioStep,
         cx: &mut RoundContext<'_>,
-    ) -> Result<Option<Listener>> {
+    ) -> Result<Option<TriggerListener>> {
         let suite = &cx.cluster.plan.suite;
         validate_step(step, &mut self.round.bindings.clone(), &mut Vec::new(), suite)?;
         if step.tags().contains(&FaultTag::InterceptsDisk) {
@@ -108,10 +108,10 @@ impl LiveScenario {
         if matches!(trigger, Trigger::Operations { .. }) && suite.workloads.is_empty() {
             bail!(CallError::Refused("only a workload's operations count, and none runs".into()));
         }
-        Listener::start(trigger, &self.round.bindings, cx)
+        TriggerListener::start(trigger, &self.round.bindings, cx)
     }
 
-    pub(super) fn note_log_offsets(&mut self, cluster: &Cluster) {
+    pub(super) fn save_log_offsets(&mut self, cluster: &Cluster) {
         for node in cluster.nodes().keys() {
             let length = log_file(cluster, node).metadata().map_or(0, |it| it.len());
             self.log_offsets.insert(node.clone(), length);
@@ -133,12 +133,12 @@ impl LiveScenario {
     }
 }
 
-fn poll(listener: &mut Listener, cx: &mut RoundContext<'_>) -> Result<CallState> {
+fn poll(listener: &mut TriggerListener, cx: &mut RoundContext<'_>) -> Result<CallState> {
     if listener.has_fired(cx)? {
         return Ok(CallState::Done);
     }
     let last_error =
-        if let Listener::Convergence(it) = listener { it.last_error.clone() } else { None };
+        if let TriggerListener::Convergence(it) = listener { it.last_error.clone() } else { None };
     Ok(CallState::Waiting(last_error.unwrap_or_else(|| "the event has not occurred".to_owned())))
 }
 

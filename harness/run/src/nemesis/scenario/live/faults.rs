@@ -3,9 +3,9 @@
 
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
-use plan::fault::selector::Bindings;
+use plan::fault::selector::NodeBindings;
 use plan::fault::{Act, FaultTag};
-use plan::scenario::live::validate_together;
+use plan::scenario::live::validate_across_steps;
 use plan::scenario::{FaultStep, ScenarioStep, Trigger};
 use plan::schedule::PlannedFault;
 use sandbox::clock::SKEWS_MAX;
@@ -30,7 +30,7 @@ impl LiveScenario {
     pub(super) async fn start(
         &mut self,
         fault: &FaultStep,
-        new_bindings: Option<Bindings>,
+        new_bindings: Option<NodeBindings>,
         call: &mut OpenCall,
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
@@ -38,10 +38,12 @@ impl LiveScenario {
         let bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
         fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
         let steps = [&self.round.act.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
-        validate_together(&steps, &bindings, &cx.cluster.plan.suite)?;
+        validate_across_steps(&steps, &bindings, &cx.cluster.plan.suite)?;
         // Dry-run the step. Its random choices depend on the steps recorded first: `sleep`, and maybe `await: leader`.
         let steps_before = 1 + usize::from(new_bindings.is_some());
-        for act in self.round.preview(&fault, &bindings, steps_before, &cx.cluster.plan.suite)? {
+        for act in
+            self.round.preview_acts(&fault, &bindings, steps_before, &cx.cluster.plan.suite)?
+        {
             self.check_allowed(&act, cx)?;
             let planned = PlannedFault { act, ..cx.cluster.plan.faults[0].clone() };
             if let Some(reason) = cx.scheduler.reason_to_wait(cx.cluster, &planned).await {
@@ -50,7 +52,7 @@ impl LiveScenario {
             let bound = cx.scheduler.bind(cx.cluster, &planned).await;
             bound.map_err(|error| Refused(format!("{error:#}")))?;
         }
-        self.record_pause();
+        self.record_sleep_step();
         self.rebind(new_bindings);
         let earlier = self.numbers(&|_| true);
         self.take_step(ScenarioStep::Start(fault), cx).await?;
@@ -98,7 +100,7 @@ impl LiveScenario {
             call.answer = self.describe("healed ", &is_selected, cx.scheduler);
             call.faults = Some(self.numbers(&is_selected));
             if !labels.is_empty() {
-                self.record_pause();
+                self.record_sleep_step();
             }
             self.stop(&labels, cx).await?;
         }
@@ -116,7 +118,7 @@ impl LiveScenario {
                     json!(!cx.scheduler.ineffective.contains_key(fault));
             }
             if !healed_faults.is_empty() && cx.scheduler.recovering.is_empty() {
-                self.record_wait(Trigger::Recovery, call.arrived);
+                self.record_await_step(Trigger::Recovery, call.arrived);
             }
         }
         Ok(state)
@@ -163,7 +165,7 @@ impl LiveScenario {
         });
         let completed = self.labels(&|it| !unfinished.contains(&it.source.label));
         if !completed.is_empty() {
-            self.record_pause();
+            self.record_sleep_step();
         }
         self.stop(&completed, cx).await
     }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::Result;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
-use plan::fault::selector::{Bindings, require_leader};
+use plan::fault::selector::{NodeBindings, require_leader};
 use plan::scenario::live::LiveRecording;
 use plan::scenario::{ScenarioAct, ScenarioStep, Trigger, validate_step};
 use plan::suite::{PathSegment, ValidationError};
@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 use super::RoundContext;
 use super::round::{ImpossibleStep, ScenarioRound};
-use super::trigger::Listener;
+use super::trigger::TriggerListener;
 use crate::nemesis::FaultScheduler;
 use crate::nemesis::control::{CallError, ControlAnswer, Responder, StepRequest};
 
@@ -56,7 +56,7 @@ struct OpenCall {
     timeout: Duration,
     waits: bool,
     leader: LeaderQuery,
-    listener: Option<Listener>,
+    listener: Option<TriggerListener>,
     /// The numbers of the faults that the call has started or stopped. `None` until it has done so.
     faults: Option<Vec<u64>>,
     answer: ControlAnswer,
@@ -72,7 +72,7 @@ enum CallState {
 enum Binding {
     /// The round's existing bindings still apply.
     Unchanged,
-    Fresh(Bindings),
+    Fresh(NodeBindings),
     Waiting(&'static str),
 }
 
@@ -150,7 +150,7 @@ impl LiveScenario {
         cluster: &mut Cluster,
         scheduler: &mut FaultScheduler,
     ) -> Result<()> {
-        self.record_pause();
+        self.record_sleep_step();
         // Record explicit `stop` steps, or a replay would let faults with a duration run to their end.
         let cx = &mut RoundContext { cluster, scheduler };
         self.stop(&self.labels(&|_| true), cx).await?;
@@ -159,7 +159,7 @@ impl LiveScenario {
 
     pub(crate) fn take_recording(&mut self) -> LiveRecording {
         if !self.round.faults.is_empty() {
-            self.record_pause();
+            self.record_sleep_step();
         }
         LiveRecording { steps: std::mem::take(self.round.steps_mut()), awaited: self.awaited }
     }
@@ -192,7 +192,7 @@ impl LiveScenario {
         if let ScenarioStep::Start(fault) = &step {
             return self.start(fault, new_bindings, call, cx).await;
         }
-        self.record_pause();
+        self.record_sleep_step();
         self.rebind(new_bindings);
         self.take_step(step, cx).await.map(|()| CallState::Done)
     }
@@ -207,7 +207,7 @@ impl LiveScenario {
             return Binding::Unchanged;
         }
         let may_find_leader =
-            !call.leader.has_been_answered || call.arrived.elapsed() < OPTIONAL_LEADER_TIMEOUT;
+            !call.leader.has_completed || call.arrived.elapsed() < OPTIONAL_LEADER_TIMEOUT;
         match self.round.bindings_around_leader(
             std::slice::from_ref(&call.step),
             &mut call.leader,
@@ -219,7 +219,7 @@ impl LiveScenario {
         }
     }
 
-    fn rebind(&mut self, new_bindings: Option<Bindings>) {
+    fn rebind(&mut self, new_bindings: Option<NodeBindings>) {
         if let Some(bindings) = new_bindings {
             self.round.bindings = bindings;
             self.has_leader_changed = false;
@@ -229,7 +229,7 @@ impl LiveScenario {
 
     /// Appends a step that does not wait, and lets the round take it.
     async fn take_step(&mut self, step: ScenarioStep, cx: &mut RoundContext<'_>) -> Result<()> {
-        self.note_log_offsets(cx.cluster);
+        self.save_log_offsets(cx.cluster);
         self.round.steps_mut().push(step.clone());
         self.round.take_step(&step, cx).await?;
         self.round.next_step();
@@ -243,7 +243,7 @@ impl LiveScenario {
     }
 
     /// Appends a `sleep` step for the time since `recorded_until`.
-    fn record_pause(&mut self) {
+    fn record_sleep_step(&mut self) {
         let active = self.last_active.saturating_duration_since(self.recorded_until);
         let pause = self.recorded_until.elapsed().min(active + IDLE_MAX);
         self.record(ScenarioStep::Sleep(Duration::from_millis(pause.as_millis() as u64 + 1)));
@@ -251,7 +251,7 @@ impl LiveScenario {
     }
 
     /// Appends an `await` step. Idle time before it goes into the next `sleep`, or a replay could miss the event.
-    fn record_wait(&mut self, trigger: Trigger, since: Instant) {
+    fn record_await_step(&mut self, trigger: Trigger, since: Instant) {
         let waited = since.max(self.recorded_until).elapsed();
         self.awaited += self.recorded_until.elapsed().min(waited + IDLE_MAX);
         self.recorded_until += waited;
