@@ -33,7 +33,7 @@ const EXEMPT: &[(&str, &str)] = &[
     ("results/src/report/", "style.verdict("),
     ("harness/src/", "[Verdict::"),
     ("harness/src/commands/debugging/bisect.rs", "expected"),
-    ("harness/src/commands/debugging/site/", "!= State::"),
+    ("harness/src/commands/debugging/serve/", "!= State::"),
     ("harness/search/src/crash_points/live.rs", "    Verdict::Valid"),
     ("harness/bundled/src/selftest/", "count"),
 ];

@@ -31,7 +31,7 @@ pub enum Cancelled {
     Signal,
 }
 
-/// Returns how many signals have arrived since [`watch_signals`].
+/// Returns how many signals have arrived since `watch_signals`.
 pub fn signal_count() -> u8 {
     SIGNALS.load(Relaxed)
 }

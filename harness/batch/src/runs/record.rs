@@ -74,7 +74,7 @@ impl BatchRecord {
             let end = self.calls.partition_point(|known| known.started <= invocation.started);
             match self.calls[first..end].iter_mut().find(|known| known.is_copy_of(&invocation)) {
                 Some(known) if known.kept_run_count() < invocation.kept_run_count() => {
-                    *known = invocation
+                    *known = invocation;
                 }
                 Some(_) => {}
                 None => self.calls.insert(end, invocation),

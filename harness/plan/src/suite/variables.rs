@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools as _;
 use minijinja::Environment;
-use regex_lite::{PacketCaptures, Regex};
+use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
 use super::template_engine::{environment, is_limit_exceeded, render};
@@ -70,7 +70,7 @@ pub(super) fn expand(
         let definitions = definition.captures_iter(scalar).filter_map(|it| it.get(1));
         let local_names: BTreeSet<&str> =
             definitions.flat_map(|it| it.as_str().split(',')).map(str::trim).collect();
-        let replaced = reference.replace_all(scalar, |found: &PacketCaptures<'_>| {
+        let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
             // Stop expanding at the size limit, because the parser will reject the text anyway.
             let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
             let Some(value) = value else { return found[0].to_owned() };

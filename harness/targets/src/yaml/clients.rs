@@ -12,7 +12,7 @@ use plan::suite::{Suite, ValidationError};
 use plan::targets::templates::CLIENTS_DIRECTORY;
 use plan::targets::{Description, LoginSpec, NodeContext};
 use plan::{Plan, registry};
-use regex_lite::{PacketCaptures, Regex};
+use regex_lite::{Captures, Regex};
 use sandbox::clock::find_program;
 use workloads::{Login, LoginDriver, Protocol};
 
@@ -134,7 +134,7 @@ impl YamlTarget {
     pub(crate) fn client_for_node_dir(&self, node_dir: &Path) -> LoginDriver {
         let Protocol::Command(argv) = &self.client else { return self.authenticated_client() };
         let directory = node_dir.join(CLIENTS_DIRECTORY).display().to_string();
-        let path = |found: &PacketCaptures<'_>| match found.get(1) {
+        let path = |found: &Captures<'_>| match found.get(1) {
             Some(_) => results::shell_word(&directory),
             None => directory.clone(),
         };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use regex_lite::{PacketCaptures, Regex};
+use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
 use super::Project;
@@ -56,7 +56,7 @@ fn init_shop(project: &Project) {
     expect(&mut project.command("init --compose compose.yaml"), 0);
     let times = Regex::new(r"(at|lasting|faults|warm-up|recovery): (\d+)s").unwrap();
     let shorten =
-        |it: &PacketCaptures<'_>| format!("{}: {}ms", &it[1], it[2].parse::<u32>().unwrap() * 200);
+        |it: &Captures<'_>| format!("{}: {}ms", &it[1], it[2].parse::<u32>().unwrap() * 200);
     project.0.write("suite.yaml", &times.replace_all(&project.0.read("suite.yaml"), shorten));
     project.edit_suite("rate: 10", "rate: 50");
 }

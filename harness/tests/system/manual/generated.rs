@@ -16,7 +16,7 @@ use std::{env, fs};
 
 use checker::Reason;
 use itertools::Itertools as _;
-use regex_lite::{PacketCaptures, Regex};
+use regex_lite::{Captures, Regex};
 use serde_json::Value;
 
 use super::{Page, check_pages};
@@ -165,7 +165,7 @@ fn the_generated_passages_are_current() {
             return Vec::new();
         }
         let text = fs::read_to_string(&page.path).unwrap();
-        let text = marked.replace_all(&text, |found: &PacketCaptures<'_>| {
+        let text = marked.replace_all(&text, |found: &Captures<'_>| {
             let passage = passage(&here, &schema, &found[1], &found[2]);
             format!("<!-- generated: {} -->\n\n{}\n\n<!-- end -->", &found[1], passage.trim_end())
         });

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Local reads return a node's own copy. Ordinary reads are those of clients; they may trigger read repair, so they
-//! come later. A workload skips the stages for which it has no reads. [`stage`] says when a stage ends, except for
-//! local reads that need [`isolation`]. The history records each round's deadline, so checkers need nothing else.
+//! come later. A workload skips the stages for which it has no reads. `stage` says when a stage ends, except for
+//! local reads that need `isolation`. The history records each round's deadline, so checkers need nothing else.
 
 mod answers;
 mod deadlines;

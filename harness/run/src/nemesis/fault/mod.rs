@@ -20,7 +20,7 @@ use plan::scenario::Scenario;
 
 /// One injection of a fault while it is applied to a cluster, like Jepsen's `Nemesis`.
 ///
-/// *Order of calls*: `inject poll* heal poll* measure?`. `poll` follows `heal` only after [`Healed::Continues`].
+/// *Order of calls*: `inject poll* heal poll* measure?`. `poll` follows `heal` only after [`Healed::StillRunning`].
 /// A fault that repeats an action does so in `poll`, and `heal` ends it, because the plan reserves its nodes only until then.
 #[async_trait]
 pub trait Nemesis: Send + 'static {
