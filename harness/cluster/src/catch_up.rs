@@ -328,8 +328,8 @@ mod tests {
             lag(&CatchUpBacklog::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)]))
         };
         assert_eq!(lag(Ok(0)), None);
-        let told = lag(Ok(2)).expect("it lags");
-        assert_eq!(told, "n2 has yet to sync with 2 replicas");
+        let message = lag(Ok(2)).expect("it lags");
+        assert_eq!(message, "n2 has yet to sync with 2 replicas");
         assert_eq!(lag(Err("refused")).expect("unknown"), "n2 does not answer: refused");
     }
 

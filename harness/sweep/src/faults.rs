@@ -16,7 +16,7 @@ use serde_yaml::with::singleton_map_recursive;
 /// The durations of warm-up, fault and recovery. Three seeds then give enough operations for a 99th percentile, and
 /// operations scheduled during the fault are sent or dropped before the clients stop.
 const PHASES_MS: [u64; 3] = [1200, 2500, 300];
-/// The same phases for external servers, which take longer to accept clients, and may have to elect a leader.
+/// Phase durations for external servers, which take longer to accept clients, and may have to elect a leader.
 const EXTERNAL_PHASES_MS: [u64; 3] = [6000, 6000, 4000];
 
 /// A group of faults with their phases. The keys mean what they do in a suite.

@@ -8,7 +8,7 @@ use super::locate::{PathSegment, display};
 pub struct ValidationError {
     /// The location of the value in its document.
     pub path: Vec<PathSegment>,
-    /// What is wrong with the value.
+    /// The reason why the value is invalid.
     pub message: String,
     /// How to fix it.
     pub help: Option<String>,

@@ -51,7 +51,7 @@ pub struct TargetInfo {
     pub refuses_foreign_data: bool,
     /// Whether nodes never report that they are catching up: [`Status::catching_up`](super::Status::catching_up) is 0.
     pub is_always_caught_up: bool,
-    /// How many nodes hold each key, if the user has said so.
+    /// The number of replicas of each key, if the suite declares it.
     pub declared_replicas: Option<usize>,
     /// The request that reads a node's own copy while it is partitioned off. `None`: such reads need no partition.
     pub isolated_reads: Option<IsolatedRead>,

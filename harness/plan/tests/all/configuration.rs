@@ -49,18 +49,18 @@ fn a_change_leaves_what_it_does_not_name() {
 #[test]
 fn quorums_that_cannot_be_met_are_refused() {
     let refused = |text| four_of_five().after(&change(text)).expect_err("impossible").to_string();
-    let told = refused("keyspaces: { a: { n: 5 } }");
+    let message = refused("keyspaces: { a: { n: 5 } }");
     assert_eq!(
-        told,
+        message,
         "keyspace `a`: n must be from 1 to the number of nodes that hold keys (4), not 5"
     );
-    let told = refused("weights: { n1: 0, n2: 0 }");
+    let message = refused("weights: { n1: 0, n2: 0 }");
     assert_eq!(
-        told,
+        message,
         "keyspace `a`: n must be from 1 to the number of nodes that hold keys (2), not 3"
     );
-    let told = refused("keyspaces: { a: { n: 1, r: 1 } }");
-    assert_eq!(told, "keyspace `a`: w must be from 1 to n (1), not 2");
+    let message = refused("keyspaces: { a: { n: 1, r: 1 } }");
+    assert_eq!(message, "keyspace `a`: w must be from 1 to n (1), not 2");
     assert!(
         four_of_five().after(&change("keyspaces: { a: { n: 5 } }, weights: { n5: 1 }")).is_ok()
     );

@@ -102,7 +102,7 @@ pub type ControlReply = Result<ControlAnswer, CallError>;
 pub struct ControlAnswer {
     /// The output for a terminal.
     pub text: String,
-    /// The same result for programs.
+    /// The result as JSON, for programs.
     pub json: Value,
 }
 

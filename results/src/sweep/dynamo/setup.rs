@@ -13,7 +13,7 @@ pub struct Setup {
     /// The name of the target. `None`: the bundled store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
-    /// What is known about the target.
+    /// The facts about the target.
     #[serde(skip)]
     pub facts: TargetFacts,
     /// Replicas of each key, in all data centres together.

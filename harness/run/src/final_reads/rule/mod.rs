@@ -101,7 +101,7 @@ pub struct RoundRequest {
 pub struct WaitRequest {
     /// In nanoseconds since the run began.
     pub until: u64,
-    /// What is awaited, for the progress message, and its deadline. `None` between rounds that pass.
+    /// The awaited condition, for the progress message, and its deadline. `None` between rounds that pass.
     pub(crate) cause: Option<(String, u64)>,
 }
 
