@@ -61,7 +61,7 @@ impl Clock<'_> {
         let start = Instant::now();
         let before = self.request(ClockRequest::State)?;
         let machine = self.0.runner.machine();
-        let client = self.0.client;
+        let client = self.0.probe.node.address;
         Ok(spawn(async move {
             let reading = machine.read_clock(client, READ_TIMEOUT).await?;
             Ok(TimedReading { reading, before, elapsed: start.elapsed() })
@@ -113,10 +113,8 @@ async fn parse_time(reply: impl AsyncBufReadExt + Unpin) -> Result<u64> {
         numbers.push(number.with_context(|| format!("TIME returned {line:?}"))?);
     }
     let [2, _, seconds, _, micros] = numbers[..] else { bail!("TIME did not return two values") };
-    seconds
-        .checked_mul(1_000_000)
-        .and_then(|it| it.checked_add(micros))
-        .context("TIME is out of range")
+    let total = seconds.checked_mul(1_000_000).and_then(|whole| whole.checked_add(micros));
+    total.context("TIME is out of range")
 }
 
 #[cfg(test)]

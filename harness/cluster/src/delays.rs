@@ -30,7 +30,7 @@ pub enum DelayWatch {
 impl Cluster {
     /// Begins to measure delays. For local nodes, fsyncs are timed in the run directory `run`, whose disk they share.
     pub async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
-        let agents = self.links.network.agents();
+        let agents = self.agents();
         if agents.is_empty() {
             return Ok(DelayWatch::Local(FsyncWatch::start(run)));
         }

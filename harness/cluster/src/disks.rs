@@ -28,12 +28,11 @@ impl Disk<'_> {
     /// Deletes all data of a killed node. Leaves the file `wiped`, so its start command can tell that it ran before.
     pub fn erase(&mut self) -> Result<Erased> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
-        let node = &mut *self.node;
-        node.has_new_disk = true;
-        node.has_corrupted_disk = false;
-        node.runs_on_corrupt_data = false;
-        node.is_rolled_back = false;
-        node.runner.request(MachineRequest::Erase)
+        self.node.has_new_disk = true;
+        self.node.has_corrupted_disk = false;
+        self.node.runs_on_corrupt_data = false;
+        self.node.is_rolled_back = false;
+        self.node.runner.request(MachineRequest::Erase)
     }
 
     /// Returns the node's addresses and directories.
@@ -54,20 +53,18 @@ impl Disk<'_> {
     /// Replaces the data of a killed node with the copy from [`Disk::save_copy`], and returns how many files had
     /// changed. Until [`Disk::end_rollback`], the node may exit without that counting as a crash.
     pub fn roll_back(&mut self) -> Result<u64> {
-        let node = &mut *self.node;
-        node.is_rolled_back = true;
-        node.runner.request(MachineRequest::RollBackDisk)
+        self.node.is_rolled_back = true;
+        self.node.runner.request(MachineRequest::RollBackDisk)
     }
 
     /// Returns the exit status if the node has rejected rolled-back or corrupted data. It can then be restarted.
     pub fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
-        let node = &mut *self.node;
-        if let Some(exit) = node.poll_exit()?
-            && node.classify_exit(exit)? == Some(ExpectedExit::BadDisk)
+        if let Some(exit) = self.node.poll_exit()?
+            && self.node.classify_exit(exit)? == Some(ExpectedExit::BadDisk)
         {
-            node.is_started = false;
+            self.node.is_started = false;
         }
-        Ok(node.exit_on_old_copy)
+        Ok(self.node.exit_on_old_copy)
     }
 
     /// Counts further exits of a node as crashes again.
@@ -77,14 +74,9 @@ impl Disk<'_> {
 
     /// Discards the unsynced writes of a killed node, except for a random part. Also returns caveats of the simulation.
     pub fn lose_power(&mut self, fault: u64) -> Result<(LossReport, Vec<String>)> {
-        let (seed, stream) =
-            (Seed(self.plan.seed), format!("power/{fault}/{}", self.node.probe.node.name));
-        let request = MachineRequest::LosePower {
-            seed,
-            stream,
-            append_holes: self.plan.suite.cluster.append_holes,
-        };
-        self.node.runner.request(request)
+        let (seed, append_holes) = (Seed(self.plan.seed), self.plan.suite.cluster.append_holes);
+        let stream = format!("power/{fault}/{}", self.node.probe.node.name);
+        self.node.runner.request(MachineRequest::LosePower { seed, stream, append_holes })
     }
 
     /// Replaces a killed node's data with crash state `number` of those that `model` allows for its recorded writes.
@@ -109,11 +101,10 @@ impl Disk<'_> {
 
     /// Records that the node has started up. If its disk was erased, makes the files of this first start durable.
     pub fn mark_ready(&mut self) -> Result<()> {
-        let node = &mut *self.node;
-        if std::mem::take(&mut node.has_new_disk) && node.syncs_new_disks {
-            node.runner.request::<()>(MachineRequest::Settle)?;
+        if std::mem::take(&mut self.node.has_new_disk) && self.node.syncs_new_disks {
+            self.node.runner.request::<()>(MachineRequest::Settle)?;
         }
-        node.runner.request(MachineRequest::MarkReady)
+        self.node.runner.request(MachineRequest::MarkReady)
     }
 
     /// Sets which file operations fail from now on; `fault` seeds the random choice. When this returns, the previous
@@ -135,13 +126,8 @@ impl Disk<'_> {
         cuts_power: bool,
     ) -> Result<Option<ExitEvidence>> {
         self.set_faults(fault, &Orders::default())?;
-        self.node
-            .exit_at_crash_point(if cuts_power {
-                ProcessOrder::PowerOff
-            } else {
-                ProcessOrder::Kill
-            })
-            .await
+        let kill = if cuts_power { ProcessOrder::PowerOff } else { ProcessOrder::Kill };
+        self.node.exit_at_crash_point(kill).await
     }
 
     /// Returns how many file operations the injected faults have affected since the start of the run.

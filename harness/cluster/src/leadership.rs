@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep};
 use workloads::Leadership;
 
 use super::Cluster;
+use crate::node::Node;
 use crate::probe::Probe;
 use crate::tasks::{JoinSet, join_all};
 
@@ -25,10 +26,9 @@ pub type ReportedRoles = BTreeMap<String, Leadership>;
 pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
     let roles = query_roles_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
     if roles.len() > nodes.len() / 2 {
-        roles
-    } else {
-        query_roles_within(nodes, Probe::request_timeout).await
+        return roles;
     }
+    query_roles_within(nodes, Probe::request_timeout).await
 }
 
 /// Asks all of `nodes` for their roles once, each with the timeout that `timeout` returns.
@@ -155,9 +155,9 @@ impl Cluster {
     pub fn appoint_primary(&mut self, name: &str) -> Result<()> {
         let address = self.links.network.ip(name).to_string();
         let primary = self.node(name)?.probe.node.clone();
-        self.nodes
-            .values_mut()
-            .filter(|node| node.probe.node.group().shares_target_with(primary.group()))
-            .try_for_each(|node| node.write("leader", address.clone()))
+        let is_peer =
+            |node: &&mut Node| node.probe.node.group().shares_target_with(primary.group());
+        let mut peers = self.nodes.values_mut().filter(is_peer);
+        peers.try_for_each(|node| node.write("leader", address.clone()))
     }
 }

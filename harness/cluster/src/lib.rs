@@ -57,6 +57,7 @@ use crate::clocks::Clock;
 use crate::hosts::Agent;
 use crate::instance::{Instance, MachineRequest, ProcessOrder};
 use crate::members::{MemberState, Members};
+use crate::network::Network;
 pub use crate::network::{DroppedPackets, LinkStatistics};
 use crate::probe::Probe;
 use crate::space::DiskSpaceWatch;
@@ -87,40 +88,16 @@ pub struct Cluster {
     pub hosts_file: String,
     /// The `timeouts` of the suite.
     pub timeouts: Timeouts,
-    /// Whether nodes record events and request traces, if their target can.
-    records_events: bool,
     /// The nodes that had a disk fault, and are still watched for reading their data back from outside that disk.
     pub watched_disks: BTreeSet<String>,
     /// Notices when the disk with the run directory is full.
     pub space: DiskSpaceWatch,
 }
 
-/// A node that exited although no fault made it.
-#[derive(Debug)]
-pub struct Crash {
-    /// Name of the node.
-    pub node: String,
-    /// How its process ended.
-    pub status: String,
-    /// The last lines of its log.
-    pub end_of_log: String,
-}
-
-impl From<&Crash> for checker::notes::Crash {
-    fn from(Crash { node, status, end_of_log }: &Crash) -> Self {
-        Self {
-            node: node.clone(),
-            status: status.clone(),
-            cause: None,
-            last_output: end_of_log.clone(),
-        }
-    }
-}
-
 impl Cluster {
     /// Returns the client address of each node.
     pub fn addresses(&self) -> BTreeMap<String, SocketAddr> {
-        self.tested_nodes().map(|(name, node)| (name.clone(), node.client)).collect()
+        self.tested_nodes().map(|(name, node)| (name.clone(), node.probe.node.address)).collect()
     }
 
     /// Returns a probe, which queries a node's state, for each tested node except the spares.
@@ -203,7 +180,7 @@ impl Cluster {
     }
 
     /// Restarts killed nodes, without waiting until they answer. Skips spares, and nodes that exited by themselves and
-    /// whose exit status has yet to be collected by a fault or by `crashes`.
+    /// whose exit status has yet to be collected by a fault or by `take_crashes`.
     pub async fn restart(&mut self, names: &[String]) -> Result<()> {
         // The order of the first starts puts dependencies first.
         let mut names = names.to_vec();
@@ -248,13 +225,12 @@ impl Cluster {
 
     /// Returns the agents, the processes that run nodes on remote hosts.
     pub fn agents(&self) -> Vec<Agent> {
-        self.links.network.agents()
+        if let Network::Hosts(hosts) = &self.links.network { hosts.agents() } else { Vec::new() }
     }
 
     /// Returns a future that completes with the cause when the connection to a remote host is lost.
     pub fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
-        let losses = self.agents().into_iter().map(Agent::lost);
-        let mut losses: FuturesUnordered<_> = losses.collect();
+        let mut losses: FuturesUnordered<_> = self.agents().into_iter().map(Agent::lost).collect();
         async move {
             let Some(loss) = losses.next().await else { return pending().await };
             loss
@@ -268,7 +244,7 @@ impl Cluster {
 
     /// Returns the Antithesis SDK assertions so far of local nodes. Remote hosts are skipped, as they may be lost.
     pub fn local_assertions(&mut self) -> BTreeMap<String, Assertions> {
-        let local = self.nodes.iter_mut().filter(|(_, node)| node.runner.local_disk().is_some());
+        let local = self.nodes.iter_mut().filter(|(_, node)| !node.runner.is_remote());
         let reported = local.filter_map(|(name, node)| {
             let assertions: Assertions = node.runner.request(MachineRequest::Assertions).ok()?;
             (!assertions.is_empty()).then(|| (name.clone(), assertions))
@@ -284,7 +260,7 @@ impl Cluster {
         for node in self.nodes.values_mut().filter(|it| !it.receives_faults()) {
             node.kill().await?;
         }
-        let stopping = if self.all_groups.len() > 1 {
+        let scope = if self.all_groups.len() > 1 {
             ShutdownScope::WithDependencies
         } else {
             ShutdownScope::WithPeers
@@ -294,17 +270,19 @@ impl Cluster {
             if has_peers && node.probe.journal.leads(name) {
                 tokio::time::sleep(LEADER_STOP_DELAY).await;
             }
-            node.stop(stopping).await.with_context(|| format!("failed to stop node {name}"))
+            node.stop(scope).await.with_context(|| format!("failed to stop node {name}"))
         });
         join_all(stops).await.into_iter().collect::<Result<()>>()?;
-        self.nodes
-            .values_mut()
-            .try_for_each(|node| node.runner.request(MachineRequest::Unmount))?;
+        for node in self.nodes.values_mut() {
+            node.runner.request::<()>(MachineRequest::Unmount)?;
+        }
         for (name, node) in &mut self.nodes {
             let reported: Option<Assertions> = node.runner.request(MachineRequest::Assertions)?;
             assertions.extend(reported.filter(|it| !it.is_empty()).map(|it| (name.clone(), it)));
         }
-        self.links.network.close().await?;
+        if let Network::Hosts(hosts) = &mut self.links.network {
+            hosts.close().await?;
+        }
         Ok(assertions)
     }
 }

@@ -6,7 +6,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use plan::fault::{Act, Impaired};
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
@@ -81,7 +81,7 @@ impl Links {
         self.heal_partition(fault)
     }
 
-    pub(super) fn heal_partition(&mut self, fault: u64) -> Result<()> {
+    fn heal_partition(&mut self, fault: u64) -> Result<()> {
         // Hosts have no firewall in a run without partitions.
         self.faults.partitions.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
     }
@@ -174,14 +174,23 @@ impl Links {
         self.faults.connects(one, other, Some(FENCE))
     }
 
-    /// Returns the number of packets that partitions have dropped since the start, by sender and receiver.
+    /// Returns the packets that partitions have dropped so far, or the chunks that relays held back, by `(from, to)`.
     pub fn dropped(&mut self) -> Result<DroppedPackets> {
-        self.network.dropped().context("failed to read the counters of dropped packets")
+        let dropped: Result<_> = match &mut self.network {
+            Network::Namespaces(fabric) => fabric.dropped().map_err(Into::into),
+            Network::Relays(relays) => Ok(relays.dropped()),
+            Network::Hosts(hosts) => hosts.dropped(),
+        };
+        dropped.context("failed to read the counters of dropped packets")
     }
 
     /// Returns the packet counters of each link that was ever impaired.
     pub fn carried(&self) -> LinkStatistics {
-        self.network.carried()
+        match &self.network {
+            Network::Namespaces(fabric) => fabric.carried(),
+            Network::Relays(relays) => relays.carried(),
+            Network::Hosts(_) => BTreeMap::new(),
+        }
     }
 
     /// Returns how many packets `links` have queued and dropped since the start of the run.
@@ -206,12 +215,26 @@ impl Links {
         }
     }
 
+    /// Replaces all partitions of the network. On this machine, that is atomic.
     fn apply_partitions(&mut self) -> Result<()> {
-        self.network.set_cut(&self.faults.partition()).context("failed to change the partition")
+        let blocked = self.faults.partition();
+        let result: Result<()> = match &mut self.network {
+            Network::Namespaces(fabric) => fabric.set_cut(&blocked).map_err(Into::into),
+            Network::Relays(relays) => relays.set_cut(&blocked).map_err(Into::into),
+            Network::Hosts(hosts) => hosts.set_cut(&blocked),
+        };
+        result.context("failed to change the partition")
     }
 
     fn apply_impairments(&mut self) -> Result<()> {
-        self.network.set_impairments(&self.faults.impairments()).context("failed to impair links")
+        let impairments = self.faults.impairments();
+        let result: Result<()> = match &mut self.network {
+            Network::Namespaces(fabric) => fabric.set_impairments(&impairments).map_err(Into::into),
+            Network::Relays(relays) => relays.set_impairments(&impairments).map_err(Into::into),
+            Network::Hosts(_) if impairments.is_empty() => Ok(()),
+            Network::Hosts(_) => Err(anyhow!("links between hosts cannot be impaired")),
+        };
+        result.context("failed to impair links")
     }
 
     fn apply_holds(&mut self) -> Result<()> {

@@ -13,10 +13,8 @@ use workloads::BoxFuture;
 use crate::clocks;
 use crate::hosts::{Agent, NodeCall};
 
-/// The machine on which a node runs.
 #[derive(Clone, Debug)]
 pub(crate) enum Machine {
-    /// The machine of the harness.
     Local,
     /// A remote host, reached through the agent process that runs the node there.
     Host(Agent),

@@ -115,8 +115,7 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
     let target = suite.cluster.target();
     let homes: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
     let mut marks = Marks::new();
-    let mut names = Vec::new();
-    let mut patterns = Vec::new();
+    let (mut names, mut patterns) = (Vec::new(), Vec::new());
     for (name, source) in target.info.marks.clone() {
         let hits = match &source {
             MarkSource::Log(pattern) => {

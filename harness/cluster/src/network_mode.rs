@@ -56,11 +56,11 @@ impl NetworkMode {
     pub fn enter(self) -> Result<EnteredNetwork> {
         let fallback_reason = match self {
             NetworkMode::Auto => doctor::obstacle()?,
-            NetworkMode::Namespaces => None,
-            NetworkMode::Relays => return on_relays(None),
+            NetworkMode::Namespaces | NetworkMode::Relays => None,
         };
-        if fallback_reason.is_some() {
-            return on_relays(fallback_reason);
+        if fallback_reason.is_some() || self == NetworkMode::Relays {
+            isolation::stay_outside()?;
+            return Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), fallback_reason });
         }
         let inside = isolation::enter()
             .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
@@ -75,9 +75,4 @@ impl NetworkMode {
             NetworkMode::Relays => " --network-mode relays",
         }
     }
-}
-
-fn on_relays(fallback_reason: Option<String>) -> Result<EnteredNetwork> {
-    isolation::stay_outside()?;
-    Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), fallback_reason })
 }

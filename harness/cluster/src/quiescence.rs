@@ -74,9 +74,9 @@ pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(),
         let reply = query_replica(node).await;
         roles.entry(&node.node.group().name).or_default().insert(name.clone(), reply);
     }
-    let why =
-        roles.iter().find_map(|(role, it)| Some(format!("role {role}: {}", find_divergence(it)?)));
-    why.map_or(Ok(()), Err)
+    roles.iter().try_for_each(|(role, replies)| {
+        find_divergence(replies).map_or(Ok(()), |why| Err(format!("role {role}: {why}")))
+    })
 }
 
 async fn query_replica(node: &Probe) -> ReplicaReply {

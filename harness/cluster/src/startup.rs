@@ -50,7 +50,6 @@ impl Cluster {
     async fn build(plan: &Plan, directory: &RunDirectory, records_events: bool) -> Result<Cluster> {
         workloads::exported::clear();
         let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
-        let (groups, timeouts) = (plan.suite.groups().into(), plan.suite.timeouts);
         let mut cluster = Cluster {
             links,
             nodes: BTreeMap::new(),
@@ -58,9 +57,8 @@ impl Cluster {
             target: plan.suite.cluster.target(),
             hosts_file: String::new(),
             plan: Arc::new(plan.clone()),
-            groups,
-            timeouts,
-            records_events,
+            groups: plan.suite.groups().into(),
+            timeouts: plan.suite.timeouts,
             watched_disks: BTreeSet::new(),
             space: DiskSpaceWatch::new(directory.path()),
         };
@@ -68,12 +66,16 @@ impl Cluster {
         for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {
             let probe = cluster.probe(plan, &name, &directory.node(&name))?;
             let launch = probe.target.launch(plan, &probe.node);
-            launches
-                .push((probe, launch.with_context(|| format!("failed to prepare node {name}"))?));
+            let launch = launch.with_context(|| format!("failed to prepare node {name}"))?;
+            launches.push((probe, launch));
         }
         cluster.publish_host_names(&launches)?;
         let members = plan.suite.member_names();
-        for (mut probe, launch) in launches {
+        let is_local = !matches!(cluster.links.network, Network::Hosts(_));
+        for (mut probe, mut launch) in launches {
+            if records_events && let Some(inspector) = probe.target.inspector() {
+                launch.environment.extend(inspector.recording_environment(&probe.node, is_local));
+            }
             if let Some(check) = launch.container.as_ref().and_then(|it| it.health_check.as_ref()) {
                 probe.health_timeout = check.timeout();
             }
@@ -172,12 +174,6 @@ impl Cluster {
         let plan = &*self.plan;
         let name = probe.node.name.as_str();
         let error_context = || format!("failed to prepare node {name}");
-        if self.records_events
-            && let Some(inspector) = probe.target.inspector()
-        {
-            let is_local = !matches!(self.links.network, Network::Hosts(_));
-            launch.environment.extend(inspector.recording_environment(&probe.node, is_local));
-        }
         // Apply the suite's choice of binary. If the launch names no `program`, its command's first word is the server.
         match (plan.suite.cluster.program(), &launch.program, launch.command.first_mut()) {
             _ if !probe.node.group().receives_faults() => {}

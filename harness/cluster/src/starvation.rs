@@ -127,11 +127,9 @@ impl NodeWait {
     fn add(&mut self, waited: Duration, interval: Duration) {
         self.sum += waited;
         let is_continuous = waited >= interval.mul_f64(STRETCH_SHARE_MIN);
-        self.current_stretch = if is_continuous { self.current_stretch + waited } else { waited };
-        self.longest = self.longest.max(self.current_stretch);
-        if !is_continuous {
-            self.current_stretch = Duration::ZERO;
-        }
+        self.current_stretch =
+            if is_continuous { self.current_stretch + waited } else { Duration::ZERO };
+        self.longest = self.longest.max(self.current_stretch).max(waited);
     }
 }
 

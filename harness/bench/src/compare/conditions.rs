@@ -18,12 +18,11 @@ use crate::definition::Benchmark;
 const ERROR_RISE_UNKNOWN: f64 = 0.001;
 const ERROR_RISE_INVALID: f64 = 0.01;
 
-pub(crate) type LoadSettings = BTreeMap<String, String>;
-
 /// The circumstances and the result of one run or round.
 #[derive(Clone, Debug, Default)]
 pub struct Conditions {
-    pub(crate) load: LoadSettings,
+    /// The settings that define the load, as text by name.
+    pub(crate) load: BTreeMap<String, String>,
     /// A description of the machine. `None` for a run of a suite, which does not record it.
     pub(crate) machine: Option<String>,
     /// How the nodes were isolated. `None` for a run that is only planned.
@@ -51,7 +50,7 @@ impl Conditions {
 
     /// Describes a suite before it runs. The cluster is left out, because that is what a comparison varies.
     pub fn of_suite(suite: &Suite) -> Conditions {
-        let mut load = LoadSettings::new();
+        let mut load = BTreeMap::new();
         let phases = (suite.phases.warm_up, suite.phases.faults, suite.phases.recovery);
         load.insert("phases".to_owned(), format!("{phases:?}"));
         flatten("workloads", &to_value(&suite.workloads), &mut load);
@@ -143,13 +142,8 @@ pub(super) fn check_error_rates(
         (mean_new > highest_old + ERROR_RISE_UNKNOWN)
             .then(|| Reason::FailedOperations.unknown(format!("at {detail}")))
     };
-    after
-        .iter()
-        .flat_map(|it| &it.error_rates)
-        .map(|it| &it.0)
-        .unique()
-        .filter_map(compare)
-        .collect()
+    let step_names = after.iter().flat_map(|run| &run.error_rates).map(|(name, _)| name);
+    step_names.unique().filter_map(compare).collect()
 }
 
 /// Returns the gaps that the waivers of these runs have accepted.
@@ -161,9 +155,8 @@ pub(super) fn waived(before: &[Conditions], after: &[Conditions]) -> Vec<Waived>
 /// Whether a difference in speed may have another cause than the server, given these unwaived gaps.
 pub(super) fn are_incomparable(undecided: &[Undecided]) -> bool {
     use Reason::{FailedBaseline, LateGenerator, OtherLoad, OtherMachine};
-    undecided
-        .iter()
-        .any(|it| matches!(it.reason, FailedBaseline | LateGenerator | OtherLoad | OtherMachine))
+    let other_causes = [FailedBaseline, LateGenerator, OtherLoad, OtherMachine];
+    undecided.iter().any(|gap| other_causes.contains(&gap.reason))
 }
 
 /// Returns a gap that names the first load setting that differs. The sides must have the same set of loads.

@@ -26,7 +26,7 @@ pub use self::conditions::{Conditions, flatten};
 pub(crate) use self::figure::{ComparedMetric, Statistic};
 pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
-pub(crate) use self::side::{ComparedRun, ComparisonSide, PropertyName};
+pub(crate) use self::side::{ComparedRun, ComparisonSide};
 
 /// The false positive rate of a comparison, once for performance and once for violations.
 const ALPHA: f64 = 0.05;
@@ -47,7 +47,7 @@ pub(crate) enum Difference {
 #[derive(Clone, Debug)]
 pub struct PropertyChange {
     /// The property: the name of the checker that reported the violations.
-    pub promise: PropertyName,
+    pub promise: String,
     /// The number of runs that violated it, before and after.
     pub broken: [usize; 2],
     /// The number of all runs, before and after.
@@ -114,16 +114,7 @@ impl Comparison {
         Ok(comparison)
     }
 
-    /// Compares two sides. `are_paired` says that they have as many runs, which were made alternately.
-    pub(crate) fn of(
-        before: &ComparisonSide,
-        after: &ComparisonSide,
-        are_paired: bool,
-    ) -> Comparison {
-        Comparison::with_alpha(before, after, are_paired, ALPHA)
-    }
-
-    /// Compares two sides at the significance level `alpha`.
+    /// Compares two sides at the significance level `alpha`. `are_paired`: they have as many runs, made alternately.
     fn with_alpha(
         before: &ComparisonSide,
         after: &ComparisonSide,
@@ -207,12 +198,10 @@ fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -
 }
 
 fn compare_metric(figure: &ComparedMetric, ratio: Ratio) -> Difference {
-    match (ratio.is_significant_rise(), ratio.is_significant_drop()) {
-        (false, false) => Difference::None,
-        (is_significant_rise, _) if is_significant_rise != figure.quantity.is_latency() => {
-            Difference::Better
-        }
-        _ => Difference::Worse,
+    match (ratio.is_significant_rise(), ratio.is_significant_drop(), figure.quantity.is_latency()) {
+        (false, false, _) => Difference::None,
+        (true, _, true) | (false, true, false) => Difference::Worse,
+        _ => Difference::Better,
     }
 }
 

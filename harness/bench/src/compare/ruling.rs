@@ -4,7 +4,9 @@
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
 
-use super::{ComparedMetric, Comparison, ComparisonSide, Difference, MetricChange, conditions};
+use super::{
+    ALPHA, ComparedMetric, Comparison, ComparisonSide, Difference, MetricChange, conditions,
+};
 
 /// A latency or throughput ratio (after / before) beyond these limits is a gap even if it is not significant.
 const LATENCY_RATIO_MAX: f64 = 3.0;
@@ -29,14 +31,15 @@ impl Comparison {
         after: &ComparisonSide,
         are_paired: bool,
     ) -> Comparison {
-        let mut comparison = Comparison::of(before, after, are_paired);
+        let mut comparison = Comparison::with_alpha(before, after, are_paired, ALPHA);
         let [old, new] = [before, after].map(ComparisonSide::conditions);
         let mut gaps = conditions::gaps(&old, &new, are_paired);
         gaps.extend(conditions::check_error_rates(&old, &new).into_iter().map(|it| match it {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
             Err(gap) => gap,
         }));
-        let undelayed = Comparison::of(&before.undelayed(), &after.undelayed(), are_paired);
+        let undelayed =
+            Comparison::with_alpha(&before.undelayed(), &after.undelayed(), are_paired, ALPHA);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
             let worse = names(both.flat_map(|it| it.metrics_with_change(Difference::Worse)));

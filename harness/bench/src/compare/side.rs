@@ -20,14 +20,12 @@ use super::figure::{ComparedMetric, GeneratorDelay, bench_metrics, is_open_loop,
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
 const DEPTH: usize = 6;
 
-/// A checker, and its keyspace if it has one: `linearizability (register)`.
-pub(crate) type PropertyName = String;
-
 /// One run: the properties that it violated, and its metrics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
-    pub(crate) violated: BTreeSet<PropertyName>,
+    /// Each is a checker's name, with its keyspace if it has one: `linearizability (register)`.
+    pub(crate) violated: BTreeSet<String>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
     pub(crate) metrics: BTreeMap<ComparedMetric, f64>,
@@ -124,7 +122,7 @@ impl ComparisonSide {
         self.runs.iter().flat_map(|run| run.workloads.keys().map(String::as_str)).collect()
     }
 
-    pub(super) fn violation_count(&self, property: &PropertyName) -> usize {
+    pub(super) fn violation_count(&self, property: &str) -> usize {
         self.runs.iter().filter(|run| run.violated.contains(property)).count()
     }
 
@@ -209,7 +207,7 @@ pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, format_max: u32) 
     read(path)
 }
 
-fn violated_properties(findings: &[Finding]) -> BTreeSet<PropertyName> {
+fn violated_properties(findings: &[Finding]) -> BTreeSet<String> {
     let violated = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
     let named = violated.map(|finding| match &finding.keyspace {
         Some(keyspace) => format!("{} ({keyspace})", finding.checker),

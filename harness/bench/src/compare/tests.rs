@@ -41,7 +41,7 @@ fn share(change: Difference, slower: f64) -> f64 {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let drawn = (0..TRIALS).filter(|_| {
         let [before, after] = turns(&mut random, slower);
-        Comparison::of(&before, &after, true).worst() == change
+        Comparison::with_alpha(&before, &after, true, super::ALPHA).worst() == change
     });
     drawn.count() as f64 / TRIALS as f64
 }
@@ -79,7 +79,7 @@ fn unknown_runs_are_no_evidence_for_a_side() {
         let runs = (0..5)
             .map(|run| ComparedRun { is_unknown: run < unknown, ..ComparedRun::default() })
             .collect();
-        Comparison::of(&before, &ComparisonSide { runs }, true).worst()
+        Comparison::with_alpha(&before, &ComparisonSide { runs }, true, super::ALPHA).worst()
     };
     assert_eq!([0, 2, 3].map(change), [Difference::Better, Difference::None, Difference::None]);
 }

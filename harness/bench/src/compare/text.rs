@@ -7,7 +7,7 @@ use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
 use results::{Style, align_columns, gaps};
 
-use super::{Comparison, Difference, MetricChange, PropertyChange, Statistic};
+use super::{Comparison, Difference, MetricChange, PropertyChange, Ratio, Statistic};
 
 /// Formats the whole report: the headline, both tables, and the gaps.
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
@@ -83,9 +83,9 @@ pub fn metric_cells(metric: &MetricChange) -> [String; 3] {
 
 fn metric_row(metric: &MetricChange) -> [String; 5] {
     let [name, before, after] = metric_cells(metric);
-    let ratio = metric.ratio.map_or_else(String::new, |ratio| {
-        format!("{:.2} ({:.2} to {:.2})", ratio.value, ratio.low, ratio.high)
-    });
+    let ratio = metric
+        .ratio
+        .map_or_default(|Ratio { value, low, high }| format!("{value:.2} ({low:.2} to {high:.2})"));
     let change = match metric.change {
         Difference::Worse => "worse",
         Difference::Better => "better",

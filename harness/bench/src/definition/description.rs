@@ -48,8 +48,7 @@ fn faults(benchmark: &Benchmark) -> Option<String> {
     let kinds = suite.faults.iter().map(FaultSpec::kind).unique().join(", ");
     let settings =
         serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
-    let checksum = settings
-        .iter()
-        .fold(0_u32, |sum, byte| sum.wrapping_mul(31).wrapping_add(u32::from(*byte)));
+    let add_byte = |sum: u32, byte: u8| sum.wrapping_mul(31).wrapping_add(u32::from(byte));
+    let checksum = settings.into_iter().fold(0, add_byte);
     Some(format!("{kinds} (settings {checksum:08x})"))
 }

@@ -17,9 +17,7 @@ pub(super) const DURATION: Duration = Duration::from_secs(20);
 
 /// Returns the total length of the phases in which clients send requests.
 pub(super) fn working_time(phases: &Phases) -> Duration {
-    [phases.warm_up, phases.faults, phases.recovery]
-        .into_iter()
-        .fold(Duration::ZERO, Duration::saturating_add)
+    phases.warm_up.saturating_add(phases.faults).saturating_add(phases.recovery)
 }
 
 /// Returns the phases of a step that is measured for `duration` after `warm_up`. `given` are those of the file.

@@ -108,15 +108,10 @@ impl Benchmark {
                 _ => SuiteError::meaning(name, text, error).into(),
             }
         })?;
-        options.replication.apply(
-            &mut benchmark.suite,
-            &benchmark.keyspace,
-            options.is_external,
-        )?;
-        let keyspace = benchmark.suite.cluster.keyspaces.get(&benchmark.keyspace);
-        if benchmark.suite.cluster.supports(Capability::Placement)
-            && keyspace.is_some_and(has_siblings)
-        {
+        let Benchmark { suite, keyspace, .. } = &mut benchmark;
+        options.replication.apply(suite, keyspace, options.is_external)?;
+        let keyspace = suite.cluster.keyspaces.get(keyspace.as_str());
+        if suite.cluster.supports(Capability::Placement) && keyspace.is_some_and(has_siblings) {
             benchmark.protocol = BenchProtocol::Siblings(Arc::default());
         }
         Ok(benchmark)
@@ -215,8 +210,7 @@ impl Benchmark {
 }
 
 fn has_key(text: &str, key: &str) -> bool {
-    let keys = yaml::parse::<serde_yaml::Mapping>(text);
-    keys.is_ok_and(|keys| keys.contains_key(key))
+    yaml::parse::<serde_yaml::Mapping>(text).is_ok_and(|keys| keys.contains_key(key))
 }
 
 fn has_siblings(keyspace: &Keyspace) -> bool {

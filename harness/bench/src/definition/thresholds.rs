@@ -164,9 +164,8 @@ impl Threshold {
             Limit::Errors(limit) => {
                 let generator_shed =
                     if is_busy { 1.0 } else { step.generator_delayed } * step.due as f64;
-                let server_failures = sample
-                    .unsuccessful
-                    .saturating_sub(step.troubles.shed.min(generator_shed as u64));
+                let generator_shed = step.troubles.shed.min(generator_shed as u64);
+                let server_failures = sample.unsuccessful.saturating_sub(generator_shed);
                 server_failures as f64 * 100.0 <= limit * sample.due() as f64
             }
             Limit::Throughput(minimum) => {

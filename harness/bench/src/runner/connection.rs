@@ -29,13 +29,17 @@ pub(super) trait OperationSource {
     /// Records the response to an operation.
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant);
     /// Records that an operation timed out or lost its connection.
-    fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant);
+    fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {
+        self.complete(in_flight, Response::Failed(error.to_owned()), now);
+    }
     /// Called periodically while no connection to the node can be opened.
     fn note_unreachable(&mut self, _node: usize, _now: Instant) {}
     /// Called periodically, even while all connections are busy.
-    fn tick(&mut self, now: Instant);
+    fn tick(&mut self, _now: Instant) {}
     /// Returns when the next operation is due, if that depends on the time.
-    fn next_due(&self) -> Option<Instant>;
+    fn next_due(&self) -> Option<Instant> {
+        None
+    }
     /// Whether no more operations will be due.
     fn is_over(&self, now: Instant) -> bool;
 }
@@ -142,9 +146,9 @@ impl Connection {
             };
             let in_flight =
                 self.slots[ticket].take().expect("a response has the ticket of a request");
-            if let Some(operation) =
-                in_flight.operation.rest().filter(|_| response == Response::Done)
-            {
+            // A read-modify-write goes on with its second request.
+            let second = in_flight.operation.rest().filter(|_| response == Response::Done);
+            if let Some(operation) = second {
                 pipeline.send(ticket, operation.request, records);
                 self.slots[ticket] = Some(InFlight { operation, ..in_flight });
             } else {

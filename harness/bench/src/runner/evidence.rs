@@ -46,10 +46,8 @@ fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
 
 /// Applies the default limit for `errors`. Reports mention it only if it is not met.
 fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
-    if benchmark.has_faults_or_spike()
-        || limits_errors(benchmark, Period::Before)
-        || recording.due() == 0
-    {
+    let has_own_limit = limits_errors(benchmark, Period::Before);
+    if benchmark.has_faults_or_spike() || has_own_limit || recording.due() == 0 {
         return None;
     }
     let checked = Threshold::DEFAULT_ERRORS.check(recording);

@@ -35,15 +35,9 @@ pub(super) enum FaultEvent {
     /// The warm-up begins, so the generator may start.
     Start,
     /// Fault `number` begins. This is sent again once the fault has chosen its nodes.
-    Begin {
-        number: u64,
-        name: String,
-        at: Instant,
-    },
-    End {
-        number: u64,
-        at: Instant,
-    },
+    Begin { number: u64, name: String, at: Instant },
+    /// Fault `number` has healed.
+    End { number: u64, at: Instant },
 }
 
 /// The generator's ends of the channels to the nemesis. It signals `loaded` once the initial records are stored.

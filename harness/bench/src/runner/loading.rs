@@ -58,19 +58,11 @@ impl OperationSource for Loading<'_> {
         }
     }
 
-    fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {
-        self.complete(in_flight, Response::Failed(error.to_owned()), now);
-    }
-
     fn tick(&mut self, now: Instant) {
         if now >= self.next_report {
             self.next_report = now + REPORT_EVERY;
             (self.report)(&format!("load    {} records to go", self.operations.unloaded()));
         }
-    }
-
-    fn next_due(&self) -> Option<Instant> {
-        None
     }
 
     fn is_over(&self, now: Instant) -> bool {

@@ -108,9 +108,9 @@ impl BenchSession {
                 outcome.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
         }
-        let mut crashes = cluster.crashes()?;
+        let mut crashes = cluster.take_crashes()?;
         cluster.stop_with_assertions().await?;
-        crashes.extend(cluster.crashes()?);
+        crashes.extend(cluster.take_crashes()?);
         outcome.extend(cluster.take_unclean_shutdowns().into_iter().map(Err));
         let mut fail = |summary| outcome.checks.push(Check::failed(summary));
         for crash in crashes {
@@ -196,9 +196,9 @@ impl BenchSession {
             generator.drive(&mut probes).await?;
         }
         let mut recording = measurement.finish(Instant::now());
-        let is_missed = self
-            .checks_of_step(&recording)
-            .any(|it| it.map_or_else(|gap| gap.reason == Reason::LateGenerator, |it| !it.is_met));
+        let is_missed = self.checks_of_step(&recording).any(|result| {
+            result.map_or_else(|gap| gap.reason == Reason::LateGenerator, |check| !check.is_met)
+        });
         recording.missed_threshold = is_missed;
         ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
         let step = Step::of(&recording);

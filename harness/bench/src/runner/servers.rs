@@ -30,10 +30,8 @@ pub struct Servers {
 /// The destination of a connection.
 #[derive(Clone)]
 pub(super) enum Server {
-    Node {
-        name: String,
-        address: SocketAddr,
-    },
+    /// Always the same node.
+    Node { name: String, address: SocketAddr },
     /// Each new connection looks for the primary, and so follows a failover.
     Primary(Rc<Primary>),
 }
@@ -109,9 +107,8 @@ impl Primary {
     async fn search(&self) -> Option<SocketAddr> {
         let probes = self.candidates.iter().map(|&address| {
             let is_replica = self.protocol.is_replica(address);
-            is_replica
-                .map(move |it| matches!(it, Ok(false)).then_some(address).ok_or(()))
-                .boxed_local()
+            let if_primary = move |reply| matches!(reply, Ok(false)).then_some(address).ok_or(());
+            is_replica.map(if_primary).boxed_local()
         });
         select_ok(probes).await.ok().map(|(address, _)| address)
     }

@@ -58,12 +58,8 @@ impl Lane {
 
 impl Stalls {
     pub(super) fn new(start: Instant) -> Stalls {
-        Stalls {
-            start,
-            backlogs: BTreeMap::new(),
-            estimates: Estimates::default(),
-            estimated: Vec::new(),
-        }
+        let (backlogs, estimates, estimated) = Default::default();
+        Stalls { start, backlogs, estimates, estimated }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -163,12 +159,6 @@ impl OperationSource for StallProbes<'_> {
 
     fn abandon(&mut self, in_flight: InFlight, _: &str, _: Instant) {
         self.probed.remove(&in_flight.node);
-    }
-
-    fn tick(&mut self, _: Instant) {}
-
-    fn next_due(&self) -> Option<Instant> {
-        None
     }
 
     fn is_over(&self, now: Instant) -> bool {

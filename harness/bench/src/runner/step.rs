@@ -77,7 +77,9 @@ impl<'s> Measurement<'s> {
         };
         let start = Instant::now();
         let measured = start + warm_up..start + warm_up + duration;
-        let with_periods = rate.filter(|_| session.benchmark.has_faults_or_spike());
+        let periods = rate.filter(|_| session.benchmark.has_faults_or_spike());
+        let periods = periods.map(|rate| PeriodTracker::new(session, rate, measured.start, faults));
+        let spike_operations = spike.zip(rate).map(|(spike, rate)| spike.extra_operations(rate));
         Measurement {
             session,
             operations,
@@ -92,13 +94,10 @@ impl<'s> Measurement<'s> {
             last_answers: vec![(start + warm_up, 0); nodes.len()],
             queue: QueueGrowth::new(duration),
             delays: GeneratorDelays::new(start, measured, session.benchmark.timeout),
-            periods: with_periods
-                .map(|rate| PeriodTracker::new(session, rate, start + warm_up, faults)),
+            periods,
             recording: Recording {
                 asked_per_second: rate,
-                spike_operations: spike
-                    .zip(rate)
-                    .map_or(0.0, |(spike, rate)| spike.extra_operations(rate)),
+                spike_operations: spike_operations.unwrap_or(0.0),
                 duration,
                 kinds,
                 has_succeeded: vec![None; Kind::SUPPORTED.len()],
@@ -276,9 +275,8 @@ impl OperationSource for Measurement<'_> {
         if now >= self.next_report {
             self.next_report = now + REPORT_EVERY;
             let (answered, left) = (self.recording.completed, (self.measured.end - now).as_secs());
-            (self.session.report)(&format!(
-                "        {answered} operations answered, {left} s to go"
-            ));
+            let line = format!("        {answered} operations answered, {left} s to go");
+            (self.session.report)(&line);
         }
     }
 

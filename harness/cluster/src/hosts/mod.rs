@@ -120,9 +120,8 @@ impl Hosts {
 
     /// Tells all agents to exit, and waits until they have removed their files.
     pub(super) async fn close(&mut self) -> Result<()> {
-        try_join_all(self.all.values_mut().map(|(connection, _)| connection.close()).collect())
-            .await
-            .map(drop)
+        let closing = self.all.values_mut().map(|(connection, _)| connection.close());
+        try_join_all(closing.collect()).await.map(drop)
     }
 
     fn ensure_distinct(&self) -> Result<()> {

@@ -22,7 +22,6 @@ use crate::instance::{MachineRequest, NodeSetup, ProcessOrder};
 /// The line that an agent prints when it has started.
 pub(super) const READY: &str = "schism: ready";
 
-/// A message from the harness to an agent.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ToAgent {
     /// A call, with the id that its reply will carry.
@@ -33,7 +32,6 @@ pub(super) enum ToAgent {
     Leave,
 }
 
-/// What an agent is asked to do.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum AgentCall {
     /// The first call. Answered by [`Welcome`].
@@ -118,7 +116,6 @@ pub(crate) enum NodeCall {
     },
 }
 
-/// A message from an agent to the harness.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum FromAgent {
     /// The result of the call with this id.

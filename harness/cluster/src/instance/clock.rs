@@ -34,11 +34,6 @@ pub(crate) struct ClockState {
 
 impl Instance {
     pub(super) fn handle_clock_request(&mut self, request: &ClockRequest) -> Result<Value> {
-        let answer = self.control_clock(request);
-        answer.with_context(|| format!("failed to control the clock of {}", self.name))
-    }
-
-    fn control_clock(&mut self, request: &ClockRequest) -> Result<Value> {
         Ok(match request {
             ClockRequest::Add(skew) => {
                 let slot = self.controller()?.add(skew)?;

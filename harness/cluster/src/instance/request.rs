@@ -134,12 +134,12 @@ impl Instance {
             }
             MachineRequest::AllowFiles => {
                 let process = self.process()?;
-                json!(
-                    !evidence_unless_exited(process.restore_descriptors().map(|()| true), process)?
-                        .is_null()
-                )
+                let restored = process.restore_descriptors().map(|()| true);
+                json!(!evidence_unless_exited(restored, process)?.is_null())
             }
-            MachineRequest::Clock(request) => self.handle_clock_request(&request)?,
+            MachineRequest::Clock(request) => self
+                .handle_clock_request(&request)
+                .with_context(|| format!("failed to control the clock of {}", self.name))?,
             MachineRequest::OrderDisk(orders) => json!(self.set_disk_faults(&orders)?),
             MachineRequest::MarkReady => json!(self.footprint.mark_ready()),
             MachineRequest::SurveyFiles => json!(self.survey_files()),

@@ -65,18 +65,17 @@ impl Instance {
     ) -> Result<Instance> {
         let NodeSetup { name, home, start, files, controls, has_disk_faults, .. } = setup;
         if let FaultControls::Outside { program, remedy, .. } = &controls {
-            [&start.program, program]
-                .into_iter()
-                .try_for_each(|it| ensure_installed(it, rootfs.as_ref(), remedy))?;
+            ensure_installed(&start.program, rootfs.as_ref(), remedy)?;
+            ensure_installed(program, rootfs.as_ref(), remedy)?;
         }
         let data = DataDirectory::create(&home)
             .with_context(|| format!("failed to create {}", disk_of(&home).display()))?;
         let mut footprint =
             Footprint::new(home.canonicalize()?, rootfs.as_ref().map(Rootfs::overlay));
-        for file in files.keys() {
+        for (file, text) in &files {
             footprint.ignore(file);
+            write_file(&home.join(file), text)?;
         }
-        files.iter().try_for_each(|(file, text)| write_file(&home.join(file), text))?;
         let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
         let silenced = network.as_ref().filter(|_| has_disk_faults);

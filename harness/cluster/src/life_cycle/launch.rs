@@ -14,7 +14,6 @@ use sandbox::isolation::exec::{is_reachable, process_directory};
 use tokio::time::{Instant, sleep};
 
 use crate::instance::LOG;
-use crate::machine::Machine;
 use crate::node::Node;
 use crate::{Cluster, READY_CHECK_TIMEOUT};
 
@@ -153,9 +152,8 @@ impl<'c> Launcher<'c> {
             {
                 let node = self.cluster.node(name)?;
                 node.start().await?;
-                node.run_post_start()
-                    .await
-                    .with_context(|| format!("`post_start` of {name} failed"))?;
+                let result = node.run_post_start().await;
+                result.with_context(|| format!("`post_start` of {name} failed"))?;
                 self.stages.insert(name.clone(), Stage::Started);
                 self.deadline = Instant::now() + self.timeout;
             }
@@ -220,9 +218,8 @@ impl<'c> Launcher<'c> {
     /// Whether a node has reported the Antithesis SDK event `setup_complete`, or the target does not wait for that.
     fn has_reported_setup(&mut self) -> Result<bool> {
         let Some(hint) = self.cluster.target.info.await_setup_hint else { return Ok(true) };
-        let has_reported = self
-            .stages
-            .keys()
+        let mut names = self.stages.keys();
+        let has_reported = names
             .any(|name| self.cluster.local_instance(name).is_ok_and(|it| it.has_completed_setup()));
         ensure!(
             has_reported || Instant::now() < self.deadline,
@@ -326,10 +323,8 @@ impl Node {
     }
 
     fn describe_timeout(&self, timeout: Duration, error: &anyhow::Error) -> String {
-        let hint = match self.runner.machine() {
-            Machine::Local => String::new(),
-            Machine::Host(_) => format!(" (this machine must reach {} directly)", self.client),
-        };
+        let hint = format!(" (this machine must reach {} directly)", self.probe.node.address);
+        let hint = if self.runner.is_remote() { hint.as_str() } else { "" };
         let log = self.end_of_log();
         format!(
             "not ready within {timeout:?} (`timeouts.startup`): {error:#}{hint}; end of its log: {log}"

@@ -13,9 +13,9 @@ use plan::targets::{NodeKind, RestartPolicy};
 use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, timeout};
 
+use crate::Cluster;
 use crate::node::{ExpectedExit, Node};
 use crate::tasks::JoinSet;
-use crate::{Cluster, Crash};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// As in Docker, the delay doubles with each restart, and begins anew after [`BACKOFF_RESET`] of uptime.
@@ -95,23 +95,14 @@ impl Cluster {
     }
 
     /// Returns the nodes that exited although no fault explains it. Each crash is returned once.
-    pub fn crashes(&mut self) -> Result<Vec<Crash>> {
-        let notes = self.take_crashes()?.into_iter();
-        Ok(notes
-            .map(|it| Crash { node: it.node, status: it.status, end_of_log: it.last_output })
-            .collect())
-    }
-
-    /// Returns the [crashes](Self::crashes) with their causes, as the history records them.
     pub fn take_crashes(&mut self) -> Result<Vec<notes::Crash>> {
         let mut crashes = Vec::new();
         for (name, node) in &mut self.nodes {
             if node.is_started {
                 node.handle_exit()?;
             }
-            for UnplannedExit { status, ending, is_during_shutdown, .. } in
-                node.supervision.crashes.drain(..)
-            {
+            for crash in node.supervision.crashes.drain(..) {
+                let UnplannedExit { status, ending, is_during_shutdown, .. } = crash;
                 // The file only helps people who read the logs, so an error is ignored. The history records the crash.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
                 let when = if is_during_shutdown { " during its shutdown" } else { "" };

@@ -1,8 +1,8 @@
 //! One interface to the three kinds of network between nodes: Linux network namespaces ([`Fabric`]), TCP proxies on
 //! loopback ([`Relays`]), and the real network between remote machines ([`Hosts`]).
 //!
-//! Each assigns addresses, applies partitions, and counts dropped packets. A `Grudge` is the set of directed links that
-//! a partition blocks, an *impairment* is delay, loss or the like, and an `Act` is one planned fault injection.
+//! This file builds the network and looks up addresses; `Links` applies faults to it. An *impairment* is delay, loss or
+//! the like, and an `Act` is one planned fault injection.
 
 pub(super) mod network_faults;
 
@@ -15,8 +15,6 @@ use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::links::includes_clients;
 use plan::fault::{Act, FaultTag};
-use plan::grudge::Grudge;
-use plan::impairment::Impairment;
 use plan::seed::Seed;
 use plan::suite::Suite;
 use results::RunDirectory;
@@ -25,7 +23,7 @@ use sandbox::network::fabric::{Carried, Fabric, Interface};
 use sandbox::network::relays::Relays;
 pub use sandbox::network::{fabric, relays};
 
-use crate::hosts::{Agent, Hosts};
+use crate::hosts::Hosts;
 
 /// Number of packets dropped so far, by directed pair.
 pub type DroppedPackets = BTreeMap<(String, String), u64>;
@@ -88,16 +86,6 @@ impl Network {
         Hosts::connect(plan, &ports(&plan.suite), run).await.map(Network::Hosts)
     }
 
-    /// Returns the agent of each host, or none if the nodes run on this machine.
-    pub(super) fn agents(&self) -> Vec<Agent> {
-        if let Network::Hosts(hosts) = self { hosts.agents() } else { Vec::new() }
-    }
-
-    /// Shuts down the agents on remote hosts cleanly. A local network needs only to be dropped.
-    pub async fn close(&mut self) -> Result<()> {
-        if let Network::Hosts(hosts) = self { hosts.close().await } else { Ok(()) }
-    }
-
     /// Builds namespaces if this process is sandboxed, and otherwise relays. Fails if relays cannot run the plan.
     async fn build_locally(plan: &Plan) -> Result<Network> {
         let (nodes, seed) = (plan.suite.node_names(), Seed(plan.seed));
@@ -150,48 +138,5 @@ impl Network {
             Network::Namespaces(fabric) => Some(fabric.namespace(node)),
             Network::Relays(_) | Network::Hosts(_) => None,
         }
-    }
-
-    /// Replaces all partitions by those of `grudge`, on this machine atomically. An empty one heals.
-    pub fn set_cut(&mut self, grudge: &Grudge) -> Result<()> {
-        match self {
-            Network::Namespaces(fabric) => fabric.set_cut(grudge)?,
-            Network::Relays(relays) => relays.set_cut(grudge)?,
-            Network::Hosts(hosts) => hosts.set_cut(grudge)?,
-        }
-        Ok(())
-    }
-
-    /// Replaces all impairments by these, each for the link `(from, to)`. An empty map heals.
-    pub fn set_impairments(
-        &mut self,
-        impairments: &BTreeMap<(String, String), Impairment>,
-    ) -> Result<()> {
-        match self {
-            Network::Namespaces(fabric) => fabric.set_impairments(impairments)?,
-            Network::Relays(relays) => relays.set_impairments(impairments)?,
-            Network::Hosts(_) => {
-                ensure!(impairments.is_empty(), "links between hosts cannot be impaired");
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the packet counters of each link that was ever impaired.
-    pub fn carried(&self) -> LinkStatistics {
-        match self {
-            Network::Namespaces(fabric) => fabric.carried(),
-            Network::Relays(relays) => relays.carried(),
-            Network::Hosts(_) => BTreeMap::new(),
-        }
-    }
-
-    /// Returns, for each `(from, to)`, the packets that partitions have dropped, or the chunks that relays held back.
-    pub fn dropped(&mut self) -> Result<DroppedPackets> {
-        Ok(match self {
-            Network::Namespaces(fabric) => fabric.dropped()?,
-            Network::Relays(relays) => relays.dropped(),
-            Network::Hosts(hosts) => hosts.dropped()?,
-        })
     }
 }

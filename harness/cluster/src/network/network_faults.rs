@@ -23,7 +23,6 @@ pub(crate) struct NetworkFaults {
 }
 
 impl NetworkFaults {
-    /// Returns all partitioned links.
     pub(crate) fn partition(&self) -> Grudge {
         self.partitions.values().fold(Grudge::none(), Grudge::union)
     }
@@ -35,7 +34,6 @@ impl NetworkFaults {
         !others.any(|(_, grudge)| grudge.cuts(one, other) || grudge.cuts(other, one))
     }
 
-    /// Returns the impairment of each impaired link.
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
         for Impaired { links: selected, how } in

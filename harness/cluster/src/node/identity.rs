@@ -31,12 +31,10 @@ impl Node {
         let home = probe.node.home.display().to_string();
         // Split the arguments, because the one after `sh -c` is a whole command line that may name files.
         let arguments = launch.command.iter().skip(1).flat_map(|it| it.split([' ', '\n', ';']));
-        checksums.extend(
-            arguments.filter(|it| *it != program && !it.contains(&home)).map(str::to_owned),
-        );
-        let version =
-            [&["sh", "-c", r#"exec "$@" 2>&1"#, "sh"].map(str::to_owned)[..], &launch.version]
-                .concat();
+        let files = arguments.filter(|word| *word != program && !word.contains(&home));
+        checksums.extend(files.map(str::to_owned));
+        let mut version = ["sh", "-c", r#"exec "$@" 2>&1"#, "sh"].map(str::to_owned).to_vec();
+        version.extend(launch.version);
         self.identification.spawn(async move {
             let version = probe.node.machine.run(&version, TIMEOUT).await;
             let version = version.unwrap_or_else(|error| {

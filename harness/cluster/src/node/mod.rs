@@ -10,7 +10,6 @@ mod server;
 mod shutdown;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
@@ -38,7 +37,6 @@ pub struct Node {
     /// The local directory for the node's log and files, inside the run directory.
     pub directory: PathBuf,
     pub(super) runner: NodeRunner,
-    pub(super) client: SocketAddr,
     pub probe: Probe,
     pub launch: Launch,
     /// The name and digest of the node's container image.
@@ -90,7 +88,6 @@ pub(super) enum ExpectedExit {
 }
 
 impl Node {
-    /// Returns a node that has not been started.
     pub(super) fn new(
         probe: Probe,
         launch: Launch,
@@ -100,7 +97,6 @@ impl Node {
         Node {
             directory,
             runner,
-            client: probe.node.address,
             probe,
             launch,
             image: None,

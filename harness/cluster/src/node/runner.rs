@@ -12,11 +12,8 @@ use crate::hosts::{Agent, NodeCall};
 use crate::instance::{Instance, MachineRequest, ProcessOrder};
 use crate::machine::Machine;
 
-/// The route to a node's `Instance`.
 pub(crate) enum NodeRunner {
-    /// The instance lives in this process.
     Local(Box<Instance>),
-    /// The instance lives in the agent on a remote host.
     Remote(Agent),
 }
 

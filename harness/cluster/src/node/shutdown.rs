@@ -120,16 +120,14 @@ impl Node {
         }
         let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.summarize_log() });
         if outcome == ShutdownOutcome::Crash {
-            let (time, uptime) = (Instant::now(), Duration::ZERO);
-            let crash = UnplannedExit {
+            self.supervision.crashes.push(UnplannedExit {
                 status: exit,
                 ending,
-                time,
-                uptime,
+                time: Instant::now(),
+                uptime: Duration::ZERO,
                 is_during_test: true,
                 is_during_shutdown: true,
-            };
-            self.supervision.crashes.push(crash);
+            });
         } else {
             let name = &self.probe.node.name;
             let detail =

@@ -55,7 +55,9 @@ impl Server {
         self.run_workload(&recorder, &mut summary).await?;
         // A server may exit when an fsync fails.
         if !fails_fsync {
-            self.record_crash()?;
+            for crash in &self.cluster.take_crashes()? {
+                self.session.note(crash);
+            }
         }
         self.cluster.disk(&self.session.node)?.survey_files()?;
         self.kill().await?;

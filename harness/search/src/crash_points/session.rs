@@ -149,8 +149,7 @@ impl ClientSession {
     }
 
     fn add(&mut self, mut event: Event) {
-        let elapsed = std::mem::replace(&mut self.last_event, Instant::now()).elapsed();
-        event.time = self.events.last().map_or(0, |it| it.time) + elapsed.as_nanos() as u64;
+        (event.time, self.last_event) = (self.now(), Instant::now());
         self.observe(&event);
         self.events.push(event);
         self.added_events.fetch_add(1, SeqCst);

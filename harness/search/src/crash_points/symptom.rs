@@ -15,14 +15,10 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
         violations(findings).filter(|it| !is_server_finding(it)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::kinds(&invalid);
-    let summary = if kinds.is_empty() {
-        first.summary.clone()
-    } else {
-        kinds.iter().join(Symptom::SEPARATOR)
-    };
+    let listed = kinds.iter().join(Symptom::SEPARATOR);
     Some(Symptom {
         kind: SymptomKind::Violation,
-        summary,
+        summary: if kinds.is_empty() { first.summary.clone() } else { listed },
         detail: first.anomalies.first().map_or_default(|it| it.because.clone()),
         is_wrong_data: true,
     })

@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use checker::notes::{CrashRecovery, CrashState};
 use checker::{Budget, History, Value};
 use crash::{Outcome, Steps, Symptom, SymptomKind};
@@ -46,7 +46,7 @@ pub(super) enum CheckStopped {
 impl Server {
     /// Carries out `steps` on a stopped server, which may be running afterwards.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
-        self.session.note(&CrashState { corrupted: matches!(steps, Steps::ReadCorrupted) });
+        self.session.note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
         let suite = &self.plan.suite;
         let timeouts = suite.workloads.iter().map(|it| it.timeout);
         let longest = timeouts.fold(suite.connect_timeout(), Duration::max);
@@ -60,9 +60,8 @@ impl Server {
         let stop = result.err().map(anyhow::Error::downcast).transpose()?;
         let outcome = self.conclude(stop.as_ref(), prefix)?;
         // A partial check may leave a checker too little to decide, so ignore its unknown verdicts.
-        Ok(outcome.filter(|it| {
-            !matches!(it.kind, SymptomKind::Undecided(_)) || matches!(steps, Steps::All)
-        }))
+        Ok(outcome
+            .filter(|it| steps == Steps::All || !matches!(it.kind, SymptomKind::Undecided(_))))
     }
 
     /// Notes in the history how the check ended, runs the checkers, and returns the symptom, if there is one.
@@ -123,14 +122,12 @@ impl Server {
             self.set_up_workloads().await?;
         }
         self.read_all(steps).await?;
-        if matches!(steps, Steps::All) {
+        if steps == Steps::All {
             // An update could overwrite the trace of a lost write.
             self.update_findings()?;
-            if symptom::wrong_data(&self.findings).is_some() {
-                bail!(CheckStopped::WrongData);
-            }
+            ensure!(symptom::wrong_data(&self.findings).is_none(), CheckStopped::WrongData);
         }
-        if matches!(steps, Steps::RecoverAndWrite) {
+        if steps == Steps::RecoverAndWrite {
             self.mounted_disk()?.mark()?;
         }
         if matches!(steps, Steps::All | Steps::RecoverAndWrite) {
@@ -161,19 +158,8 @@ impl Server {
             return Ok(());
         };
         let why = format!("the server did not start: {why}");
-        bail!(if self.cluster.is_running(&self.session.node) {
-            CheckStopped::TimedOut(why)
-        } else {
-            CheckStopped::Failed(why)
-        })
-    }
-
-    /// Records an exit of the server during the workload.
-    pub(super) fn record_crash(&mut self) -> Result<()> {
-        for crash in &self.cluster.take_crashes()? {
-            self.session.note(crash);
-        }
-        Ok(())
+        let is_running = self.cluster.is_running(&self.session.node);
+        bail!(if is_running { CheckStopped::TimedOut(why) } else { CheckStopped::Failed(why) })
     }
 
     pub(super) fn require_no_crash(&mut self) -> Result<()> {
@@ -199,11 +185,8 @@ impl Server {
             failures.extend(note.failed.keys().map(|it| format!("an assertion failed: {it}")));
             self.session.note(&note);
         }
-        if failures.is_empty() {
-            Ok(())
-        } else {
-            bail!(CheckStopped::Failed(failures.join(SEPARATOR)))
-        }
+        ensure!(failures.is_empty(), CheckStopped::Failed(failures.join(SEPARATOR)));
+        Ok(())
     }
 
     fn setup_operations(&self) -> Vec<(usize, Invocation)> {
@@ -226,12 +209,10 @@ impl Server {
         self.timeout.unwrap_or(self.plan.suite.recovery_timeout())
     }
 
-    /// Pauses before a retry, or fails with `stop` if the recovery timeout has passed since `start`.
-    async fn wait_before_retry(&mut self, start: Instant, stop: CheckStopped) -> Result<()> {
+    /// Pauses before a retry, or fails with the reason `why` if the recovery timeout has passed since `start`.
+    async fn wait_before_retry(&mut self, start: Instant, why: String) -> Result<()> {
         self.require_no_crash()?;
-        if start.elapsed() > self.recovery_timeout() {
-            bail!(stop);
-        }
+        ensure!(start.elapsed() <= self.recovery_timeout(), CheckStopped::TimedOut(why));
         let pause = (start.elapsed() / 2).clamp(Duration::from_millis(10), Duration::from_secs(1));
         tokio::time::sleep(pause).await;
         Ok(())
@@ -249,7 +230,7 @@ impl Server {
                 Completion::Fail(error) | Completion::Info(error) => {
                     let Invocation { f, key, .. } = invocation;
                     let why = format!("every `{}` of {key} failed: {error}", f.name());
-                    self.wait_before_retry(start, CheckStopped::TimedOut(why)).await?;
+                    self.wait_before_retry(start, why).await?;
                 }
             }
         }
@@ -270,7 +251,7 @@ impl Server {
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {
                     let why = format!("every update failed: {error}");
-                    self.wait_before_retry(start, CheckStopped::TimedOut(why)).await?;
+                    self.wait_before_retry(start, why).await?;
                 }
             }
         }

@@ -117,14 +117,13 @@ impl ExploredRun {
             Ok(index) => {
                 let existing = &mut state.results.bugs[index];
                 existing.runs += 1;
-                existing
-                    .anomalies
-                    .extend(symptoms.iter().map(|it| it.symptom.signature.to_string()));
+                let signatures = symptoms.iter().map(|it| it.symptom.signature.to_string());
+                existing.anomalies.extend(signatures);
                 return Ok(());
             }
         };
         let run = keep_run(&outcome.directory, &explorer.home.join(&bug.directory))?;
-        let repeat = explorer.replay_command(&run.plan());
+        let repeat = explorer.command_for("replay", &run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
         let history = results::load_history(&run.history())?;
         let known_failures = &self.plan.suite.known_failures;
@@ -149,15 +148,13 @@ impl ExploredRun {
         state: &mut ExplorationState,
     ) -> Result<()> {
         let directory = format!("undecided/{name}");
-        if let Some(existing) =
-            state.results.undecided.iter_mut().find(|it| it.directory == directory)
-        {
+        let undecided = &mut state.results.undecided;
+        if let Some(existing) = undecided.iter_mut().find(|it| it.directory == directory) {
             existing.runs += 1;
             return Ok(());
         }
         keep_run(&self.scratch, &explorer.home.join(&directory))?;
-        let symptom = symptom.cloned();
-        state.results.undecided.push(Undecided { why, runs: 1, directory, symptom });
+        undecided.push(Undecided { why, runs: 1, directory, symptom: symptom.cloned() });
         Ok(())
     }
 }

@@ -61,13 +61,10 @@ impl FollowUp {
 pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
     // The file's existence is not enough: `schism shrink` writes it too, perhaps for another anomaly.
     let directory = explorer.home.join(&bug.directory);
-    let plan = if bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists() {
-        SMALLEST_PLAN_FILE
-    } else {
-        "plan.yaml"
-    };
+    let is_shrunk = bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists();
+    let plan = if is_shrunk { SMALLEST_PLAN_FILE } else { "plan.yaml" };
     let times = if bug.replays.is_none_or(usually_recurs) { "" } else { " --times 10" };
-    explorer.with_options_of(bug).replay_command(&directory.join(plan)) + times
+    explorer.with_options_of(bug).command_for("replay", &directory.join(plan)) + times
 }
 
 fn signature(bug: &Bug) -> &Signature {

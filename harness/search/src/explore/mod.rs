@@ -133,10 +133,6 @@ impl Explorer {
         executor
     }
 
-    fn replay_command(&self, plan: &Path) -> String {
-        self.command_for("replay", plan)
-    }
-
     /// Returns a command that the user can paste into a shell.
     fn command_for(&self, subcommand: &str, path: &Path) -> String {
         let path = results::shell_word(path);

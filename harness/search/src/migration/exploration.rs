@@ -15,9 +15,8 @@ use crate::explore::target_of;
 /// Renames the faults in a state of format 1 or 2, and in its `base`. The crate `results` migrates its own fields.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
     rename_value(state.pointer_mut("/space/faults"), FAULTS);
-    for suite in
-        state.pointer_mut("/space/suites").and_then(Value::as_array_mut).into_iter().flatten()
-    {
+    let suites = state.pointer_mut("/space/suites").and_then(Value::as_array_mut);
+    for suite in suites.into_iter().flatten() {
         let mut document = serde_yaml::to_value(&*suite)?;
         plan::migration::migrate_suite(&mut document);
         *suite = serde_json::to_value(document)?;

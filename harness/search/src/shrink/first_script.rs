@@ -77,10 +77,8 @@ impl Shrinker<'_> {
 fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
     let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
-    let mut scripts = vec![
-        script.only(&anomaly.witness),
-        script.only(&[&anomaly.witness[..], suspects].concat()),
-    ];
+    let with_suspects = [&anomaly.witness[..], suspects].concat();
+    let mut scripts = vec![script.only(&anomaly.witness), script.only(&with_suspects)];
     if suspects.iter().any(Operation::is_abandoned) {
         scripts.reverse();
     }

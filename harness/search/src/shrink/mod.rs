@@ -153,11 +153,8 @@ impl Shrink {
         };
         let unlisted = known.map_or_default(|it| it.unlisted(&findings));
         let anomalies = matching_anomalies(&findings, &unlisted, &kind);
-        report(&format!(
-            "{kind}: {} operations, {}",
-            history.operations().len(),
-            describe_faults(&plan)
-        ));
+        let operations = history.operations().len();
+        report(&format!("{kind}: {operations} operations, {}", describe_faults(&plan)));
         let has_scenario =
             plan.script.is_empty() && plan.faults.iter().any(|it| it.act.scenario().is_some());
         let earlier_result = self.out.is_file().then(|| fs::read(&self.out).ok()).flatten();
@@ -247,13 +244,9 @@ impl Shrinker<'_> {
     }
 
     fn minimize_operations(&mut self, script: &RunScript) -> RunScript {
-        let with = |operations: &[ScriptedOperation]| RunScript {
-            operations: operations.to_vec(),
-            ..script.clone()
-        };
-        let fewest =
-            minimal(&script.operations, |operations| self.script_reproduces(&with(operations)));
-        with(&fewest)
+        let with =
+            |kept: &[ScriptedOperation]| RunScript { operations: kept.to_vec(), ..script.clone() };
+        with(&minimal(&script.operations, |kept| self.script_reproduces(&with(kept))))
     }
 
     fn minimize_faults(&mut self, script: &RunScript) -> RunScript {
@@ -322,11 +315,8 @@ pub fn told(plan: &Plan) -> String {
         1 => "1 operation".to_owned(),
         count => format!("{count} operations"),
     };
-    if plan.copies == 1 {
-        operations
-    } else {
-        format!("{operations} on each of {} keys", plan.copies)
-    }
+    let copies = plan.copies;
+    if copies == 1 { operations } else { format!("{operations} on each of {copies} keys") }
 }
 
 /// Returns the number of faults of `plan`, in words.

@@ -56,21 +56,15 @@ impl Shrinker<'_> {
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
         let (operations, faults) = (told(plan), describe_faults(plan));
-        (self.report)(&format!(
-            "{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})"
-        ));
+        let line = format!("{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})");
+        (self.report)(&line);
         Some(shown >= needed)
     }
 
     pub(super) fn repro_rate(&self, plan: &Plan) -> ReproRate {
-        let mut rate = ReproRate::default();
-        for (_, shown) in self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan)) {
-            rate = ReproRate {
-                shown: rate.shown + shown,
-                runs: rate.runs + self.options.runs_per_candidate,
-            };
-        }
-        rate
+        let batches = self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan));
+        let runs = batches.clone().count() * self.options.runs_per_candidate;
+        ReproRate { shown: batches.map(|(_, shown)| shown).sum(), runs }
     }
 
     /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
@@ -86,10 +80,8 @@ impl Shrinker<'_> {
         let kind = one_line(&self.kind.to_string(), 200);
         let text = format!("# {rate} {RESULT_MARK} {kind}.\n{}", references::to_yaml(plan)?);
         if let Some(earlier) = self.earlier_result.take() {
-            let backup = (1..u32::MAX)
-                .map(|it| out.with_extension(format!("{it}.yaml")))
-                .find(|it| !it.exists())
-                .expect("a name is free");
+            let mut backups = (1..u32::MAX).map(|n| out.with_extension(format!("{n}.yaml")));
+            let backup = backups.find(|path| !path.exists()).expect("a name is free");
             results::write_atomically(&backup, &earlier)?;
             (self.report)(&format!("the earlier result is now {}", backup.display()));
         }

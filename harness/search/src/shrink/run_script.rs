@@ -43,7 +43,6 @@ pub(super) struct ScriptedOperation {
 }
 
 impl ScriptedOperation {
-    /// Returns whether this is the given operation of the history.
     fn matches(&self, operation: &Operation) -> bool {
         self.began == Duration::from_nanos(operation.began)
             && operation.key.as_ref() == Some(&self.key)

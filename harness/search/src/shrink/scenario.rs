@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use checker::{Anomaly, FaultWindow};
+use checker::{Anomaly, FaultWindow, Operation};
 use plan::Plan;
 use plan::fault::Act;
 use plan::scenario::{ROUND, ROUNDS_COMPLETED_KEY, Scenario, ScenarioAct, ScenarioStep};
@@ -40,10 +40,8 @@ impl Shrinker<'_> {
         windows: &[FaultWindow],
         anomalies: &[Anomaly],
     ) -> Option<Plan> {
-        let found_at = anomalies
-            .iter()
-            .filter_map(|it| it.witness.iter().map(|it| it.ended.unwrap_or(it.began)).max())
-            .min();
+        let end = |operation: &Operation| operation.ended.unwrap_or(operation.began);
+        let found_at = anomalies.iter().filter_map(|it| it.witness.iter().map(end).max()).min();
         let excerpts = excerpts(&self.plan, windows, found_at.unwrap_or(u64::MAX));
         let excerpt = excerpts.into_iter().find(|it| self.reproduces_half_the_time(it));
         let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
@@ -109,15 +107,12 @@ fn excerpts(plan: &Plan, windows: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let short = SHORT_EXCERPT.max(one_round);
     let mut excerpts = Vec::new();
     let first = if one_round * 3 < short { one_round } else { short };
-    for (lasting, number) in
-        [(first, round.number), (short, round.number), (short, None), (short * 2, None)]
-    {
+    let variants = [(first, round.number), (short, round.number), (short, None), (short * 2, None)];
+    for (lasting, number) in variants {
         let act = Act::new::<Scenario>(ScenarioAct { round: act.round.or(number), ..act.clone() });
         let (at, lasting) = (plan.suite.phases.warm_up.min(PHASE_MAX), lasting.min(fault.lasting));
-        let mut excerpt = with_faults(
-            plan.clone(),
-            &[PlannedFault { at, lasting, after_operations: None, act, ..fault.clone() }],
-        );
+        let scenario = PlannedFault { at, lasting, after_operations: None, act, ..fault.clone() };
+        let mut excerpt = with_faults(plan.clone(), &[scenario]);
         let phases = &mut excerpt.suite.phases;
         (phases.warm_up, phases.faults, phases.recovery) =
             (at, lasting, phases.recovery.min(PHASE_MAX));

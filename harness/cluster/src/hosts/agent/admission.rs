@@ -53,7 +53,6 @@ fn reserve() -> Result<UnixDatagram> {
     bail!("the host is in use by another run, or by another node of this one")
 }
 
-/// Returns the IPv4 addresses of this machine.
 pub(in crate::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
     let all = nix::ifaddrs::getifaddrs().context("failed to list the addresses of the machine")?;
     Ok(all.filter_map(|it| Some(it.address?.as_sockaddr_in()?.ip())).collect())

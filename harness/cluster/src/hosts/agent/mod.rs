@@ -97,9 +97,8 @@ impl Dispatcher {
                 ToAgent::Leave => return Ok(()),
                 ToAgent::Heartbeat => {
                     let renewed = self.firewall.as_mut().map_or(Ok(()), Firewall::renew);
-                    renewed
-                        .context("failed to renew the partition rules")
-                        .map(|()| FromAgent::Alive)?
+                    renewed.context("failed to renew the partition rules")?;
+                    FromAgent::Alive
                 }
                 ToAgent::Call(id, AgentCall::Firewall(call)) => {
                     FromAgent::reply(id, self.handle_firewall_call(call))

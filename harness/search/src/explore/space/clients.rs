@@ -58,11 +58,9 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
         is_leaderless(suite) && target.info.driver.supports(Datatype::Register, &Function::Delete);
     for load in &mut suite.workloads {
         // Keep a client on each node, or a node could become unavailable unnoticed.
-        let clients_min = if load.placement == Placement::PerNode {
-            load.clients.min(suite.cluster.nodes as u32)
-        } else {
-            1
-        };
+        let is_per_node = load.placement == Placement::PerNode;
+        let clients_min =
+            if is_per_node { load.clients.min(suite.cluster.nodes as u32) } else { 1 };
         let has_keyspaces = target.supports(Capability::Placement);
         vary_workload(load, has_keyspaces, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
@@ -108,10 +106,8 @@ fn vary_workload(
     load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
-    if has_keyspaces
-        && load.placement == Placement::Any
-        && choices.one_in(&name("clients stay with a node"), 2)
-    {
+    let may_pin_clients = has_keyspaces && load.placement == Placement::Any;
+    if may_pin_clients && choices.one_in(&name("clients stay with a node"), 2) {
         load.placement = Placement::PerNode;
     }
 }

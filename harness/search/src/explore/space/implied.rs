@@ -26,18 +26,16 @@ pub(super) fn draw_candidates(
     choices: &mut Choices,
 ) -> Vec<FaultCandidate> {
     let mut candidates = faults::of_suite(original);
-    for FaultCandidate { spec, .. } in
-        candidates.iter_mut().filter(|_| clients::is_leaderless(suite))
-    {
+    let is_leaderless = clients::is_leaderless(suite);
+    for FaultCandidate { spec, .. } in candidates.iter_mut().filter(|_| is_leaderless) {
         // A fault late in a long suite would leave most of the run idle.
         let timing = spec.timing();
         if timing.every.is_none() && timing.at > Some(suite.phases.faults) {
             spec.set_timing(faults::once(suite.phases.faults / 5, timing.lasting));
         }
     }
-    for (index, candidate) in
-        candidates.iter_mut().enumerate().filter(|(_, it)| it.spec.targets_random_nodes())
-    {
+    let numbered = candidates.iter_mut().enumerate();
+    for (index, candidate) in numbered.filter(|(_, it)| it.spec.targets_random_nodes()) {
         let alone = Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
         let mut implied = faults::catalogue();
         implied.retain(|it| {
@@ -94,12 +92,10 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
 
 /// Returns the kinds of faults that each imply `fault`. The first is the one that messages suggest.
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
-    let is_power_loss =
-        fault.options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::PowerLoss))
-            || fault
-                .options::<Disk>()
-                .is_some_and(|it| it.power_loss && matches!(it.error, DiskError::SlowSyncs(_)));
-    if is_power_loss {
+    let (crash, disk) = (fault.options::<CrashPoint>(), fault.options::<Disk>());
+    if crash.is_some_and(|it| it.by == Some(CrashKind::PowerLoss))
+        || disk.is_some_and(|it| it.power_loss && matches!(it.error, DiskError::SlowSyncs(_)))
+    {
         return vec!["power-loss"];
     }
     match fault.kind() {

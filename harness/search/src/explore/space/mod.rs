@@ -80,9 +80,8 @@ impl SearchSpace {
                     anyhow!("cannot explore {name} with `nodes: {nodes}`: {error}")
                 })?;
             }
-            for fault in
-                suite.faults.iter().filter(|_| self.faults.is_empty() && !self.nodes.is_empty())
-            {
+            let resizes_own_faults = self.faults.is_empty() && !self.nodes.is_empty();
+            for fault in suite.faults.iter().filter(|_| resizes_own_faults) {
                 let is_valid = |&nodes| faults::can_add(&self.without_faults(suite, nodes), fault);
                 let kind = fault.kind();
                 ensure!(self.nodes.iter().any(is_valid), "`{kind}` of {name} needs other --nodes");

@@ -27,9 +27,7 @@ const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
 pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
-    let mut candidates = built_in(suite, nodes);
-    candidates.retain(|it| faults::can_add(suite, &it.spec));
-    candidates
+    built_in(suite, nodes).into_iter().filter(|it| faults::can_add(suite, &it.spec)).collect()
 }
 
 fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
@@ -89,7 +87,12 @@ pub(super) fn add_adapted(
         choices.labelled("scenario", candidates.iter().map(|it| (&it.label, it)));
     let lasting = spec.timing().lasting.max(time_for_failovers(original));
     let mut steps = LIBRARY[label].clone();
-    limit_waits(&mut steps, lasting * 4 / 5);
+    // A wait for client operations gets a timeout, so that a round ends even at a low rate.
+    for step in &mut steps {
+        if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
+            at_most.get_or_insert(lasting * 4 / 5);
+        }
+    }
     for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
         // Crash at the same operation in every round, so that a run shows one failure and a replay repeats it.
         let nth = json!(choices.one_of(RARE_OPERATION, 1..=RARE_OPERATIONS_MAX));
@@ -118,15 +121,6 @@ pub(super) fn add_adapted(
 fn time_for_failovers(original: &Suite) -> Duration {
     let repeated = original.faults.iter().map(FaultSpec::timing).filter(|it| it.every.is_some());
     repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
-}
-
-/// Gives each step that waits for client operations the timeout `limit`, so that a round ends even at a low rate.
-fn limit_waits(steps: &mut [ScenarioStep], limit: Duration) {
-    for step in steps {
-        if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
-            at_most.get_or_insert(limit);
-        }
-    }
 }
 
 fn prefers_rare_operations(step: &ScenarioStep) -> bool {
