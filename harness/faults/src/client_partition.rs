@@ -68,11 +68,8 @@ impl Fault for ClientPartition {
         // Like any partition, this one may affect nodes that other faults have reserved, such as a killed node.
         let nodes =
             if spec.nodes.is_empty() { cx.suite.client_nodes() } else { spec.nodes.clone() };
-        CommonOptions { nodes, ..spec.common() }.draw_group_act(
-            &cx.without_reservations(),
-            rng,
-            act,
-        )
+        let options = CommonOptions { nodes, ..spec.common() };
+        options.draw_group_act(&cx.without_reservations(), rng, act)
     }
 
     fn describe_act(act: &ClientPartitionAct) -> ActInfo {

@@ -29,10 +29,8 @@ fault_options! {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct ClockSkewAct {
-    /// Name of the node.
-    pub node: String,
-    /// How the node's clock deviates from real time.
-    pub skew: Skew,
+    node: String,
+    skew: Skew,
 }
 
 affects!(ClockSkewAct.node);
@@ -91,8 +89,7 @@ impl Fault for Clock {
 
     /// Skips nodes whose clock is already skewed.
     fn draw(spec: &ClockSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let all = cx.suite.node_names();
-        let candidates = if spec.nodes.is_empty() { &all } else { &spec.nodes };
+        let candidates = &cx.suite.nodes_or_all(&spec.nodes);
         let is_skewed = |node: &String| {
             cx.planned.iter().filter(|other| cx.meets(other)).any(|other| {
                 let may_be_any = cx.follows_leader || other.leader.is_some();

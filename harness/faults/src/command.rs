@@ -45,7 +45,7 @@ fault_options! {
 }
 
 /// One planned injection (an *act*). The templates in its commands are rendered when the fault begins.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CommandAct {
     nodes: Vec<String>,
@@ -79,7 +79,7 @@ impl CommandSpec {
 
 impl CommandAct {
     /// Returns the commands `run`, `evidence` and `undo` for one node.
-    fn render(&self, templates: &Templates) -> Result<[Vec<String>; 3], ValidationError> {
+    fn render(&self, templates: &Templates) -> ValidationResult<[Vec<String>; 3]> {
         Ok([
             templates.command("run", &self.run)?,
             templates.command("evidence", &self.evidence)?,
@@ -92,6 +92,7 @@ impl CommandAct {
 type Outcomes = Vec<(String, Result<String>)>;
 
 /// The `command` fault: runs an operator's command, and tracks its stages.
+#[derive(Default)]
 pub struct Command {
     act: CommandAct,
     stage: Stage,
@@ -106,12 +107,13 @@ pub struct Command {
     exits: BTreeMap<String, String>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Stage {
     Running,
     CheckingEvidence,
     Active,
     Undoing,
+    #[default]
     Over,
 }
 
@@ -132,7 +134,7 @@ impl Fault for Command {
     };
 
     fn validate(spec: &CommandSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
+        let nodes = suite.nodes_or_all(&spec.nodes);
         let commands = spec.commands(suite);
         if commands.is_empty() || spec.action.is_some() && !spec.run.is_empty() {
             let message = if spec.action.is_some() && spec.run.is_empty() {
@@ -171,16 +173,7 @@ impl Fault for Command {
     }
 
     fn nemesis(act: CommandAct) -> Command {
-        let (task, applied, exits) = Default::default();
-        Command {
-            act,
-            stage: Stage::Over,
-            is_ending: false,
-            task,
-            applied,
-            run_ended_at: None,
-            exits,
-        }
+        Command { act, ..Command::default() }
     }
 }
 

@@ -31,14 +31,12 @@ fault_options! {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct CorruptionAct {
-    /// Name of the node.
-    pub node: String,
+    node: String,
     /// Corrupts only files whose names begin with this. Empty: any.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub files: String,
-    /// How the file is corrupted.
+    files: String,
     #[serde(default, skip_serializing_if = "is_default")]
-    pub mode: Decay,
+    mode: Decay,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]

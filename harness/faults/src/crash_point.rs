@@ -61,8 +61,7 @@ fault_options! {
         pub prefer_rare: bool,
         /// How long the operation blocks before the crash, while other threads continue; default: 0s, at most 3s.
         #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
-        #[schemars(with = "DurationText")]
-        #[schemars(extend("default" = "0s"))]
+        #[schemars(with = "DurationText", extend("default" = "0s"))]
         pub hold: Duration,
         /// Whether writes without an fsync survive; default: kill, but power-loss in `schism crash-points`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -274,9 +273,8 @@ impl CrashPoint {
     async fn advance(&mut self, is_ending: bool, cx: &mut FaultContext<'_>) -> Result<()> {
         let result = self.command.try_join_next().transpose()?;
         if let Some(result) = &result {
-            let text = result
-                .as_ref()
-                .map_or_else(|it| format!("failed: {it:#}"), |_| "succeeded".to_owned());
+            let failure = result.as_ref().err().map(|error| format!("failed: {error:#}"));
+            let text = failure.as_deref().unwrap_or("succeeded");
             cx.evidence.note("command", format!("{text:.300}"));
         }
         let must_crash_now = self.act.before.nth.is_none()

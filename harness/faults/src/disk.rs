@@ -42,20 +42,6 @@ pub enum DiskError {
     ),
 }
 
-impl DiskError {
-    /// Returns why the parameter is invalid.
-    fn find_invalid_parameter(self) -> Option<&'static str> {
-        match self {
-            DiskError::FailingWrites(fraction) | DiskError::FailingSyncs(fraction) => {
-                (!(fraction > 0.0 && fraction <= 1.0))
-                    .then_some("must be a fraction above 0 and at most 1")
-            }
-            DiskError::SlowSyncs(delay) => delay.is_zero().then_some("must be greater than zero"),
-            DiskError::Full => None,
-        }
-    }
-}
-
 impl fmt::Display for DiskError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -71,13 +57,11 @@ impl fmt::Display for DiskError {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct DiskAct {
-    /// Name of the node.
-    pub node: String,
-    /// The kind of disk fault.
-    pub error: DiskError,
+    node: String,
+    error: DiskError,
     /// Whether the node loses its power at the end, while the disk is still faulty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub power_loss: bool,
+    power_loss: bool,
 }
 
 affects!(DiskAct.node);
@@ -118,16 +102,19 @@ impl Fault for Disk {
     };
 
     fn validate(spec: &DiskSpec, _: &Suite, path: &[PathSegment]) -> ValidationResult {
-        if let Some(why) = spec.error.find_invalid_parameter() {
-            return Err(invalid_key(path, "error", why));
-        }
-        if let DiskError::SlowSyncs(delay) = spec.error
-            && delay > spec.lasting
-        {
-            let message = "an fsync would take longer than the fault lasts";
-            return Err(invalid_key(path, "error", message));
-        }
-        Ok(())
+        let message = match spec.error {
+            DiskError::FailingWrites(fraction) | DiskError::FailingSyncs(fraction)
+                if !(fraction > 0.0 && fraction <= 1.0) =>
+            {
+                "must be a fraction above 0 and at most 1"
+            }
+            DiskError::SlowSyncs(delay) if delay.is_zero() => "must be greater than zero",
+            DiskError::SlowSyncs(delay) if delay > spec.lasting => {
+                "an fsync would take longer than the fault lasts"
+            }
+            _ => return Ok(()),
+        };
+        Err(invalid_key(path, "error", message))
     }
 
     fn draw(spec: &DiskSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
@@ -155,10 +142,8 @@ impl Nemesis for Disk {
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
         let node = std::slice::from_ref(&self.act.node);
-        let mut exits = None;
-        if self.act.power_loss {
-            exits = Some(cx.cluster.power_off(node).await?);
-        }
+        let mut exits =
+            if self.act.power_loss { Some(cx.cluster.power_off(node).await?) } else { None };
         // Stop injecting errors before reading the counts. Otherwise a failure in between would go unnoticed.
         cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &Orders::default())?;
         let now = cx.cluster.disk(&self.act.node)?.hits()?;
@@ -176,15 +161,13 @@ impl Nemesis for Disk {
         if failed > 0 && exits.is_none() {
             exits = Some(cx.cluster.power_off(node).await?);
         }
-        if let Some(exits) = exits {
-            let exit = exits.into_values().next().flatten();
-            let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
-            cx.evidence.note("switched off", ended);
-            let lost = discard_unsynced(&mut cx, &self.act.node)?;
-            cx.evidence.note("without power", lost);
-            return Healed::restart(node, cx.cluster).await;
-        }
-        Ok(Healed::Over)
+        let Some(exits) = exits else { return Ok(Healed::Over) };
+        let exit = exits.into_values().next().flatten();
+        let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
+        cx.evidence.note("switched off", ended);
+        let lost = discard_unsynced(&mut cx, &self.act.node)?;
+        cx.evidence.note("without power", lost);
+        Healed::restart(node, cx.cluster).await
     }
 }
 

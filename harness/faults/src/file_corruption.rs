@@ -41,11 +41,8 @@ affects!(FileCorruptionAct.node);
 
 impl FileCorruptionSpec {
     fn candidates(&self, suite: &Suite) -> CommonOptions {
-        let nodes = if self.nodes.is_empty() {
-            suite.node_names()[..1].to_vec()
-        } else {
-            self.nodes.clone()
-        };
+        let first = suite.node_names()[..1].to_vec();
+        let nodes = if self.nodes.is_empty() { first } else { self.nodes.clone() };
         CommonOptions::at(self.timing(), nodes, AtOnce::One)
     }
 }
@@ -158,7 +155,7 @@ impl Fault for FileCorruption {
 fn faults_and_steps<'s>(
     suite: &'s Suite,
     path: &[PathSegment],
-) -> Result<Vec<&'s FaultSpec>, ValidationError> {
+) -> ValidationResult<Vec<&'s FaultSpec>> {
     let mut faults = Vec::new();
     for fault in &suite.faults {
         let Some(scenario) = fault.options::<Scenario>() else {
@@ -167,10 +164,9 @@ fn faults_and_steps<'s>(
         };
         for step in scenario.steps().iter().filter_map(ScenarioStep::fault) {
             if step.spec.has(FaultTag::KeepsCorruption) && !step.has_fixed_nodes() {
-                return Err(ValidationError::at(
-                    path,
-                    "must name its nodes as a step, because other choices could corrupt a majority",
-                ));
+                let message =
+                    "must name its nodes as a step, because other choices could corrupt a majority";
+                return Err(ValidationError::at(path, message));
             }
             faults.push(&*step.spec);
         }

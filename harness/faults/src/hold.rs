@@ -108,13 +108,13 @@ impl Fault for Hold {
 
 /// Returns the eligible nodes that have a peer.
 fn candidates(spec: &HoldSpec, suite: &Suite) -> Vec<String> {
-    let mut nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
+    let mut nodes = suite.nodes_or_all(&spec.nodes);
     nodes.retain(|node| !peers(spec, suite, node).is_empty());
     nodes
 }
 
 fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
-    let mut peers = if spec.peers.is_empty() { suite.node_names() } else { spec.peers.clone() };
+    let mut peers = suite.nodes_or_all(&spec.peers);
     peers.retain(|it| it != node);
     peers
 }

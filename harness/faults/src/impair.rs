@@ -71,13 +71,8 @@ impl ImpairSpec {
         if self.clients && self.nodes.is_empty() && self.at_once.is_one() {
             common.at_once = AtOnce::All;
         }
-        LinkSelection {
-            common,
-            shapes,
-            groups: &self.groups,
-            direction: self.direction,
-            clients: self.clients,
-        }
+        let ImpairSpec { direction, clients, .. } = *self;
+        LinkSelection { common, shapes, groups: &self.groups, direction, clients }
     }
 
     fn impairment(&self) -> Impairment {

@@ -38,15 +38,9 @@ impl Fault for Kill {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
-        OptionsInfo {
-            is_outage: spec.at_once != AtOnce::All,
-            targeting: if spec.at_once == AtOnce::Majority {
-                Targeting::Majority
-            } else {
-                Targeting::Node
-            },
-            ..OptionsInfo::default()
-        }
+        let is_majority = spec.at_once == AtOnce::Majority;
+        let targeting = if is_majority { Targeting::Majority } else { Targeting::Node };
+        OptionsInfo { is_outage: spec.at_once != AtOnce::All, targeting, ..OptionsInfo::default() }
     }
 
     fn nemesis(nodes: Vec<String>) -> Kill {

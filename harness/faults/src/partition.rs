@@ -37,10 +37,8 @@ fault_options! {
 
 impl PartitionSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        LinkSelection {
-            direction: self.direction,
-            ..LinkSelection::new(self.common(), &self.shapes, &self.groups)
-        }
+        let Self { ref shapes, ref groups, direction, .. } = *self;
+        LinkSelection { common: self.common(), shapes, groups, direction, clients: false }
     }
 }
 
@@ -55,15 +53,13 @@ fn swizzle(
     let victims = &shuffled(nodes, rng)[..=nodes.len() / 2];
     let heal_order = shuffled(victims, rng);
     let step = lasting / 3 / victims.len() as u32;
-    let numbered = victims.iter().zip(0..);
-    numbered
-        .map(|(node, number)| {
-            let after = step * number;
-            let heal_position = heal_order.iter().position(|it| it == node).unwrap_or(0) as u32;
-            let duration = lasting.saturating_sub(after + step * heal_position);
-            TimedAct { after, lasting: duration, act: Grudge::isolate(node, all) }
-        })
-        .collect()
+    let acts = victims.iter().zip(0..).map(|(node, number)| {
+        let after = step * number;
+        let heal_position = heal_order.iter().position(|it| it == node).unwrap_or(0) as u32;
+        let duration = lasting.saturating_sub(after + step * heal_position);
+        TimedAct { after, lasting: duration, act: Grudge::isolate(node, all) }
+    });
+    acts.collect()
 }
 
 /// An active partition. Its act (planned injection) is a grudge, as in Jepsen: the set of blocked links.
@@ -113,10 +109,8 @@ impl Fault for Partition {
             }
             let path = [path, &["primaries-of".into()]].concat();
             if !suite.cluster.supports(Capability::Placement) {
-                return Err(ValidationError::at(
-                    &path,
-                    missing_capability_message(suite, Capability::Placement),
-                ));
+                let message = missing_capability_message(suite, Capability::Placement);
+                return Err(ValidationError::at(&path, message));
             }
             let Some((keyspace, _)) = key.split_once(':') else {
                 let message = format!("`{key}` is in no keyspace");
@@ -188,12 +182,8 @@ impl Nemesis for Partition {
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         cx.cluster.links().heal(cx.fault)?;
-        record_dropped_packets(
-            &self.grudge,
-            &self.before,
-            &cx.cluster.links().dropped()?,
-            cx.evidence,
-        );
+        let after = cx.cluster.links().dropped()?;
+        record_dropped_packets(&self.grudge, &self.before, &after, cx.evidence);
         Ok(Healed::Over)
     }
 }
@@ -217,16 +207,12 @@ fn dropped_by(
     before: &DroppedPackets,
     after: &DroppedPackets,
 ) -> BTreeMap<String, u64> {
-    let count =
-        |reading: &DroppedPackets, link: &(String, String)| reading.get(link).copied().unwrap_or(0);
-    grudge
-        .pairs()
-        .map(|(from, to)| {
-            let link = (from.to_owned(), to.to_owned());
-            let packets = count(after, &link).saturating_sub(count(before, &link));
-            (format!("{from} → {to}"), packets)
-        })
-        .collect()
+    let dropped = grudge.pairs().map(|(from, to)| {
+        let link = (from.to_owned(), to.to_owned());
+        let count = |reading: &DroppedPackets| reading.get(&link).copied().unwrap_or(0);
+        (format!("{from} → {to}"), count(after).saturating_sub(count(before)))
+    });
+    dropped.collect()
 }
 
 #[cfg(test)]

@@ -34,10 +34,8 @@ fault_options! {
 
 impl PortPartitionSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        LinkSelection {
-            direction: self.direction,
-            ..LinkSelection::new(self.common(), &self.shapes, &self.groups)
-        }
+        let Self { ref shapes, ref groups, direction, .. } = *self;
+        LinkSelection { common: self.common(), shapes, groups, direction, clients: false }
     }
 }
 

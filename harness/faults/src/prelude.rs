@@ -13,7 +13,9 @@ pub use plan::fault::{
 pub use plan::grudge::Grudge;
 pub use plan::schema::values::{DurationText, Selectors};
 pub use plan::shuffled;
-pub use plan::suite::{PathSegment, Suite, ValidationError, missing_capability_message};
+pub use plan::suite::{
+    PathSegment, Suite, ValidationError, ValidationResult, missing_capability_message,
+};
 pub use plan::targets::Capability;
 pub use rand::RngExt;
 pub use rand::rngs::ChaCha8Rng;
@@ -25,9 +27,6 @@ pub use serde::{Deserialize, Serialize};
 
 /// What [`Fault::draw`] returns: the acts (planned injections) of the fault `F`, each with its time and duration.
 pub type TimedActs<F> = Vec<TimedAct<<F as Fault>::Act>>;
-
-/// The result of validating options or an act.
-pub type ValidationResult = Result<(), ValidationError>;
 
 /// Returns a validation error for the option `key` of the fault that is at `path` in the suite file.
 pub fn invalid_key(path: &[PathSegment], key: &str, message: impl Into<String>) -> ValidationError {

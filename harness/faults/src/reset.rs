@@ -7,6 +7,7 @@
 use std::num::NonZeroU16;
 
 use itertools::Itertools as _;
+use plan::fault::direction::Direction;
 use plan::fault::links::{LinkSelection, describe_links};
 use sandbox::network::fabric::{CLIENTS, HARNESS_ADDRESS};
 use sandbox::process::{Connections, ResetEvidence};
@@ -39,10 +40,8 @@ fault_options! {
 
 impl ResetSpec {
     fn selection(&self) -> LinkSelection<'_> {
-        LinkSelection {
-            clients: self.clients,
-            ..LinkSelection::new(self.common(), &[], &self.groups)
-        }
+        let (groups, direction, clients) = (&self.groups, Direction::Both, self.clients);
+        LinkSelection { common: self.common(), shapes: &[], groups, direction, clients }
     }
 }
 

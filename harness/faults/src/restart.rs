@@ -83,28 +83,25 @@ impl Fault for RollingRestart {
     };
 
     fn validate(spec: &RestartSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let nodes = if spec.nodes.is_empty() { suite.node_names() } else { spec.nodes.clone() };
+        let nodes = suite.nodes_or_all(&spec.nodes);
         Self::validate_act(&RestartAct { nodes, program: spec.program.clone() }, suite, path)
     }
 
     fn validate_act(act: &RestartAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let path = &[path, &["program".into()]].concat();
         if act.program.is_none() {
             return Ok(());
         }
         let target = suite.cluster.target();
-        target.validate_upgrade(&act.nodes).map_err(|why| ValidationError::at(path, why))?;
-        if suite.cluster.supports(Capability::Upgrade) {
+        target.validate_upgrade(&act.nodes).map_err(|why| invalid_key(path, "program", why))?;
+        if target.supports(Capability::Upgrade) {
             return Ok(());
         }
-        Err(ValidationError::at(path, missing_capability_message(suite, Capability::Upgrade)))
+        Err(invalid_key(path, "program", missing_capability_message(suite, Capability::Upgrade)))
     }
 
     fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let nodes = shuffled(
-            &CommonOptions { at_once: AtOnce::All, ..spec.common() }.choose_nodes(cx, rng),
-            rng,
-        );
+        let all_at_once = CommonOptions { at_once: AtOnce::All, ..spec.common() };
+        let nodes = shuffled(&all_at_once.choose_nodes(cx, rng), rng);
         if nodes.is_empty() {
             return Vec::new();
         }

@@ -72,10 +72,7 @@ impl Nemesis for Rollback {
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
-        if self.stage != Stage::Copied {
-            return Ok(Healed::Over);
-        }
-        if !kill_node(&mut cx, &self.node).await? {
+        if self.stage != Stage::Copied || !kill_node(&mut cx, &self.node).await? {
             return Ok(Healed::Over);
         }
         let changed = cx.cluster.disk(&self.node)?.roll_back()?;

@@ -20,10 +20,10 @@ pub fn applicable_checkers(
     let target = suite.cluster.target();
     for entry in &suite.workloads {
         let keyspace = entry.workload.keyspace();
-        if without_local_reads.iter().any(|it| it == keyspace) {
-            let all = entry.workload.checkers(1, budget);
-            checkers
-                .extend(all.into_iter().filter(|it| it.needs().replicas != ReplicaReads::AllLocal));
+        if without_local_reads.iter().any(|name| name == keyspace) {
+            let mut applicable = entry.workload.checkers(1, budget);
+            applicable.retain(|checker| checker.needs().replicas != ReplicaReads::AllLocal);
+            checkers.extend(applicable);
         } else {
             checkers.extend(entry.workload.checkers(target.replica_count(suite, keyspace), budget));
         }

@@ -9,12 +9,12 @@ use itertools::Itertools as _;
 use workloads::Protocol;
 
 use super::fault::FaultKind;
-use super::suite::{PlantedBug, ValidationError, steps};
+use super::suite::{PlantedBug, ValidationError, ValidationResult};
 use super::targets::{Description, ReadyMadeTarget, Target, TargetSpec};
 
 /// Builds a target from its description, and from the ready-made target that it inherits from with the key `like`.
 pub type BuildTarget =
-    fn(&Description, Option<&ReadyMadeTarget>) -> Result<Arc<dyn Target>, ValidationError>;
+    fn(&Description, Option<&ReadyMadeTarget>) -> ValidationResult<Arc<dyn Target>>;
 
 /// Everything that suites can name.
 pub struct Registry {
@@ -89,7 +89,7 @@ pub fn target_names() -> Vec<String> {
 }
 
 /// Returns the target that a suite selects.
-pub fn resolve_target(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, ValidationError> {
+pub fn resolve_target(spec: Option<&TargetSpec>) -> ValidationResult<Arc<dyn Target>> {
     let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
     let (description, build) = (spec.description(), read().build_target);
     let Some(name) = description.like.as_ref().filter(|_| description.compose.is_none()) else {
@@ -101,12 +101,9 @@ pub fn resolve_target(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Vali
     let Some(target) = rust_target(name) else {
         let message =
             format!("there is no target `{name}`; there are {}", target_names().join(", "));
-        return Err(match spec {
-            TargetSpec::Described(_) => {
-                ValidationError::at(steps!["cluster", "target", "like"], message)
-            }
-            TargetSpec::Named(_) => ValidationError::at(steps!["cluster", "target"], message),
-        });
+        let is_named = matches!(spec, TargetSpec::Named(_));
+        let key = if is_named { "cluster.target" } else { "cluster.target.like" };
+        return Err(ValidationError::new(key, message));
     };
     let Description { program, build, actions, fail_on_log, .. } = description.clone();
     if description
@@ -115,7 +112,7 @@ pub fn resolve_target(spec: Option<&TargetSpec>) -> Result<Arc<dyn Target>, Vali
         let message = format!(
             "{name} is not defined in YAML, so only its `program`, `build`, `actions` and `fail-on-log` can be set"
         );
-        return Err(ValidationError::at(steps!["cluster", "target"], message));
+        return Err(ValidationError::new("cluster.target", message));
     }
     Ok(target)
 }

@@ -105,17 +105,14 @@ fn draw_entry(
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
     for window in fault.timing().sped_up(speedup).windows(&suite.phases, rng) {
-        let mut exclusive =
-            planned.iter().filter(|it| suite.faults[it.spec].describe().is_exclusive);
-        if exclusive.any(|it| {
-            window.after_operations.is_some()
-                || it.may_overlap(window.at..window.at + window.lasting)
-        }) {
+        let context = DrawContext { suite, planned, window, follows_leader: false };
+        let is_exclusive = |other: &PlannedFault| suite.faults[other.spec].describe().is_exclusive;
+        if planned.iter().any(|other| is_exclusive(other) && context.meets(other)) {
             continue;
         }
         let Ok(resolved) = ResolvedSpec::new(fault, suite, Some(rng), &[]) else { continue };
         let follows_leader = resolved.follows_leader;
-        let acts = resolved.spec.draw(&DrawContext { suite, planned, window, follows_leader }, rng);
+        let acts = resolved.spec.draw(&DrawContext { follows_leader, ..context }, rng);
         let leader = resolved
             .leader
             .or_else(|| acts.first().filter(|_| follows_leader)?.act.most_affected_node());

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::schedule::PlannedFault;
 use crate::suite::{
-    ValidationError, bail_at, require_known_nodes, roles, steps, validate_with_optional_workloads,
+    ValidationError, ValidationResult, bail_at, require_known_nodes, roles, steps,
+    validate_with_optional_workloads,
 };
 use crate::{Plan, configuration};
 
@@ -13,7 +14,7 @@ use crate::{Plan, configuration};
 const COPIES_MAX: u32 = 1000;
 
 /// Returns the first error found, in the order of the file.
-pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
+pub fn validate(plan: &Plan) -> ValidationResult {
     validate_with_optional_workloads(&plan.suite).map_err(|error| error.below("suite"))?;
     validate_clients(plan)?;
     let mut numbers = BTreeSet::new();
@@ -30,7 +31,7 @@ pub fn validate(plan: &Plan) -> Result<(), ValidationError> {
 }
 
 /// Checks that each reconfiguration leads to a configuration that nodes accept.
-fn validate_reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_reconfigurations(plan: &Plan) -> ValidationResult {
     let sequence = configuration::sequence(&plan.suite, &plan.faults);
     sequence.map(drop).map_err(|(index, why)| {
         why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
@@ -38,7 +39,7 @@ fn validate_reconfigurations(plan: &Plan) -> Result<(), ValidationError> {
 }
 
 /// Checks that each line of the script uses an existing client, and a key of that client's workload.
-fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_script(plan: &Plan) -> ValidationResult {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
         bail_at!(steps!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);
     }
@@ -62,7 +63,7 @@ fn validate_script(plan: &Plan) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
+fn validate_clients(plan: &Plan) -> ValidationResult {
     let (workloads, client_nodes) = (plan.suite.workloads.len(), plan.suite.client_nodes());
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
@@ -85,7 +86,7 @@ fn validate_clients(plan: &Plan) -> Result<(), ValidationError> {
 }
 
 /// Checks that each fault begins and ends within the faults phase, so that all are healed afterwards.
-fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Result<(), ValidationError> {
+fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> ValidationResult {
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {

@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use async_trait::async_trait;
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
 use plan::Plan;
-use plan::suite::{Suite, ValidationError, steps};
+use plan::suite::{Suite, ValidationError, ValidationResult, steps};
 use plan::targets::membership::MembershipApi;
 use plan::targets::{
     ClientEnvironment, ContainerOptions, Description, Launch, Leader, MayExit, NodeContext,
@@ -38,10 +38,7 @@ pub(super) struct ComposeTarget {
 }
 
 impl ComposeTarget {
-    pub(super) fn new(
-        compose: &Compose,
-        config: &Description,
-    ) -> Result<ComposeTarget, ValidationError> {
+    pub(super) fn new(compose: &Compose, config: &Description) -> ValidationResult<ComposeTarget> {
         reject_launch_keys(config)?;
         let project = Arc::clone(compose.project());
         let roles = project.roles(config.client.is_some() || config.leader.is_some());
@@ -90,7 +87,7 @@ impl ComposeTarget {
     }
 }
 
-fn reject_launch_keys(config: &Description) -> Result<(), ValidationError> {
+fn reject_launch_keys(config: &Description) -> ValidationResult {
     let keys = [
         ("like", config.like.is_some()),
         ("program", config.program.is_some()),
@@ -200,7 +197,7 @@ impl Target for ComposeTarget {
         })
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
+    fn validate(&self, suite: &Suite) -> ValidationResult {
         let volume = self.config.volume.as_ref();
         if volume.is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty()) {
             let message = "must be an absolute path below the root";

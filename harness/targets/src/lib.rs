@@ -15,7 +15,7 @@ pub mod yaml;
 
 use std::sync::Arc;
 
-use plan::suite::ValidationError;
+use plan::suite::ValidationResult;
 use plan::targets::{Description, ReadyMadeTarget, Target};
 
 use self::compose::ComposeTarget;
@@ -23,11 +23,12 @@ use self::yaml::YamlTarget;
 
 macro_rules! yaml {
     ($name:literal, $install:literal) => {
-        ReadyMadeTarget::new(
-            $name,
-            $install,
-            include_str!(concat!("yaml/built-in/", $name, ".yaml")),
-        )
+        ReadyMadeTarget {
+            name: $name,
+            install: $install,
+            driver: None,
+            text: include_str!(concat!("yaml/built-in/", $name, ".yaml")),
+        }
     };
 }
 
@@ -60,7 +61,7 @@ pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
 pub fn build(
     own: &Description,
     base: Option<&ReadyMadeTarget>,
-) -> Result<Arc<dyn Target>, ValidationError> {
+) -> ValidationResult<Arc<dyn Target>> {
     Ok(match &own.compose {
         Some(compose) => Arc::new(ComposeTarget::new(compose, own)?),
         None => Arc::new(YamlTarget::new(own, base)?),

@@ -3,7 +3,7 @@
 //! Unknown keys are errors even if the type lacks `deny_unknown_fields`. The deserializer tracks the current key, so
 //! that an error can point to its line in the suite file.
 
-use plan::suite::{PathSegment, ValidationError};
+use plan::suite::{PathSegment, ValidationError, ValidationResult};
 use serde::de::value::MapDeserializer;
 use serde::de::{DeserializeOwned, Error as _, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
@@ -15,7 +15,7 @@ pub(super) type Options = Map<String, Value>;
 pub(super) fn parse<T: DeserializeOwned>(
     options: &Options,
     path: &[PathSegment],
-) -> Result<T, ValidationError> {
+) -> ValidationResult<T> {
     let mut parser = Parser { options, key: None };
     T::deserialize(&mut parser).map_err(|error| {
         let key = parser.key.map(PathSegment::from);

@@ -72,7 +72,6 @@ pub(crate) fn draw_change<A>(
     if overlaps_membership_change(cx) {
         return Vec::new();
     }
-    let all = cx.suite.node_names();
-    let candidates = shuffled(if selected_nodes.is_empty() { &all } else { selected_nodes }, rng);
+    let candidates = shuffled(&cx.suite.nodes_or_all(selected_nodes), rng);
     vec![cx.for_whole_period(act(candidates, rng))]
 }

@@ -20,7 +20,9 @@ use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
 pub use self::over_time::{at, at_end, sequence};
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_known_nodes};
+use crate::suite::{
+    PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes,
+};
 
 /// The largest weight that a node accepts.
 pub const WEIGHT_MAX: u32 = 1_000;
@@ -200,7 +202,7 @@ pub fn validate_weights(
     suite: &Suite,
     weights: &Weights,
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     weights.iter().try_for_each(|(node, &weight)| {
         let path = [path, &[node.as_str().into()]].concat();
         require_known_nodes(suite, std::slice::from_ref(node), &path)

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{ActInfo, Affected, Fault, FaultInfo, FaultTag, MembershipSnapshot, kind, links};
 use crate::scenario::{Scenario, ScenarioAct};
-use crate::suite::{PathSegment, Suite, ValidationError, require_known_nodes};
+use crate::suite::{PathSegment, Suite, ValidationResult, require_known_nodes};
 
 /// One fault injection of any kind. It dereferences to [`ActInfo`], which lists its nodes, links and tags.
 #[derive(Clone)]
@@ -66,7 +66,7 @@ impl Act {
     }
 
     /// Validates an act that was read from a plan file. `path` is its YAML path, for errors.
-    pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+    pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         self.data.info().check_support(suite, path)?;
         let path = &[path, &[self.kind().into()]].concat();
         // The order of `self.nodes` is not that of the file, so the error points at the whole fault.
@@ -166,7 +166,7 @@ trait ErasedAct: Any + Send + Sync {
     fn data(&self) -> &dyn erased_serde::Serialize;
     fn debug(&self) -> &dyn fmt::Debug;
     fn equals(&self, other: &Act) -> bool;
-    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError>;
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult;
     fn choose(&self, membership: &MembershipSnapshot) -> Result<Act, String>;
     fn rename(&self, new_name: &dyn Fn(&str) -> String) -> Act;
 }
@@ -188,7 +188,7 @@ impl<F: Fault> ErasedAct for TypedAct<F> {
         other.data::<F>() == Some(&self.0)
     }
 
-    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         F::validate_act(&self.0, suite, path)
     }
 

@@ -12,7 +12,7 @@ use super::{
     ActInfo, Affected, DrawContext, FaultInfo, FaultOptions, MembershipSnapshot, OptionsInfo,
     TimedAct,
 };
-use crate::suite::{PathSegment, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationResult};
 
 /// Plain data that suites and plans can hold.
 pub trait PlanData:
@@ -38,11 +38,7 @@ pub trait Fault: 'static {
     const INFO: FaultInfo;
 
     /// Validates the options specific to this fault. The caller checks timing, node selectors and capabilities.
-    fn validate(
-        _: &Self::Options,
-        _: &Suite,
-        _path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(_: &Self::Options, _: &Suite, _path: &[PathSegment]) -> ValidationResult {
         Ok(())
     }
 
@@ -60,11 +56,7 @@ pub trait Fault: 'static {
     ) -> Vec<TimedAct<Self::Act>>;
 
     /// Checks an act in a plan that was read from a file. The caller checks that its nodes exist.
-    fn validate_act(
-        _: &Self::Act,
-        _: &Suite,
-        _path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(_: &Self::Act, _: &Suite, _path: &[PathSegment]) -> ValidationResult {
         Ok(())
     }
 

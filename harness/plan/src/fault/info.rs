@@ -8,7 +8,7 @@ use super::{Affected, CommonOptions};
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
-use crate::suite::{PathSegment, ValidationError};
+use crate::suite::{PathSegment, ValidationError, ValidationResult};
 use crate::targets::Capability;
 
 /// The name, documentation and requirements of a kind of fault.
@@ -150,11 +150,7 @@ impl NodeSelection {
     const ONE_CHANGE_MESSAGE: &str =
         "affects one node at a time, because members carry out one change at a time";
 
-    pub(crate) fn validate(
-        self,
-        spec: &CommonOptions,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    pub(crate) fn validate(self, spec: &CommonOptions, path: &[PathSegment]) -> ValidationResult {
         let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
         let (key, why) = match self {
             NodeSelection::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),

@@ -11,7 +11,9 @@ use serde::{Deserializer, Serializer};
 
 use super::{Act, Fault, FaultInfo, FaultSpec, FaultTag, NodeSelection};
 use crate::registry;
-use crate::suite::{PathSegment, Suite, ValidationError, missing_capability_message};
+use crate::suite::{
+    PathSegment, Suite, ValidationError, ValidationResult, missing_capability_message,
+};
 
 /// Parses the map that follows a fault's name.
 type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_serde::Error>;
@@ -56,11 +58,7 @@ impl FaultKind {
 
 impl FaultInfo {
     /// Rejects the fault if the target lacks a required capability, or if it cannot run on the suite's remote hosts.
-    pub(super) fn check_support(
-        &self,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    pub(super) fn check_support(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let name = self.name;
         if !suite.cluster.hosts.is_empty() && self.tags.contains(&FaultTag::NeedsOneMachine) {
             let error =
@@ -71,15 +69,10 @@ impl FaultInfo {
             fault.requires.iter().copied().find(|it| !suite.cluster.supports(*it))
         };
         let Some(capability) = missing(self) else { return Ok(()) };
-        let supported = registry::faults()
-            .filter(|it| missing(&it.info).is_none())
-            .map(|it| it.info.name)
-            .join(", ");
-        Err(ValidationError::at(
-            path,
-            format!("`{name}` {}", missing_capability_message(suite, capability)),
-        )
-        .help(format!("this target supports: {supported}")))
+        let supported = registry::faults().filter(|kind| missing(&kind.info).is_none());
+        let supported = supported.map(|kind| kind.info.name).join(", ");
+        let message = format!("`{name}` {}", missing_capability_message(suite, capability));
+        Err(ValidationError::at(path, message).help(format!("this target supports: {supported}")))
     }
 }
 

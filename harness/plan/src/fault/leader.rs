@@ -10,7 +10,7 @@ use super::links::most_affected;
 use super::selector::{NodeBindings, NodeState, Selector, leader_role, require_leader};
 use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
+use crate::suite::{PathSegment, Suite, ValidationError, ValidationResult, bail_at};
 
 /// A suite's fault entry whose selectors, such as `leader` or `role:router`, are replaced by node names.
 pub struct ResolvedSpec {
@@ -31,7 +31,7 @@ impl ResolvedSpec {
         suite: &Suite,
         rng: Option<&mut ChaCha8Rng>,
         path: &[PathSegment],
-    ) -> Result<ResolvedSpec, ValidationError> {
+    ) -> ValidationResult<ResolvedSpec> {
         let selectors = entry.selector_words();
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
         if selectors.iter().all(|it| Selector::parse(it).state().is_none()) {
@@ -65,7 +65,7 @@ fn validate_selector(
     bindings: &NodeBindings,
     suite: &Suite,
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let spans_roles = bindings.order == bindings.all && suite.roles().len() > 1;
     let why = match Selector::parse(selector) {
         Selector::State(NodeState::First | NodeState::Second | NodeState::NewLeader, _) => {
@@ -97,7 +97,8 @@ impl FaultSpec {
         };
         (role.is_none() || !at_once.is_one())
             && self.selector_words() == nodes
-            && self.may_add_nodes_to_leader()
+            && !self.changes_members()
+            && !self.describe().leader_is_sole_target
     }
 }
 
@@ -115,17 +116,12 @@ impl PlannedFault {
         &self,
         suite: &Suite,
         path: &[PathSegment],
-    ) -> Result<Vec<String>, ValidationError> {
-        self.role
-            .as_ref()
-            .map_or_else(|| Ok(suite.node_names()), |role| suite.nodes_of_role(role, path))
+    ) -> ValidationResult<Vec<String>> {
+        let Some(role) = &self.role else { return Ok(suite.node_names()) };
+        suite.nodes_of_role(role, path)
     }
 
-    pub(crate) fn validate_leader(
-        &self,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    pub(crate) fn validate_leader(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let Some(placeholder) = &self.leader else { return Ok(()) };
         if !self.leader_candidates(suite, path)?.contains(placeholder) {
             bail_at!(

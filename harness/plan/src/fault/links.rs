@@ -14,7 +14,9 @@ use super::{CommonOptions, DrawContext};
 use crate::grudge::Grudge;
 use crate::impairment::Impairment;
 use crate::shuffled;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_known_nodes};
+use crate::suite::{
+    PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes,
+};
 
 /// A set of links, with the delay, loss or other impairment of their packets.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -27,7 +29,7 @@ pub struct Impaired {
 }
 
 /// Refuses an impairment that is impossible, or has no effect.
-pub fn validate_impairment(how: &Impairment, path: &[PathSegment]) -> Result<(), ValidationError> {
+pub fn validate_impairment(how: &Impairment, path: &[PathSegment]) -> ValidationResult {
     if *how == Impairment::default() {
         bail_at!(path, "has no effect on packets");
     }
@@ -66,11 +68,7 @@ impl Shape {
     }
 }
 
-fn require_datacentres(
-    shapes: &[Shape],
-    suite: &Suite,
-    path: &[PathSegment],
-) -> Result<(), ValidationError> {
+fn require_datacentres(shapes: &[Shape], suite: &Suite, path: &[PathSegment]) -> ValidationResult {
     let index = shapes.iter().position(|shape| *shape == Shape::Datacentre);
     let Some(index) = index.filter(|_| suite.cluster.datacentres.len() < 2) else {
         return Ok(());
@@ -146,12 +144,7 @@ pub struct LinkSelection<'a> {
     pub clients: bool,
 }
 
-impl<'a> LinkSelection<'a> {
-    /// Selects links between nodes, in both directions unless a shape has only one.
-    pub fn new(common: CommonOptions, shapes: &'a [Shape], groups: &'a [Vec<String>]) -> Self {
-        LinkSelection { common, shapes, groups, direction: Direction::Both, clients: false }
-    }
-
+impl LinkSelection<'_> {
     /// Whether the node with the most affected links can be the placeholder for the leader. In a one-way partition with
     /// equal sides, that node might be on the wrong side.
     pub fn may_add_nodes_to_leader(&self) -> bool {
@@ -164,18 +157,16 @@ impl<'a> LinkSelection<'a> {
         shapes_key: &str,
         suite: &Suite,
         path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    ) -> ValidationResult {
         let LinkSelection { common: CommonOptions { nodes, at_once, .. }, shapes, groups, .. } =
             self;
         let path_of = |key: &str| [path, &[key.into()]].concat();
         if self.clients {
             if !groups.is_empty() || !shapes.is_empty() {
                 let other = if groups.is_empty() { shapes_key } else { "groups" };
-                return Err(ValidationError::at(
-                    path,
-                    format!("takes `clients` or `{other}`, not both"),
-                )
-                .help("`nodes` selects the nodes whose clients are affected"));
+                let message = format!("takes `clients` or `{other}`, not both");
+                return Err(ValidationError::at(path, message)
+                    .help("`nodes` selects the nodes whose clients are affected"));
             }
             if !suite.cluster.hosts.is_empty() {
                 bail_at!(&path_of("clients"), "needs all nodes on this machine");
@@ -190,10 +181,8 @@ impl<'a> LinkSelection<'a> {
             bail_at!(path, "takes `{other}` or `groups`, not both");
         }
         if !at_once.is_one() && (!shapes.is_empty() || !groups.is_empty()) {
-            bail_at!(
-                &path_of("at-once"),
-                "has no effect, because the shape or the groups decide the sides"
-            );
+            let message = "has no effect, because the shape or the groups decide the sides";
+            return Err(ValidationError::at(&path_of("at-once"), message));
         }
         let node_count = self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len());
         for (index, shape) in shapes.iter().enumerate() {
@@ -216,10 +205,7 @@ impl<'a> LinkSelection<'a> {
                 }
                 _ => continue,
             };
-            return Err(ValidationError::at(
-                &[&path_of(shapes_key)[..], &[index.into()]].concat(),
-                why,
-            ));
+            bail_at!(&[path, &[shapes_key.into(), index.into()]].concat(), "{why}");
         }
         require_datacentres(shapes, suite, &path_of(shapes_key))?;
         validate_groups(suite, groups, &path_of("groups"))
@@ -247,10 +233,8 @@ impl<'a> LinkSelection<'a> {
                 if common.nodes.is_empty() {
                     common.nodes = context.suite.client_nodes();
                 }
-                self.direction.between(
-                    &common.choose_nodes(&context.without_reservations(), rng),
-                    &[CLIENTS.to_owned()],
-                )
+                let nodes = common.choose_nodes(&context.without_reservations(), rng);
+                self.direction.between(&nodes, &[CLIENTS.to_owned()])
             }
             _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
             _ if let [first, others @ ..] = self.groups => {
@@ -320,7 +304,7 @@ fn validate_groups(
     suite: &Suite,
     groups: &[Vec<String>],
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     if groups.len() == 1 {
         bail_at!(path, "a partition needs at least two groups");
     }

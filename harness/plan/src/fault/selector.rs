@@ -6,7 +6,9 @@ use itertools::Itertools as _;
 use serde::{Deserialize, Deserializer};
 
 use super::FaultSpec;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, missing_capability_message};
+use crate::suite::{
+    PathSegment, Suite, ValidationError, ValidationResult, bail_at, missing_capability_message,
+};
 use crate::targets::Capability;
 
 /// One entry in a fault's list of nodes.
@@ -83,7 +85,7 @@ pub(crate) fn leader_role(selectors: &[String]) -> Option<&str> {
 }
 
 /// Checks that the servers of `suite` have a leader.
-pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+pub fn require_leader(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
     if suite.cluster.supports(Capability::Leader) {
         return Ok(());
     }
@@ -130,7 +132,7 @@ impl NodeBindings {
         selectors: &[String],
         suite: &Suite,
         path: &[PathSegment],
-    ) -> Result<Vec<String>, ValidationError> {
+    ) -> ValidationResult<Vec<String>> {
         let mut nodes = Vec::new();
         for (index, selector) in selectors.iter().enumerate() {
             let path = &[path, &[index.into()]].concat();
@@ -148,7 +150,7 @@ impl NodeBindings {
         spec: &FaultSpec,
         suite: &Suite,
         path: &[PathSegment],
-    ) -> Result<FaultSpec, ValidationError> {
+    ) -> ValidationResult<FaultSpec> {
         let mut bound = spec.clone();
         for (index, (key, selectors)) in bound.selectors().into_iter().enumerate() {
             let mut path = [path, &[key.into()]].concat();
@@ -163,7 +165,7 @@ impl NodeBindings {
         selector: &str,
         suite: &Suite,
         path: &[PathSegment],
-    ) -> Result<Vec<String>, ValidationError> {
+    ) -> ValidationResult<Vec<String>> {
         let (state, role) = match Selector::parse(selector) {
             Selector::Node(name) if suite.node_names().iter().any(|it| it == name) => {
                 return Ok(vec![name.to_owned()]);
@@ -172,9 +174,8 @@ impl NodeBindings {
                 let nodes = suite.node_names().join(", ");
                 let help =
                     format!("use {nodes}, role:NAME, leader, follower, followers, others or all");
-                return Err(
-                    ValidationError::at(path, format!("there is no node `{name}`")).help(help)
-                );
+                let message = format!("there is no node `{name}`");
+                return Err(ValidationError::at(path, message).help(help));
             }
             Selector::Role(role) => return suite.nodes_of_role(role, path),
             Selector::All => return Ok(self.all.clone()),
@@ -197,24 +198,18 @@ impl NodeBindings {
                 bail_at!(path, "`new-leader` needs an earlier `await: new-leader`");
             }
         };
-        let too_few = || {
-            ValidationError::at(
-                path,
-                format!("`{selector}` needs more than {} nodes", self.order.len()),
-            )
-        };
-        nodes.filter(|it| !it.is_empty()).map(<[_]>::to_vec).ok_or_else(too_few)
+        match nodes {
+            Some(nodes) if !nodes.is_empty() => Ok(nodes.to_vec()),
+            _ => bail_at!(path, "`{selector}` needs more than {} nodes", self.order.len()),
+        }
     }
 }
 
 impl FaultSpec {
     /// Returns the selectors of all options that select nodes, such as `nodes` and `groups`.
     pub fn selector_words(&self) -> Vec<String> {
-        self.clone()
-            .selectors()
-            .into_iter()
-            .flat_map(|(_, selectors)| std::mem::take(selectors))
-            .collect()
+        let mut spec = self.clone();
+        spec.selectors().into_iter().flat_map(|(_, list)| std::mem::take(list)).collect()
     }
 }
 

@@ -11,7 +11,7 @@ use super::{
     Act, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultOptions, FaultTag, FaultTiming,
     OptionsInfo, ResolvedSpec, Targeting, TimedAct, kind,
 };
-use crate::suite::{PathSegment, Suite, ValidationError};
+use crate::suite::{PathSegment, Suite, ValidationResult};
 
 /// An entry of a suite's faults: its kind, options and schedule.
 pub struct FaultSpec(Box<dyn ErasedOptions>);
@@ -56,7 +56,7 @@ impl FaultSpec {
     }
 
     /// Validates the entry. `path` is its YAML path, for errors.
-    pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+    pub fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if self.is_skipped(suite) {
             return Ok(());
         }
@@ -91,11 +91,6 @@ impl FaultSpec {
     /// Returns each list of node selectors (such as `n1` or `leader`) with its YAML key, `nodes` first.
     pub fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
         self.0.keys_mut().selectors()
-    }
-
-    /// Whether the fault may hit other nodes along with the leader; see [`OptionsInfo::leader_is_sole_target`].
-    pub(crate) fn may_add_nodes_to_leader(&self) -> bool {
-        !self.changes_members() && !self.describe().leader_is_sole_target
     }
 
     /// Whether the nodes are chosen at random, so that the run may use a member in place of a node that has not joined.
@@ -177,7 +172,7 @@ trait ErasedOptions: Any + Send + Sync {
     fn to_spec(&self) -> FaultSpec;
     fn equals(&self, other: &FaultSpec) -> bool;
     fn describe(&self) -> OptionsInfo;
-    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError>;
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult;
     fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 }
 
@@ -210,7 +205,7 @@ impl<F: Fault> ErasedOptions for TypedOptions<F> {
         F::describe_options(&self.0)
     }
 
-    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+    fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         F::validate(&self.0, suite, path)
     }
 

@@ -9,7 +9,9 @@ use std::time::Duration;
 use rand::rngs::ChaCha8Rng;
 
 use crate::jittered;
-use crate::suite::{DURATION_MAX, PathSegment, Phases, Suite, ValidationError, bail_at};
+use crate::suite::{
+    DURATION_MAX, PathSegment, Phases, Suite, ValidationError, ValidationResult, bail_at,
+};
 
 /// The shortest duration of a fault. Shorter ones have no effect.
 const LASTING_MIN: Duration = Duration::from_millis(1);
@@ -47,19 +49,11 @@ macro_rules! fault_options {
             pub at_once: $crate::fault::AtOnce,
             $($own)*
             /// Mean time from the end of one fault to the start of the next.
-            #[serde(
-                default,
-                with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
-                skip_serializing_if = "Option::is_none"
-            )]
+            #[serde(default, with = "::plan::suite::maybe_duration", skip_serializing_if = "Option::is_none")]
             #[schemars(with = "::plan::schema::values::DurationText")]
             pub every: Option<std::time::Duration>,
             /// Or a fixed start time, relative to the start of the faults phase.
-            #[serde(
-                default,
-                with = "jiff::fmt::serde::unsigned_duration::friendly::compact::optional",
-                skip_serializing_if = "Option::is_none"
-            )]
+            #[serde(default, with = "::plan::suite::maybe_duration", skip_serializing_if = "Option::is_none")]
             #[schemars(with = "::plan::schema::values::DurationText")]
             pub at: Option<std::time::Duration>,
             /// Or the number of operations of the run after which the fault begins.
@@ -164,11 +158,7 @@ impl FaultTiming {
     }
 
     /// Rejects timing that does not fit the faults phase, because such a fault would never be injected.
-    pub(crate) fn validate(
-        self,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    pub(crate) fn validate(self, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let path_of = |name: &str| [path, &[name.into()]].concat();
         let keys = [self.every.is_some(), self.at.is_some(), self.after_operations.is_some()];
         if keys.into_iter().filter(|&is_set| is_set).count() != 1 {
@@ -178,21 +168,16 @@ impl FaultTiming {
             ));
         }
         if self.lasting < LASTING_MIN {
-            bail_at!(
-                &path_of("lasting"),
-                "is too short to have an effect: at least {LASTING_MIN:?}"
-            );
+            let message = format!("is too short to have an effect: at least {LASTING_MIN:?}");
+            return Err(ValidationError::at(&path_of("lasting"), message));
         }
         if self.every.is_some_and(|every| every + self.lasting < PERIOD_MIN) {
             bail_at!(&path_of("every"), "repeats more often than every {PERIOD_MIN:?}");
         }
         let begin = self.every.or(self.at);
-        for (name, duration) in
-            [("every", self.every), ("at", self.at), ("lasting", Some(self.lasting))]
-        {
-            if duration.is_some_and(|duration| duration > DURATION_MAX) {
-                bail_at!(&path_of(name), "is longer than any run ({DURATION_MAX:?})");
-            }
+        let times = [("every", self.every), ("at", self.at), ("lasting", Some(self.lasting))];
+        if let Some((name, _)) = times.into_iter().find(|(_, time)| *time > Some(DURATION_MAX)) {
+            bail_at!(&path_of(name), "is longer than any run ({DURATION_MAX:?})");
         }
         let phase = suite.phases.faults;
         let total = begin.unwrap_or_default() + self.lasting;

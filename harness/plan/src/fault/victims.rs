@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::timing::FaultPeriod;
 use super::{DrawContext, FaultTiming, TimedAct};
 use crate::schedule::PlannedFault;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at};
+use crate::suite::{PathSegment, Suite, ValidationResult, bail_at};
 use crate::{fault_options, shuffled};
 
 fault_options! {
@@ -59,7 +59,7 @@ impl CommonOptions {
     }
 
     /// Validates a fault that destroys a disk. It needs a second node to recover from.
-    pub fn validate_disk_loss(suite: &Suite, path: &[PathSegment]) -> Result<(), ValidationError> {
+    pub fn validate_disk_loss(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if suite.cluster.nodes < 2 {
             bail_at!(path, "a single node has no replica from which to recover its data");
         }
@@ -83,10 +83,8 @@ impl CommonOptions {
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<String>> {
-        self.choose_nodes(context, rng)
-            .into_iter()
-            .map(|node| context.for_whole_period(node))
-            .collect()
+        let victims = self.choose_nodes(context, rng).into_iter();
+        victims.map(|node| context.for_whole_period(node)).collect()
     }
 
     /// Returns as many random nodes as `at-once` asks for, or none if too few are unreserved during the time window.

@@ -12,6 +12,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use serde::Serialize;
 
 use super::load::{ClusterLoad, Observation, ScalingObstacle};
@@ -31,11 +32,7 @@ pub enum ScalingAction {
 
 impl fmt::Display for ScalingAction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(match self {
-            ScalingAction::Hold => "hold",
-            ScalingAction::Grow => "grow",
-            ScalingAction::Shrink => "shrink",
-        })
+        self.serialize(f)
     }
 }
 
@@ -116,23 +113,17 @@ impl Autoscaler {
             let reason = format!("{members} members are more than max, {max}");
             return shrink(load, gauges, reason);
         }
+        let values = gauges.iter().map(|gauge| gauge.metric.describe(gauge.value)).join(", ");
         let high = gauges.iter().find(|it| it.value > it.thresholds.grow);
         let (reason, since, limit) = match (high, self.high_since, self.low_since) {
             (Some(Gauge { metric, value, thresholds, .. }), Some(since), _) => {
                 let threshold = metric.threshold(thresholds.grow);
                 (format!("{}, above {threshold}", metric.describe(*value)), since, max)
             }
-            (_, _, Some(since)) => (
-                format!("{}, below the thresholds for shrinking", describe_gauges(gauges)),
-                since,
-                min,
-            ),
-            _ => {
-                return Decision::hold(format!(
-                    "{}, between the thresholds",
-                    describe_gauges(gauges)
-                ));
+            (_, _, Some(since)) => {
+                (format!("{values}, below the thresholds for shrinking"), since, min)
             }
+            _ => return Decision::hold(format!("{values}, between the thresholds")),
         };
         if let Some(elapsed) = self.describe_wait(now, since) {
             return Decision::hold(format!("{reason}{elapsed}"));
@@ -182,11 +173,6 @@ fn grow(load: &ClusterLoad, reason: String) -> Decision {
         return Decision::hold(format!("{reason}, but no node is left that could join"));
     }
     Decision { action: ScalingAction::Grow, reason }
-}
-
-fn describe_gauges(gauges: &[Gauge]) -> String {
-    let all = gauges.iter().map(|it| it.metric.describe(it.value));
-    all.collect::<Vec<_>>().join(", ")
 }
 
 #[cfg(test)]

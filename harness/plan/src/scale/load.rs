@@ -130,23 +130,17 @@ fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
     if survey.members.is_empty() {
         return Some(ScalingObstacle::Unknown("no member answers".to_owned()));
     }
-    let (mut rebalancing, mut unknown) = (None, None);
-    for (node, report) in &survey.members {
-        match report {
-            Err(why) => {
-                unknown = unknown.or_else(|| Some(format!("{node} does not report: {why}")));
-            }
-            Ok(LoadReport { down, .. }) if !down.is_empty() => {
-                unknown = unknown.or_else(|| Some(format!("{} is down", down.join(", "))));
-            }
-            Ok(LoadReport { is_rebalancing: true, .. }) => {
-                rebalancing =
-                    rebalancing.or_else(|| Some(format!("{node} has yet to move its keys")));
-            }
-            Ok(_) => {}
-        }
-    }
-    unknown.map(ScalingObstacle::Unknown).or(rebalancing.map(ScalingObstacle::Changing))
+    let unknown = survey.members.iter().find_map(|(node, report)| match report {
+        Err(why) => Some(format!("{node} does not report: {why}")),
+        Ok(report) if report.down.is_empty() => None,
+        Ok(report) => Some(format!("{} is down", report.down.join(", "))),
+    });
+    unknown.map(ScalingObstacle::Unknown).or_else(|| {
+        let is_rebalancing = |report: &LoadReport| report.is_rebalancing;
+        let (node, _) =
+            survey.members.iter().find(|(_, it)| it.as_ref().is_ok_and(is_rebalancing))?;
+        Some(ScalingObstacle::Changing(format!("{node} has yet to move its keys")))
+    })
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::load::ClusterLoad;
 use crate::schema::values::DurationText;
-use crate::suite::{DURATION_MAX, ValidationError, bail_at, steps};
+use crate::suite::{DURATION_MAX, ValidationError, ValidationResult, bail_at, steps};
 
 /// The shortest interval between two polls of the cluster. Rates over shorter times are noise.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
@@ -146,7 +146,7 @@ impl Policy {
     }
 
     /// Returns the first invalid setting as an error, whose YAML path is relative to the policy.
-    pub fn validate(&self) -> Result<(), ValidationError> {
+    pub fn validate(&self) -> ValidationResult {
         if self.min == 0 {
             bail_at!(steps!["min"], "a cluster has at least 1 member, not 0");
         }

@@ -8,9 +8,7 @@ impl ScenarioStep {
     /// Returns a past-tense phrase that completes the message "… while it", such as "waited for a leader".
     pub fn describe(&self) -> String {
         match self {
-            ScenarioStep::Start(fault) => {
-                format!("started the fault `{}`", fault.spec.kind())
-            }
+            ScenarioStep::Start(fault) => format!("started the fault `{}`", fault.spec.kind()),
             ScenarioStep::Stop(label) => format!("stopped the fault `{label}`"),
             ScenarioStep::Sleep(time) => format!("slept for {time:?}"),
             ScenarioStep::SleepUpTo(time) => format!("slept for up to {time:?}"),

@@ -14,7 +14,9 @@ use crate::fault::{
     NodeSelection, OptionsInfo, TimedAct, fault_options,
 };
 use crate::schema::values::DurationText;
-use crate::suite::{PathSegment, Suite, ValidationError, bail_at, require_distinct_nodes};
+use crate::suite::{
+    PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_distinct_nodes,
+};
 use crate::targets::Capability;
 
 fault_options! {
@@ -57,7 +59,7 @@ impl ScenarioSpec {
         ScenarioAct {
             name: self.name.clone().unwrap_or_else(|| format!("of {} steps", self.steps.len())),
             reserved: suite.node_names(),
-            nodes: if self.nodes.is_empty() { suite.node_names() } else { self.nodes.clone() },
+            nodes: suite.nodes_or_all(&self.nodes),
             seed,
             repeat: self.repeat,
             timeout: self.timeout,
@@ -90,27 +92,17 @@ impl Fault for Scenario {
         ..FaultInfo::DEFAULT
     };
 
-    fn validate(
-        spec: &ScenarioSpec,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate(spec: &ScenarioSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if spec.steps().is_empty() {
-            return Err(ValidationError::at(
-                path,
-                "needs `steps`, or the `name` of a built-in scenario",
-            )
-            .help(format!("there are: {}", LIBRARY.keys().join(", "))));
+            let message = "needs `steps`, or the `name` of a built-in scenario";
+            return Err(ValidationError::at(path, message)
+                .help(format!("there are: {}", LIBRARY.keys().join(", "))));
         }
         let result = Self::validate_act(&spec.act(suite, 0), suite, path);
         result.map_err(|error| if spec.steps.is_empty() { error.up_to(path) } else { error })
     }
 
-    fn validate_act(
-        act: &ScenarioAct,
-        suite: &Suite,
-        path: &[PathSegment],
-    ) -> Result<(), ValidationError> {
+    fn validate_act(act: &ScenarioAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         require_distinct_nodes(suite, &act.nodes, &[path, &["nodes".into()]].concat())?;
         if suite.cluster.scale.is_some() {
             bail_at!(path, "cannot be combined with `cluster.scale`");
@@ -128,11 +120,8 @@ impl Fault for Scenario {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(context.suite, rng.random::<u32>().into());
-        CommonOptions::at(spec.timing(), Vec::new(), AtOnce::All).draw_group_act(
-            context,
-            rng,
-            |_| act,
-        )
+        let all_nodes = CommonOptions::at(spec.timing(), Vec::new(), AtOnce::All);
+        all_nodes.draw_group_act(context, rng, |_| act)
     }
 
     fn describe_act(act: &ScenarioAct) -> ActInfo {

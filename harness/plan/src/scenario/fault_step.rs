@@ -14,7 +14,7 @@ use crate::fault::schema::TRIGGER_KEYS;
 use crate::fault::selector::{NodeBindings, NodeState, Selector, refers_to_leader};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
-use crate::suite::{Suite, ValidationError, bail_at};
+use crate::suite::{Suite, ValidationResult, bail_at};
 use crate::through_yaml::parse_entry;
 
 /// The placeholder duration of a fault without `lasting`. Such a fault really lasts until a step stops it.
@@ -92,7 +92,7 @@ impl FaultStep {
         &mut self,
         bindings: &NodeBindings,
         suite: &Suite,
-    ) -> Result<(), ValidationError> {
+    ) -> ValidationResult {
         // There are three independent families: fixed nodes, `new-leader`, and positions such as `leader` or `others`.
         let selector_family =
             |text: &String| Selector::parse(text).state().map(|it| it == NodeState::NewLeader);
@@ -135,7 +135,7 @@ impl FaultStep {
         bindings: &NodeBindings,
         suite: &Suite,
         rng: &mut ChaCha8Rng,
-    ) -> Result<Vec<TimedAct>, ValidationError> {
+    ) -> ValidationResult<Vec<TimedAct>> {
         Ok(self.draw_bound(&self.bind(bindings, suite)?, suite, rng))
     }
 
@@ -154,7 +154,7 @@ impl FaultStep {
         &self,
         bindings: &NodeBindings,
         suite: &Suite,
-    ) -> Result<FaultSpec, ValidationError> {
+    ) -> ValidationResult<FaultSpec> {
         let kind = self.spec.kind();
         if self.spec.has(FaultTag::IsScenario) {
             bail_at!(&[], "`{kind}` cannot be a step of another scenario");

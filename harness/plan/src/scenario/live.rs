@@ -9,7 +9,7 @@ use super::{Scenario, ScenarioAct, ScenarioStep};
 use crate::Plan;
 use crate::fault::FaultTag;
 use crate::fault::selector::NodeBindings;
-use crate::suite::{DURATION_MAX, Suite, ValidationError};
+use crate::suite::{DURATION_MAX, Suite, ValidationResult};
 use crate::through_yaml::parse_entry;
 
 /// The steps that an interactive session has run so far.
@@ -48,11 +48,10 @@ pub fn validate_across_steps(
     steps: &[ScenarioStep],
     bindings: &NodeBindings,
     suite: &Suite,
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let faults = steps.iter().filter_map(ScenarioStep::fault);
-    for fault in faults.filter(|it| {
-        it.spec.has(FaultTag::KeepsCorruption) || it.spec.has(FaultTag::ChangesPlacement)
-    }) {
+    let tags = [FaultTag::KeepsCorruption, FaultTag::ChangesPlacement];
+    for fault in faults.filter(|step| tags.iter().any(|tag| step.spec.has(*tag))) {
         fault.bind(bindings, &with_scenario(suite, steps, DURATION_MAX))?;
     }
     Ok(())

@@ -25,7 +25,7 @@ pub use self::validate::{validate, validate_step};
 use crate::fault::selector::{NodeBindings, Selector};
 use crate::fault::{FaultTag, FilePattern, selector};
 use crate::schema::values::{DurationText, Selectors};
-use crate::suite::{Suite, ValidationError, bail_at};
+use crate::suite::{Suite, ValidationResult, bail_at};
 
 /// The key, in a fault's recorded evidence, of the round in which a scenario started that fault.
 pub const ROUND: &str = "scenario round";
@@ -154,11 +154,7 @@ pub struct Selection(
 
 impl Selection {
     /// Returns the selected nodes. An empty selection is an error.
-    pub fn nodes(
-        &self,
-        bindings: &NodeBindings,
-        suite: &Suite,
-    ) -> Result<Vec<String>, ValidationError> {
+    pub fn nodes(&self, bindings: &NodeBindings, suite: &Suite) -> ValidationResult<Vec<String>> {
         if self.0.is_empty() {
             bail_at!(&[], "names no node");
         }
@@ -172,7 +168,7 @@ impl Trigger {
         &self,
         bindings: &NodeBindings,
         suite: &Suite,
-    ) -> Result<Vec<String>, ValidationError> {
+    ) -> ValidationResult<Vec<String>> {
         match self {
             Trigger::LeaderOf(role) => suite.nodes_of_role(role, &[]),
             Trigger::NewLeaderOf(role) => {

@@ -6,15 +6,11 @@ use regex_lite::Regex;
 use super::{ScenarioStep, Trigger};
 use crate::fault::FaultTag;
 use crate::fault::selector::{NodeBindings, require_leader};
-use crate::suite::{DURATION_MAX, Suite, ValidationError, bail_at, steps};
+use crate::suite::{DURATION_MAX, Suite, ValidationError, ValidationResult, bail_at, steps};
 use crate::targets::Capability;
 
 /// Checks `steps`, whose selectors choose among `nodes`. The YAML path of an error begins at the key `steps`.
-pub fn validate(
-    steps: &[ScenarioStep],
-    nodes: Vec<String>,
-    suite: &Suite,
-) -> Result<(), ValidationError> {
+pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> ValidationResult {
     let (mut bindings, mut active) = (super::bindings(steps, nodes, suite), Vec::new());
     for (index, step) in steps.iter().enumerate() {
         let path = steps!["steps", index];
@@ -46,8 +42,9 @@ pub fn validate_step<'s>(
     bindings: &mut NodeBindings,
     active: &mut Vec<&'s str>,
     suite: &Suite,
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let refuse = |why: &str| ValidationError::at(&[], why);
+    let second_node = |nodes: &[String]| nodes.get(1).cloned().ok_or(refuse("needs a second node"));
     if step.needs_leader() {
         require_leader(suite, &[])?;
     }
@@ -60,21 +57,18 @@ pub fn validate_step<'s>(
         ScenarioStep::Stop(label) => {
             let message =
                 format!("`{label}` is not among the active faults: [{}]", active.join(", "));
-            active
-                .remove(active.iter().position(|it| it == label).ok_or_else(|| refuse(&message))?);
+            let index = active.iter().position(|it| it == label);
+            active.remove(index.ok_or_else(|| refuse(&message))?);
         }
         ScenarioStep::Sleep(time) | ScenarioStep::SleepUpTo(time) if *time > DURATION_MAX => {
             return Err(refuse("is longer than any run"));
         }
         ScenarioStep::Await(Trigger::NewLeader) => {
-            bindings.new_leader =
-                Some(bindings.order.get(1).ok_or_else(|| refuse("needs a second node"))?.clone());
+            bindings.new_leader = Some(second_node(&bindings.order)?);
         }
         ScenarioStep::Await(Trigger::LeaderOf(role)) => drop(suite.nodes_of_role(role, &[])?),
         ScenarioStep::Await(Trigger::NewLeaderOf(role)) => {
-            let nodes = suite.nodes_of_role(role, &[])?;
-            bindings.new_leader =
-                Some(nodes.get(1).ok_or_else(|| refuse("needs a second node"))?.clone());
+            bindings.new_leader = Some(second_node(&suite.nodes_of_role(role, &[])?)?);
         }
         ScenarioStep::Await(Trigger::Log { pattern, .. }) => {
             Regex::new(pattern)

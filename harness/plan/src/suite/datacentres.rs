@@ -10,8 +10,8 @@
 use std::collections::BTreeMap;
 
 use super::{
-    ClusterSpec, PathSegment, Placement, Suite, ValidationError, bail_at, require_known_nodes,
-    steps,
+    ClusterSpec, PathSegment, Placement, Suite, ValidationError, ValidationResult, bail_at,
+    require_known_nodes, steps,
 };
 use crate::configuration::Site;
 use crate::fault::{Impaired, validate_impairment};
@@ -95,7 +95,7 @@ pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeM
 }
 
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
-pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> ValidationResult {
     let cluster = &suite.cluster;
     validate_places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
     validate_places(suite, &cluster.racks, steps!["cluster", "racks"])?;
@@ -106,15 +106,11 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
         bail_at!(steps!["cluster", "datacentres"], "node `{node}` is in none of them");
     }
     if cluster.wan.is_some() && cluster.datacentres.len() < 2 {
-        return Err(ValidationError::at(
-            steps!["cluster", "wan"],
-            "needs at least two data centres",
-        )
-        .help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
+        let error = ValidationError::new("cluster.wan", "needs at least two data centres");
+        return Err(error.help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
     }
-    cluster
-        .permanent_impairments()
-        .try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
+    let mut impairments = cluster.permanent_impairments();
+    impairments.try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
 }
 
 /// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
@@ -122,7 +118,7 @@ fn validate_places(
     suite: &Suite,
     places: &NodesByLocation,
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
         let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
@@ -145,11 +141,7 @@ fn validate_places(
 }
 
 /// Requires that the cluster has this data centre.
-pub fn require_datacentre(
-    suite: &Suite,
-    name: &str,
-    path: &[PathSegment],
-) -> Result<(), ValidationError> {
+pub fn require_datacentre(suite: &Suite, name: &str, path: &[PathSegment]) -> ValidationResult {
     let centres = &suite.cluster.datacentres;
     if centres.contains_key(name) {
         return Ok(());

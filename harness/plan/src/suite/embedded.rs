@@ -212,12 +212,8 @@ pub const BUG_SUITES: &[EmbeddedSuite] = embedded!("bugs/":
 impl EmbeddedSuite {
     /// Returns the embedded suite called `name`.
     pub fn named(name: &str) -> Option<&'static EmbeddedSuite> {
-        EMBEDDED
-            .iter()
-            .chain(TARGET_SUITES)
-            .chain(BENCHMARKS)
-            .chain(BUG_SUITES)
-            .find(|embedded| embedded.name == name)
+        let all = [EMBEDDED, TARGET_SUITES, BENCHMARKS, BUG_SUITES];
+        all.into_iter().flatten().find(|suite| suite.name == name)
     }
 }
 

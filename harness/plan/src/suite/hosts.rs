@@ -18,7 +18,9 @@ use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{PathSegment, Suite, ValidationError, bail_at, require_known_nodes, steps};
+use super::{
+    PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes, steps,
+};
 use crate::schema::values::{HostName, HostOrCommand};
 
 /// The accepted formats of a host's name, for error messages.
@@ -165,7 +167,7 @@ impl<'de> Deserialize<'de> for Host {
 }
 
 /// Checks that either no node has a host, or every node has a different one.
-pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> ValidationResult {
     let hosts = &suite.cluster.hosts;
     if hosts.is_empty() {
         return Ok(());
@@ -194,7 +196,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn validate_host(host: &Host, path: &[PathSegment]) -> Result<(), ValidationError> {
+fn validate_host(host: &Host, path: &[PathSegment]) -> ValidationResult {
     let path_of = |key: &str| [path, &[key.into()]].concat();
     if let Via::Command(argv) = &host.via {
         if argv.is_empty() {

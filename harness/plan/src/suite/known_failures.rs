@@ -8,7 +8,7 @@ use itertools::Itertools as _;
 use results::known::KnownFailure;
 use workloads::WorkloadSpec;
 
-use super::{Suite, ValidationError, steps};
+use super::{Suite, ValidationError, ValidationResult, steps};
 
 /// The checks that the harness runs for any workload. `allow-unknown` may name them, since they can be inconclusive.
 const HARNESS_CHECKERS: [&str; 7] =
@@ -27,7 +27,7 @@ pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
     }
 }
 
-pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub(crate) fn validate(suite: &Suite) -> ValidationResult {
     let workloads =
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {
@@ -58,16 +58,14 @@ pub(crate) fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Validates the entries of a `crash-points` test that runs plain commands, and so has no history with anomalies.
-pub fn validate_without_server(entries: &[KnownFailure]) -> Result<(), ValidationError> {
+pub fn validate_without_server(entries: &[KnownFailure]) -> ValidationResult {
     for (index, entry) in entries.iter().enumerate() {
         let error_at = |key: &str, message: &str| {
             ValidationError::at(steps!["known-failures", index, key], message)
         };
         if !entry.is_cause() {
-            return Err(error_at(
-                "anomaly",
-                "a test without a server has no anomalies; list a `cause`",
-            ));
+            let message = "a test without a server has no anomalies; list a `cause`";
+            return Err(error_at("anomaly", message));
         }
         entry.validate(false).map_err(|it| error_at(it.key, &it.message))?;
     }

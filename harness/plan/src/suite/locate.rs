@@ -30,7 +30,7 @@ impl From<usize> for PathSegment {
 
 /// Returns line and column of the value at `path`, both counted from 1.
 pub fn locate(text: &str, path: &[PathSegment]) -> Option<(usize, usize)> {
-    let error = Walk { path }.deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
+    let error = Walk(path).deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
     error.location().map(|at| (at.line(), at.column()))
 }
 
@@ -43,14 +43,13 @@ pub(crate) fn display(path: &[PathSegment]) -> String {
     })
 }
 
-struct Walk<'p> {
-    path: &'p [PathSegment],
-}
+/// Skips through a document along the rest of a path.
+struct Walk<'p>(&'p [PathSegment]);
 
 impl<'de> DeserializeSeed<'de> for Walk<'_> {
     type Value = ();
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
-        match self.path {
+        match self.0 {
             [] => deserializer.deserialize_any(RejectAny),
             _ => deserializer.deserialize_any(self),
         }
@@ -66,26 +65,24 @@ impl<'de> Visitor<'de> for Walk<'_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
         while let Some(key) = map.next_key::<String>()? {
-            match self.path.split_first() {
+            match self.0.split_first() {
                 Some((PathSegment::Key(wanted), rest)) if *wanted == key => {
-                    map.next_value_seed(Walk { path: rest })?;
+                    map.next_value_seed(Walk(rest))?;
                 }
-                _ => {
-                    map.next_value::<IgnoredAny>()?;
-                }
+                _ => _ = map.next_value::<IgnoredAny>()?,
             }
         }
         Ok(())
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<(), A::Error> {
-        let Some((PathSegment::Index(wanted), rest)) = self.path.split_first() else {
+        let Some((PathSegment::Index(wanted), rest)) = self.0.split_first() else {
             return Ok(());
         };
         for _ in 0..*wanted {
             list.next_element::<IgnoredAny>()?;
         }
-        list.next_element_seed(Walk { path: rest })?;
+        list.next_element_seed(Walk(rest))?;
         while list.next_element::<IgnoredAny>()?.is_some() {}
         Ok(())
     }

@@ -70,8 +70,8 @@ pub use validate::{
     DURATION_MAX, require_distinct_nodes, require_keyspace, require_known_nodes, validate,
     validate_cluster, validate_faults, validate_with_optional_workloads,
 };
-pub use validation_error::ValidationError;
 pub(crate) use validation_error::bail_at;
+pub use validation_error::{ValidationError, ValidationResult};
 use workloads::WorkloadSpec;
 
 use crate::configuration::Weights;
@@ -199,8 +199,7 @@ pub struct ClusterSpec {
     /// How often nodes remove tombstones that every replica has. With another value than the
     /// default, a run must show that some were removed.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "1m"))]
+    #[schemars(with = "DurationText", extend("default" = "1m"))]
     pub reap_every: Option<Duration>,
     /// Size in bytes at which a node writes its memtable as a table and begins a new log. `None`:
     /// the store's default, which runs of a few minutes never reach.
@@ -221,13 +220,11 @@ pub struct ClusterSpec {
     pub hint_bytes: Option<usize>,
     /// The age at which a node drops a hint that it could not deliver. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "3h"))]
+    #[schemars(with = "DurationText", extend("default" = "3h"))]
     pub hint_age: Option<Duration>,
     /// How often a node gossips. `None`: the store's default.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "100ms"))]
+    #[schemars(with = "DurationText", extend("default" = "100ms"))]
     pub gossip_every: Option<Duration>,
     /// Shares of the ring by node. A node of weight 0 (`n4: 0`) holds no keys until a `reconfigure`
     /// fault gives it a weight. Nodes that are not named have weight 1.
@@ -365,6 +362,11 @@ impl Suite {
     /// Returns the names of the nodes, in order.
     pub fn node_names(&self) -> Vec<String> {
         self.cluster.node_names(self.cluster.nodes)
+    }
+
+    /// Returns the nodes that a fault may choose from: `selected`, or all nodes if that is empty.
+    pub fn nodes_or_all(&self, selected: &[String]) -> Vec<String> {
+        if selected.is_empty() { self.node_names() } else { selected.to_vec() }
     }
 
     /// Returns the names of the initial members, in order: all nodes except the spares, which may join later.

@@ -2,7 +2,7 @@
 
 use super::validate::validate_with_optional_workloads;
 use super::variables::{self, VariableValues};
-use super::{Suite, SuiteError, ValidationError, known_failures, local_reads, validate};
+use super::{Suite, SuiteError, ValidationResult, known_failures, local_reads, validate};
 use crate::references;
 
 impl Suite {
@@ -34,7 +34,7 @@ impl Suite {
         name: &str,
         text: &str,
         values: &VariableValues,
-        validate: fn(&Suite) -> Result<(), ValidationError>,
+        validate: fn(&Suite) -> ValidationResult,
     ) -> Result<Suite, SuiteError> {
         references::register(Some(name), text);
         let resolved = references::resolve(text, yaml::BYTES_MAX);

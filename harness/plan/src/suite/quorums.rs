@@ -1,9 +1,9 @@
 //! Validates a workload's per-request read and write quorums (`r` and `w`) against the database under test.
 
-use super::{Suite, ValidationError, steps};
+use super::{Suite, ValidationError, ValidationResult, steps};
 
 /// Rejects `r` and `w` if the target's client cannot set them per request, or does not support their values.
-pub(super) fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub(super) fn validate(suite: &Suite) -> ValidationResult {
     for (index, entry) in suite.workloads.iter().enumerate() {
         let workload = entry.workload.build();
         let options = workload.describe().client_options;

@@ -66,10 +66,7 @@ impl Load {
 impl Rate {
     /// Returns an error message if a ramp is empty, or if any rate is too low or not finite.
     pub(super) fn validation_message(&self) -> Option<String> {
-        let rates = match self {
-            Rate::Constant(rate) => vec![*rate],
-            Rate::Ramp(run_ramp) => run_ramp.values().copied().collect(),
-        };
+        let rates = self.rates();
         if rates.is_empty() {
             return Some("names no rate: { 0s: 60, 20s: 600 }".to_owned());
         }
@@ -79,26 +76,28 @@ impl Rate {
 
     /// Returns the minimum rate over the whole run.
     pub fn lowest(&self) -> f64 {
-        match self {
-            Rate::Constant(rate) => *rate,
-            Rate::Ramp(run_ramp) => run_ramp.values().copied().fold(f64::INFINITY, f64::min),
-        }
+        self.rates().into_iter().fold(f64::INFINITY, f64::min)
     }
 
     /// Returns the maximum rate over the whole run.
     pub fn highest(&self) -> f64 {
         match self {
             Rate::Constant(rate) => *rate,
-            Rate::Ramp(run_ramp) => run_ramp.values().copied().fold(0.0, f64::max),
+            Rate::Ramp(ramp) => ramp.values().copied().fold(0.0, f64::max),
+        }
+    }
+
+    fn rates(&self) -> Vec<f64> {
+        match self {
+            Rate::Constant(rate) => vec![*rate],
+            Rate::Ramp(ramp) => ramp.values().copied().collect(),
         }
     }
 
     /// Returns the highest rate from `start` on.
     pub fn highest_since(&self, start: Duration) -> f64 {
-        self.ramp_times()
-            .filter(|it| *it > start)
-            .map(|it| self.at(it))
-            .fold(self.at(start), f64::max)
+        let later = self.ramp_times().filter(|time| *time > start);
+        later.map(|time| self.at(time)).fold(self.at(start), f64::max)
     }
 
     /// Returns the time at which the integral of the rate since `start` reaches `operations`. *Requires* a valid rate.
@@ -121,17 +120,17 @@ impl Rate {
 
     /// Returns the times at which the slope of the rate changes.
     fn ramp_times(&self) -> impl Iterator<Item = Duration> {
-        let run_ramp = if let Rate::Ramp(run_ramp) = self { Some(run_ramp) } else { None };
-        run_ramp.into_iter().flat_map(|run_ramp| run_ramp.keys().map(|Moment(time)| *time))
+        let ramp = if let Rate::Ramp(ramp) = self { Some(ramp) } else { None };
+        ramp.into_iter().flat_map(|ramp| ramp.keys().map(|Moment(time)| *time))
     }
 
     fn at(&self, time: Duration) -> f64 {
-        let run_ramp = match self {
+        let ramp = match self {
             Rate::Constant(rate) => return *rate,
-            Rate::Ramp(run_ramp) => run_ramp,
+            Rate::Ramp(ramp) => ramp,
         };
-        let before = run_ramp.range(..=Moment(time)).next_back();
-        let after = run_ramp.range(Moment(time)..).next();
+        let before = ramp.range(..=Moment(time)).next_back();
+        let after = ramp.range(Moment(time)..).next();
         match (before, after) {
             (Some((Moment(begin), begin_rate)), Some((Moment(end), end_rate))) if begin < end => {
                 let since = |time: Duration| time.saturating_sub(*begin).as_secs_f64();

@@ -4,8 +4,8 @@
 use itertools::Itertools as _;
 
 use super::{
-    NODES_MAX, PathSegment, Placement, Suite, ValidationError, bail_at, require_distinct_nodes,
-    steps,
+    NODES_MAX, PathSegment, Placement, Suite, ValidationError, ValidationResult, bail_at,
+    require_distinct_nodes, steps,
 };
 use crate::targets::NodeGroup;
 
@@ -44,7 +44,7 @@ impl Suite {
         &self,
         name: &str,
         path: &[PathSegment],
-    ) -> Result<Vec<String>, ValidationError> {
+    ) -> ValidationResult<Vec<String>> {
         let roles = self.roles();
         roles.iter().find(|it| it.name == name).map(|it| it.nodes.clone()).ok_or_else(|| {
             let known = roles.iter().map(|it| &it.name).join(", ");
@@ -55,7 +55,7 @@ impl Suite {
 }
 
 /// Checks that every node has exactly one role, if the target has roles.
-pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> ValidationResult {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
     roles.iter().try_for_each(|it| validate_image(it, suite))?;
@@ -99,7 +99,7 @@ fn validate_support_nodes(
     suite: &Suite,
     nodes: &[String],
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     if !suite.cluster.hosts.is_empty() || !suite.cluster.target().info.needs_sandbox {
         bail_at!(path, "a role without faults needs network namespaces on this machine");
     }
@@ -126,29 +126,27 @@ pub(super) fn validate_placement(
     suite: &Suite,
     placement: &Placement,
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     if let Placement::Role(name) = placement {
         suite.nodes_of_role(name, path)?;
     }
     require_client_nodes(&suite.client_nodes(), &suite.nodes_of(placement), path)
 }
 
-/// Checks that `nodes` is a non-empty subset of `client_nodes`. `at` is the YAML path for errors.
+/// Checks that `nodes` is a non-empty subset of `client_nodes`.
 pub(crate) fn require_client_nodes(
     client_nodes: &[String],
     nodes: &[String],
-    at: &[PathSegment],
-) -> Result<(), ValidationError> {
+    path: &[PathSegment],
+) -> ValidationResult {
     match nodes.iter().find(|it| !client_nodes.contains(it)) {
-        Some(node) => {
-            Err(ValidationError::at(at, format!("{node} has a role with `clients: false`")))
-        }
-        None if nodes.is_empty() => Err(ValidationError::at(at, "has no node that serves clients")),
+        Some(node) => bail_at!(path, "{node} has a role with `clients: false`"),
+        None if nodes.is_empty() => bail_at!(path, "has no node that serves clients"),
         None => Ok(()),
     }
 }
 
-fn validate_image(group: &NodeGroup, suite: &Suite) -> Result<(), ValidationError> {
+fn validate_image(group: &NodeGroup, suite: &Suite) -> ValidationResult {
     let refuse =
         |key: &str, message| Err(ValidationError::at(steps!["cluster", "target", key], message));
     match (&group.image, &group.volume) {

@@ -10,8 +10,8 @@ use settings::{Keyspace, Sync};
 
 use super::locate::locate;
 use super::{
-    ClusterSpec, NodesByLocation, PathSegment, Suite, ValidationError, half_a_second,
-    maybe_duration, steps,
+    ClusterSpec, NodesByLocation, PathSegment, Suite, ValidationError, ValidationResult,
+    half_a_second, maybe_duration, steps,
 };
 use crate::configuration::Weights;
 use crate::references;
@@ -55,14 +55,12 @@ store_options! {
     sync: Sync = Sync::default(),
     /// How long a coordinator waits for a quorum. Default: `500ms`.
     #[serde(with = "maybe_duration")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "500ms"))]
+    #[schemars(with = "DurationText", extend("default" = "500ms"))]
     timeout: Duration = half_a_second(),
     /// How often nodes remove tombstones: `1m` by default, and at least `10ms`. With another value,
     /// a run must show that some were removed.
     #[serde(with = "maybe_duration")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "1m"))]
+    #[schemars(with = "DurationText", extend("default" = "1m"))]
     reap_every: Duration = None,
     /// The size at which a node flushes its memtable. Use about `4000` to exercise compaction. Default:
     /// 64 MiB.
@@ -74,13 +72,11 @@ store_options! {
     /// The age at which a node drops a hint. With sloppy quorums, a longer outage can lose acknowledged
     /// writes. Default: `3h`.
     #[serde(with = "maybe_duration")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "3h"))]
+    #[schemars(with = "DurationText", extend("default" = "3h"))]
     hint_age: Duration = None,
     /// The interval between gossip rounds, from `10ms` to `250ms`. Default: `100ms`.
     #[serde(with = "maybe_duration")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "100ms"))]
+    #[schemars(with = "DurationText", extend("default" = "100ms"))]
     gossip_every: Duration = None,
     /// Each node's share of the ring, from 0 to 1000, as in `{ n1: 2 }`. Default: 1.
     #[schemars(with = "NodeWeights")]
@@ -116,7 +112,7 @@ pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
 }
 
 /// Rejects a store option `cluster.KEY` in the suite `text` if it has no effect. `cluster` is parsed from `text`.
-pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> Result<(), ValidationError> {
+pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationResult {
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let error = keys.find_map(|key| {
@@ -128,12 +124,9 @@ pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> Result<(), V
         } else {
             format!("it is an option of the bundled store, not of {}", target.info.name)
         };
-        Some(
-            ValidationError::at(path, format!("would have no effect, because {reason}"))
-                .help("remove it"),
-        )
+        Some(ValidationError::at(path, format!("would have no effect, because {reason}")))
     });
-    error.map_or(Ok(()), Err)
+    error.map_or(Ok(()), |error| Err(error.help("remove it")))
 }
 
 /// Returns a suite as YAML. For other targets it omits the store's defaults, which [`reject_ignored_options`] would reject.

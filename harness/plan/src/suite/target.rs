@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::{ClusterSpec, NODES_MAX, Suite, ValidationError};
+use super::{ClusterSpec, NODES_MAX, Suite, ValidationResult};
 use crate::Plan;
 use crate::targets::{Capability, Description, ResolvedTarget, TargetSpec};
 
@@ -14,7 +14,7 @@ impl ClusterSpec {
     }
 
     /// Returns the target of a suite that is not validated yet. An invalid node count is clamped.
-    pub fn try_target(&self) -> Result<Arc<ResolvedTarget>, ValidationError> {
+    pub fn try_target(&self) -> ValidationResult<Arc<ResolvedTarget>> {
         self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
     }
 
@@ -43,13 +43,9 @@ impl ClusterSpec {
 
     /// Returns the admin commands of the target and of the suite.
     pub fn actions(&self) -> BTreeMap<String, Vec<String>> {
-        self.target()
-            .info
-            .actions
-            .clone()
-            .into_iter()
-            .chain(self.target_overrides().actions)
-            .collect()
+        let mut actions = self.target().info.actions.clone();
+        actions.extend(self.target_overrides().actions);
+        actions
     }
 
     /// Whether the target has `capability`.

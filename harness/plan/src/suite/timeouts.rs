@@ -5,7 +5,10 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{DURATION_MAX, Suite, ValidationError, bail_at, maybe_duration, one_second, steps};
+use super::{
+    DURATION_MAX, Suite, ValidationError, ValidationResult, bail_at, maybe_duration, one_second,
+    steps,
+};
 use crate::fault::FaultTag;
 use crate::schema::values::DurationText;
 use crate::targets::Capability;
@@ -21,13 +24,11 @@ pub struct Timeouts {
     pub startup: Option<Duration>,
     /// For each `setup` command. Default: `20s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "20s"))]
+    #[schemars(with = "DurationText", extend("default" = "20s"))]
     pub setup: Option<Duration>,
     /// For each `ready`, `leader`, `promote` and `membership` command. Default: `5s`.
     #[serde(with = "maybe_duration", skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "DurationText")]
-    #[schemars(extend("default" = "5s"))]
+    #[schemars(with = "DurationText", extend("default" = "5s"))]
     pub command: Option<Duration>,
     /// For each connection and request of the harness itself. Default: the longest workload `timeout`,
     /// and at least `1s`, but less for status checks.
@@ -65,7 +66,7 @@ impl Suite {
     }
 
     /// Rejects `must-elect-within` if no run could check it.
-    pub(super) fn validate_election_deadline(&self) -> Result<(), ValidationError> {
+    pub(super) fn validate_election_deadline(&self) -> ValidationResult {
         let why = self.must_elect_within.and(self.why_elections_are_unobservable());
         let Some(why) = why else { return Ok(()) };
         Err(ValidationError::at(steps!["must-elect-within"], format!("cannot be checked {why}"))
@@ -90,9 +91,8 @@ impl Suite {
 
     /// Returns how long the cluster may take to become available again after the faults.
     pub fn recovery_timeout(&self) -> Duration {
-        self.timeouts
-            .recovery
-            .unwrap_or(self.timeouts.availability_timeout().max(self.phases.quiesce))
+        let default = self.timeouts.availability_timeout().max(self.phases.quiesce);
+        self.timeouts.recovery.unwrap_or(default)
     }
 }
 
@@ -150,7 +150,7 @@ impl Timeouts {
     }
 
     /// Refuses a timeout of zero, or one that is longer than any run.
-    pub fn validate(&self) -> Result<(), ValidationError> {
+    pub fn validate(&self) -> ValidationResult {
         let Timeouts { startup, setup, command, connect, final_reads, warm_up, recovery } = *self;
         let names =
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];

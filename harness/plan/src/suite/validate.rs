@@ -8,8 +8,9 @@ use itertools::Itertools as _;
 use workloads::WorkloadSpec;
 
 use super::{
-    ArrivalProcess, NODES_MAX, OPEN_LOOP_RATE_MAX, PathSegment, Placement, Rate, Suite,
-    ValidationError, bail_at, datacentres, hosts, quorums, require_datacentre, roles, steps,
+    ArrivalProcess, NODES_MAX, OPEN_LOOP_RATE_MAX, PathSegment, Phases, Placement, Rate, Suite,
+    ValidationError, ValidationResult, bail_at, datacentres, hosts, quorums, require_datacentre,
+    roles, steps,
 };
 use crate::suite_checkers;
 use crate::targets::{Capability, compile_fatal_patterns};
@@ -23,7 +24,7 @@ const ALL_CLIENTS_MAX: u64 = 100_000;
 pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 
 /// Returns the first error found, in the order of the file.
-pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate(suite: &Suite) -> ValidationResult {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
         bail_at!(steps!["workloads"], "without a workload there is nothing to check");
@@ -32,7 +33,7 @@ pub fn validate(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Validates a suite that may have no workloads, as in a plan or in the interactive `schism up`.
-pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
     let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
         bail_at!(steps!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
@@ -49,8 +50,7 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationE
         bail_at!(steps!["background-work"], "must be at most 7 days");
     }
     if suite.must_recover && !suite.expects_recovery() {
-        let error =
-            ValidationError::at(steps!["expect-recovery"], "contradicts `must-recover: true`");
+        let error = ValidationError::new("expect-recovery", "contradicts `must-recover: true`");
         return Err(error.help("remove one of the two"));
     }
     validate_scale(suite)?;
@@ -60,7 +60,7 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> Result<(), ValidationE
 }
 
 /// Revalidates a valid suite after its faults or phases have changed.
-pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate_faults(suite: &Suite) -> ValidationResult {
     // Skip the slow `Target::validate` for targets with a built-in client protocol: they never reject faults.
     if suite.cluster.target().info.protocol.is_none() {
         validate_nodes(suite)?;
@@ -70,38 +70,34 @@ pub fn validate_faults(suite: &Suite) -> Result<(), ValidationError> {
     validate_fault_entries(suite)
 }
 
-fn validate_explore_workloads(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_explore_workloads(suite: &Suite) -> ValidationResult {
     suite.explore_workloads.iter().enumerate().try_for_each(|(index, entry)| {
         let (workloads, explore_workloads) = (vec![entry.clone()], Vec::new());
         let result =
             validate(&Suite { workloads, explore_workloads, found_by: None, ..suite.clone() });
-        result.map_err(|it| ValidationError {
-            path: steps!["explore-workloads", index].to_vec(),
-            ..it
-        })
+        let path = steps!["explore-workloads", index].to_vec();
+        result.map_err(|error| ValidationError { path, ..error })
     })
 }
 
 /// Checks all that is needed to start the cluster.
-pub fn validate_cluster(suite: &Suite) -> Result<(), ValidationError> {
+pub fn validate_cluster(suite: &Suite) -> ValidationResult {
     validate_name(&suite.suite)?;
     validate_target(suite)?;
     validate_nodes(suite)
 }
 
 /// Checks the name, because it becomes the name of a directory.
-fn validate_name(name: &str) -> Result<(), ValidationError> {
+fn validate_name(name: &str) -> ValidationResult {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if name.is_empty() || !name.chars().all(is_allowed) {
         let message = format!("`{name}` cannot name a run directory");
-        return Err(
-            ValidationError::at(steps!["suite"], message).help("use letters, digits, `-` and `_`")
-        );
+        return Err(ValidationError::new("suite", message).help("use letters, digits, `-` and `_`"));
     }
     Ok(())
 }
 
-fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_target(suite: &Suite) -> ValidationResult {
     let target = suite.cluster.try_target()?;
     compile_fatal_patterns(&suite.cluster.target_overrides().fail_on_log)?;
     let name = &target.info.name;
@@ -119,10 +115,8 @@ fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
         if let Err(error) =
             workloads::connector(&*entry.workload.build(), &*target.info.driver, &[])
         {
-            let error = ValidationError::at(
-                steps!["workloads", index, "workload"],
-                format!("{name}: {error}"),
-            );
+            let path = steps!["workloads", index, "workload"];
+            let error = ValidationError::at(path, format!("{name}: {error}"));
             return Err(error.help(if suite.cluster.target_overrides().operations.is_empty() {
                 "`schism targets --support` shows which workloads run on which target"
             } else {
@@ -133,7 +127,7 @@ fn validate_target(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn validate_nodes(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_nodes(suite: &Suite) -> ValidationResult {
     let cluster = &suite.cluster;
     if cluster.nodes == 0 || cluster.nodes > NODES_MAX {
         let message = format!("a cluster has 1 to {NODES_MAX} nodes, not {}", cluster.nodes);
@@ -141,9 +135,7 @@ fn validate_nodes(suite: &Suite) -> Result<(), ValidationError> {
     }
     if cluster.nodes != suite.node_names().len() {
         let message = format!("the target has the nodes {}", suite.node_names().join(", "));
-        return Err(
-            ValidationError::at(steps!["cluster", "nodes"], message).help("leave `nodes` out")
-        );
+        return Err(ValidationError::new("cluster.nodes", message).help("leave `nodes` out"));
     }
     if cluster.spares >= cluster.nodes {
         let message = format!("leaves no members: the cluster has {} nodes", cluster.nodes);
@@ -166,7 +158,7 @@ fn abandon_error(workload: &WorkloadSpec, share: f64) -> Option<&'static str> {
     }
 }
 
-fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_workloads(suite: &Suite) -> ValidationResult {
     let mut used_keyspaces = BTreeSet::new();
     for (index, entry) in suite.workloads.iter().enumerate() {
         let spec = &entry.workload;
@@ -225,41 +217,35 @@ fn validate_workloads(suite: &Suite) -> Result<(), ValidationError> {
         if let Placement::Datacentre(name) = &entry.placement {
             require_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
         }
-        roles::validate_placement(
-            suite,
-            &entry.placement,
-            steps!["workloads", index, "placement"],
-        )?;
+        let path = steps!["workloads", index, "placement"];
+        roles::validate_placement(suite, &entry.placement, path)?;
     }
     Ok(())
 }
 
-fn validate_phases(suite: &Suite) -> Result<(), ValidationError> {
-    let phases = &suite.phases;
-    for (name, lasting) in [
-        ("warm-up", phases.warm_up),
-        ("faults", phases.faults),
-        ("recovery", phases.recovery),
-        ("quiesce", phases.quiesce),
-    ] {
+fn validate_phases(suite: &Suite) -> ValidationResult {
+    let Phases { warm_up, faults, recovery, quiesce } = suite.phases;
+    let phases =
+        [("warm-up", warm_up), ("faults", faults), ("recovery", recovery), ("quiesce", quiesce)];
+    for (name, lasting) in phases {
         if lasting > DURATION_MAX {
             bail_at!(steps!["phases", name], "is longer than any run ({DURATION_MAX:?})");
         }
     }
-    if phases.faults.is_zero() && !suite.faults.is_empty() {
+    if faults.is_zero() && !suite.faults.is_empty() {
         bail_at!(steps!["phases", "faults"], "is empty, but there are faults");
     }
-    if (phases.warm_up + phases.faults + phases.recovery).is_zero() {
+    if (warm_up + faults + recovery).is_zero() {
         bail_at!(steps!["phases"], "leaves no time for client operations");
     }
-    if phases.quiesce.is_zero() {
+    if quiesce.is_zero() {
         let message = "replicas need some time to converge before they are read";
         return Err(ValidationError::at(steps!["phases", "quiesce"], message));
     }
     Ok(())
 }
 
-fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_scale(suite: &Suite) -> ValidationResult {
     let Some(policy) = &suite.cluster.scale else { return Ok(()) };
     policy.validate().map_err(|error| error.below("scale").below("cluster"))?;
     let (nodes, members) = (suite.cluster.nodes, suite.member_names().len());
@@ -269,9 +255,7 @@ fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
     }
     if !(policy.min..=policy.max).contains(&members) {
         let message = format!("the cluster begins with {members} members, outside min and max");
-        return Err(
-            ValidationError::at(steps!["cluster", "scale"], message).help("change cluster.spares")
-        );
+        return Err(ValidationError::new("cluster.scale", message).help("change cluster.spares"));
     }
     if suite.phases.faults.is_zero() {
         bail_at!(steps!["phases", "faults"], "is empty, but members change only in this phase");
@@ -279,7 +263,7 @@ fn validate_scale(suite: &Suite) -> Result<(), ValidationError> {
     Ok(())
 }
 
-fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_fault_entries(suite: &Suite) -> ValidationResult {
     if suite.swarm && suite.faults.is_empty() {
         bail_at!(steps!["swarm"], "a swarm needs faults to choose from");
     }
@@ -288,7 +272,7 @@ fn validate_fault_entries(suite: &Suite) -> Result<(), ValidationError> {
 }
 
 /// Checks that `found-by`, the checker that is expected to fail, is one of the suite's checkers.
-fn validate_found_by(suite: &Suite) -> Result<(), ValidationError> {
+fn validate_found_by(suite: &Suite) -> ValidationResult {
     let checkers = suite_checkers(suite, &Budget::default());
     let checkers: BTreeSet<&str> = checkers.iter().map(|checker| checker.name()).collect();
     match &suite.found_by {
@@ -306,7 +290,7 @@ pub fn require_known_nodes(
     suite: &Suite,
     nodes: &[String],
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let known = suite.node_names();
     let Some(index) = nodes.iter().position(|it| !known.contains(it)) else { return Ok(()) };
     let message = format!("there is no node `{}`", nodes[index]);
@@ -319,7 +303,7 @@ pub fn require_distinct_nodes(
     suite: &Suite,
     nodes: &[String],
     path: &[PathSegment],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     require_known_nodes(suite, nodes, path)?;
     let mut named = BTreeSet::new();
     if let Some(index) = nodes.iter().position(|node| !named.insert(node)) {
@@ -330,11 +314,7 @@ pub fn require_distinct_nodes(
 }
 
 /// Refuses a keyspace that the cluster does not have.
-pub fn require_keyspace(
-    suite: &Suite,
-    name: &str,
-    path: &[PathSegment],
-) -> Result<(), ValidationError> {
+pub fn require_keyspace(suite: &Suite, name: &str, path: &[PathSegment]) -> ValidationResult {
     let keyspaces = &suite.cluster.keyspaces;
     if keyspaces.contains_key(name) {
         return Ok(());

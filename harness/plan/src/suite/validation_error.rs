@@ -2,6 +2,9 @@
 
 use super::locate::{PathSegment, display};
 
+/// The result of validating a part of a suite or plan.
+pub type ValidationResult<T = ()> = Result<T, ValidationError>;
+
 /// An invalid value in a suite or plan, with its YAML path.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {message}", display(.path))]

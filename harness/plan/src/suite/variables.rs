@@ -14,7 +14,7 @@ use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
 use super::template_engine::{environment, is_limit_exceeded, render};
-use super::{SuiteError, ValidationError, steps};
+use super::{SuiteError, ValidationError, ValidationResult, steps};
 
 /// Values by the names of their variables.
 pub type VariableValues = BTreeMap<String, String>;
@@ -168,7 +168,7 @@ fn typed(text: &str) -> serde_json::Value {
     value.filter(|it| it.to_string().as_str() == text).unwrap_or_else(|| text.into())
 }
 
-fn validate(name: &str, value: &str) -> Result<(), ValidationError> {
+fn validate(name: &str, value: &str) -> ValidationResult {
     let is_identifier = name.starts_with(|it: char| it.is_ascii_alphabetic())
         && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
     let message = if !is_identifier {

@@ -19,15 +19,6 @@ pub struct ReadyMadeTarget {
 }
 
 impl ReadyMadeTarget {
-    /// Returns a target whose client needs no Python package.
-    pub const fn new(
-        name: &'static str,
-        install: &'static str,
-        text: &'static str,
-    ) -> ReadyMadeTarget {
-        ReadyMadeTarget { name, install, driver: None, text }
-    }
-
     /// Names the Python package that its client imports.
     #[must_use]
     pub const fn with_driver(self, package: &'static str) -> ReadyMadeTarget {

@@ -43,10 +43,10 @@ impl LoginSpec {
         let resolve = |key: &str, value: Option<&LoginValue>| match (value, compose) {
             (None, _) => Ok(None),
             (Some(LoginValue::Text(text)), _) => Ok(Some(text.clone())),
-            (Some(LoginValue::Setting(setting)), Some(compose)) => setting
-                .resolve(compose.project())
-                .map(Some)
-                .map_err(|it| format!("`login.{key}`: {it}")),
+            (Some(LoginValue::Setting(setting)), Some(compose)) => {
+                let value = setting.resolve(compose.project());
+                value.map(Some).map_err(|error| format!("`login.{key}`: {error}"))
+            }
             (Some(LoginValue::Exported { exported }), _) => {
                 Ok(workloads::exported::environment().remove(exported))
             }

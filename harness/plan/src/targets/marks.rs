@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Description;
-use crate::suite::{ValidationError, steps};
+use crate::suite::{ValidationError, ValidationResult, bail_at, steps};
 
 /// How a server shows that it has reached a mark.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -50,15 +50,13 @@ impl Description {
 }
 
 /// Compiles the patterns of `fail-on-log`.
-pub fn compile_fatal_patterns(patterns: &[String]) -> Result<Vec<Regex>, ValidationError> {
+pub fn compile_fatal_patterns(patterns: &[String]) -> ValidationResult<Vec<Regex>> {
     let compile = |(index, pattern): (usize, &String)| {
         let path = steps!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {
             Ok(regex) if !regex.is_match("") => Ok(regex),
             Ok(_) => Err(ValidationError::at(path, "matches even an empty line")),
-            Err(error) => {
-                Err(ValidationError::at(path, format!("is not a regular expression: {error}")))
-            }
+            Err(error) => bail_at!(path, "is not a regular expression: {error}"),
         }
     };
     patterns.iter().enumerate().map(compile).collect()

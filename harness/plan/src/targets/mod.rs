@@ -290,6 +290,11 @@ impl Description {
             (Some(Protocol::Command(own)), Some(Protocol::Command(base))) => own.starts_with(base),
             (own, _) => own.is_none(),
         };
+        // Another client may ignore the quorums of a request.
+        let mut base_quorums = base.quorums;
+        if let Some(quorums) = &mut base_quorums {
+            quorums.per_request &= has_same_client;
+        }
         let inherits_operations = own.operations.is_empty() && has_same_client;
         // Inherit `version` only if `start` still runs `{{program}}`, or it would report another program's version.
         let starts_program =
@@ -322,10 +327,7 @@ impl Description {
             host_names: or_inherited(own.host_names, base.host_names),
             promote: or_inherited(own.promote, base.promote),
             replicas: own.replicas.or(base.replicas),
-            // Another client may ignore the quorums of a request.
-            quorums: own.quorums.or(base
-                .quorums
-                .map(|it| Quorums { per_request: it.per_request && has_same_client, ..it })),
+            quorums: own.quorums.or(base_quorums),
             // Another client's `read_replica` may be a local read, or none.
             isolated_reads: own.isolated_reads.or(base.isolated_reads.filter(|_| has_same_client)),
             repair: own.repair.or(base.repair),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use itertools::Itertools as _;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,9 +42,8 @@ impl Quorums {
             levels => levels.contains(&level),
         };
         if !is_known {
-            let levels: Vec<_> = self.levels.iter().map(Level::to_string).collect();
-            let levels = Some(levels.join(", ")).filter(|it| !it.is_empty());
-            let levels = levels.unwrap_or_else(|| "numbers".to_owned());
+            let levels =
+                if self.levels.is_empty() { "numbers" } else { &self.levels.iter().join(", ") };
             return Some(format!("cannot be {level}: the target's `quorums.levels` are {levels}"));
         }
         level.of(replicas).is_none().then(|| format!("is from 1 to N, which is {replicas}"))

@@ -11,7 +11,7 @@ use super::inspection::Inspector;
 use super::keyspaces::Keyspaces;
 use super::{Capability, NodeGroup, Replicas, Target, TargetInfo, TargetSpec};
 use crate::registry;
-use crate::suite::{Suite, ValidationError};
+use crate::suite::{Suite, ValidationResult};
 
 /// A target with its [`TargetInfo`] for one cluster. It dereferences to the target.
 pub struct ResolvedTarget {
@@ -110,7 +110,7 @@ impl TargetCache {
         &self,
         spec: Option<&TargetSpec>,
         nodes: Vec<String>,
-    ) -> Result<Arc<ResolvedTarget>, ValidationError> {
+    ) -> ValidationResult<Arc<ResolvedTarget>> {
         if let Some(last) = self.entry().filter(|it| it.spec.as_ref() == spec && it.nodes == nodes)
         {
             return Ok(Arc::clone(&last.target));

@@ -107,14 +107,8 @@ impl NodeRole {
     /// Returns a role of Compose services. The checks and the port of `target` apply to those that serve clients.
     pub fn from_compose(role: compose::Role, target: &Description) -> NodeRole {
         let compose::Role { name, nodes, image, port, serves_clients } = role;
-        let role = NodeRole {
-            name,
-            nodes,
-            port,
-            image: Some(image),
-            clients: Some(serves_clients),
-            ..NodeRole::default()
-        };
+        let (image, clients) = (Some(image), Some(serves_clients));
+        let role = NodeRole { name, nodes, port, image, clients, ..NodeRole::default() };
         if !serves_clients {
             return role;
         }
@@ -150,9 +144,8 @@ impl NodeRole {
             ("leader", self.leader.is_some()),
             ("membership", self.membership.is_some()),
         ];
-        keys.into_iter()
-            .find(|(_, is_set)| *is_set && self.kind() != NodeKind::Tested)
-            .map(|(key, _)| key)
+        let (key, _) = keys.into_iter().find(|(_, is_set)| *is_set)?;
+        (self.kind() != NodeKind::Tested).then_some(key)
     }
 
     /// Merges this role's settings over `target`, which is the target that `like` names, or else the enclosing one.

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use crate::suite::template_engine::{environment, is_limit_exceeded, render};
 use crate::suite::variables::TEMPLATE_NAMES;
-use crate::suite::{NODES_MAX, NodesByLocation, Suite, ValidationError, steps};
+use crate::suite::{NODES_MAX, NodesByLocation, Suite, ValidationError, ValidationResult, steps};
 use crate::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The subdirectory of a node's directory that `{{clients}}` expands to.
@@ -68,9 +68,9 @@ pub struct Addresses {
 
 impl From<&NodeContext> for TemplateVariables {
     fn from(node: &NodeContext) -> TemplateVariables {
-        let member = |it: &Peer| TemplateNode {
-            node: it.name.clone(),
-            ip: it.address.ip(),
+        let member = |peer: &Peer| TemplateNode {
+            node: peer.name.clone(),
+            ip: peer.address.ip(),
             addresses: None,
         };
         let peers = |is_spare: bool| {
@@ -194,16 +194,12 @@ impl Templates {
     }
 
     /// Renders each argument of a command. An error points at the key `field`.
-    pub fn command(
-        &self,
-        field: &str,
-        arguments: &[String],
-    ) -> Result<Vec<String>, ValidationError> {
+    pub fn command(&self, field: &str, arguments: &[String]) -> ValidationResult<Vec<String>> {
         arguments.iter().map(|argument| self.text(field, argument)).collect()
     }
 
     /// Renders `text`. An error points at `field`.
-    pub fn text(&self, field: &str, text: &str) -> Result<String, ValidationError> {
+    pub fn text(&self, field: &str, text: &str) -> ValidationResult<String> {
         let template = self.environment.template_from_str(text);
         template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))
@@ -215,15 +211,12 @@ impl Templates {
         &self,
         field: &str,
         map: &BTreeMap<String, String>,
-    ) -> Result<BTreeMap<String, String>, ValidationError> {
-        let mut rendered = BTreeMap::new();
-        for (name, text) in map {
-            let locate = |it: ValidationError| {
-                ValidationError::at(steps!["target", field, name.as_str()], it.message)
-            };
-            rendered.insert(name.clone(), self.text(field, text).map_err(locate)?);
-        }
-        Ok(rendered)
+    ) -> ValidationResult<BTreeMap<String, String>> {
+        let render = |(name, text): (&String, &String)| match self.text(field, text) {
+            Ok(text) => Ok((name.clone(), text)),
+            Err(error) => Err(ValidationError::at(steps!["target", field, &**name], error.message)),
+        };
+        map.iter().map(render).collect()
     }
 }
 

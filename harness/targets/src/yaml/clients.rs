@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use plan::suite::{Suite, ValidationError};
+use plan::suite::{Suite, ValidationError, ValidationResult};
 use plan::targets::templates::CLIENTS_DIRECTORY;
 use plan::targets::{Description, LoginSpec, NodeContext};
 use plan::{Plan, registry};
@@ -64,15 +64,14 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
 
 impl YamlTarget {
     /// Returns an error if a workload of `suite` needs a client, and the target has none.
-    pub(super) fn require_client(&self, suite: &Suite) -> Result<(), ValidationError> {
+    pub(super) fn require_client(&self, suite: &Suite) -> ValidationResult {
         let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
         if self.client == NO_CLIENT
             && workloads.any(|it| it.own_operations().and_then(|it| it.connector(&[])).is_none())
         {
-            return Err(ValidationError::new(
-                "cluster.target",
-                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }",
-            ));
+            let message =
+                "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }";
+            return Err(ValidationError::new("cluster.target", message));
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use itertools::Itertools as _;
 use minijinja::context;
 use minijinja::value::Serde;
-use plan::suite::{ValidationError, steps};
+use plan::suite::{ValidationError, ValidationResult, steps};
 
 use super::{TemplateVariables, Templates, YamlTarget};
 
@@ -19,14 +19,14 @@ impl YamlTarget {
     pub(super) fn render_connection(
         &self,
         variables: &TemplateVariables,
-    ) -> Result<Strings, ValidationError> {
+    ) -> ValidationResult<Strings> {
         let roles = &self.description.roles;
         let serves_clients = |node: &str| match self.role_index(node) {
             Some(index) => roles[index].serves_clients(),
             None => roles.is_empty(),
         };
         let mut all = self.render_for(&self.description.connection, variables, &serves_clients)?;
-        let mut role_descriptions = Vec::new();
+        let mut role_values = Vec::new();
         for (index, role) in roles.iter().enumerate() {
             let prefix = role.name.to_ascii_uppercase().replace('-', "_");
             let mut templates = self.role_descriptions[index].connection.clone();
@@ -39,12 +39,12 @@ impl YamlTarget {
                     it.path.splice(1..1, ["roles".into(), index.into()]);
                     it
                 })?;
-            role_descriptions
+            role_values
                 .extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
         }
         let counts =
-            all.keys().chain(role_descriptions.iter().map(|(_, name, _)| name)).cloned().counts();
-        for (prefix, name, value) in role_descriptions {
+            all.keys().chain(role_values.iter().map(|(_, name, _)| name)).cloned().counts();
+        for (prefix, name, value) in role_values {
             if counts[&name] > 1 {
                 all.insert(format!("{prefix}_{name}"), value.clone());
             }
@@ -59,7 +59,7 @@ impl YamlTarget {
         templates: &Strings,
         variables: &TemplateVariables,
         is_member: &dyn Fn(&str) -> bool,
-    ) -> Result<Strings, ValidationError> {
+    ) -> ValidationResult<Strings> {
         if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
             let path = steps!["target", "connection", name.as_str()];

@@ -4,7 +4,7 @@
 use std::net::SocketAddr;
 
 use plan::suite::store_options::TARGET as BUNDLED;
-use plan::suite::{ValidationError, steps};
+use plan::suite::{ValidationError, ValidationResult, steps};
 use plan::targets::{DEFAULT_PORT, Description};
 use workloads::Protocol;
 
@@ -14,7 +14,7 @@ const JOINING: &str = include_str!("built-in/schism.yaml");
 
 impl YamlTarget {
     /// Builds the target for joining nodes from the user's `overrides`. `program` is the default binary.
-    pub fn joining(overrides: &Description, program: &str) -> Result<YamlTarget, ValidationError> {
+    pub fn joining(overrides: &Description, program: &str) -> ValidationResult<YamlTarget> {
         if overrides.like.as_deref().is_some_and(|like| like != BUNDLED) {
             let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
             return Err(ValidationError::new("target.like", why));

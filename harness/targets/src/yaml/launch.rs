@@ -3,7 +3,7 @@
 
 use cluster::http::Endpoint;
 use minijinja::context;
-use plan::suite::{ValidationError, spread_replicas, steps};
+use plan::suite::{ValidationError, ValidationResult, spread_replicas, steps};
 use plan::targets::templates::{TemplateVariables, Templates};
 use plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use sandbox::image::ENTRYPOINT;
@@ -41,7 +41,7 @@ impl YamlTarget {
         &self,
         variables: TemplateVariables,
         program: Option<&str>,
-    ) -> Result<Launch, ValidationError> {
+    ) -> ValidationResult<Launch> {
         let description = self.description_of(&variables.node);
         let templates = self.templates(variables);
         let Some(program) = program else { return render(&templates, description) };
@@ -50,7 +50,7 @@ impl YamlTarget {
     }
 
     /// Checks all templates by rendering them with example values, for one node of each role.
-    pub(super) fn validate_templates(&self) -> Result<(), ValidationError> {
+    pub(super) fn validate_templates(&self) -> ValidationResult {
         self.render_connection(&self.example_variables("n1"))?;
         for node in self.example_nodes() {
             self.render_launch(self.example_variables(node), None).map_err(|mut error| {
@@ -76,7 +76,7 @@ impl YamlTarget {
 }
 
 /// Renders the launch. Also renders the templates that are used only later, to report their errors early.
-fn render(templates: &Templates, target: &Description) -> Result<Launch, ValidationError> {
+fn render(templates: &Templates, target: &Description) -> ValidationResult<Launch> {
     if target.stop_timeout.is_some_and(|it| it.is_zero()) {
         return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
     }
@@ -118,7 +118,7 @@ pub(super) fn render_check(
     templates: &Templates,
     field: &str,
     check: &Check,
-) -> Result<Check, ValidationError> {
+) -> ValidationResult<Check> {
     Ok(match check {
         Check::Tcp(address) => Check::Tcp(templates.text(field, address)?),
         Check::Http(url) => {

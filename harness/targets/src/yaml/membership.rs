@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use async_trait::async_trait;
 use minijinja::context;
 use minijinja::value::Serde;
-use plan::suite::ValidationError;
+use plan::suite::{ValidationError, ValidationResult};
 use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
 use plan::targets::{MembershipCommands, NodeContext};
 
@@ -19,7 +19,7 @@ impl YamlTarget {
         self.description_of(&node.name).membership.as_ref().context("its role has no `membership`")
     }
 
-    pub(super) fn validate_membership(&self, node: &str) -> Result<(), ValidationError> {
+    pub(super) fn validate_membership(&self, node: &str) -> ValidationResult {
         let Some(MembershipCommands { list, add, remove, leave, min_members }) =
             &self.description_of(node).membership
         else {
@@ -35,9 +35,7 @@ impl YamlTarget {
         let templates = self.templates(self.example_variables(node));
         templates.command("membership", list)?;
         let templates = with_subject(templates, "n2", 2, [10, 0, 0, 2].into());
-        [add, remove, leave]
-            .into_iter()
-            .try_for_each(|it| templates.command("membership", it).map(drop))
+        templates.command("membership", &[&add[..], remove, leave].concat()).map(drop)
     }
 
     async fn list_members(&self, node: &NodeContext) -> Result<View> {

@@ -22,7 +22,7 @@ use cluster::http;
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::FaultSpec;
-use plan::suite::{NODES_MAX, Suite, ValidationError, steps};
+use plan::suite::{NODES_MAX, Suite, ValidationError, ValidationResult, steps};
 use plan::targets::membership::MembershipApi;
 pub(crate) use plan::targets::templates::Templates;
 pub use plan::targets::templates::{Addresses, TemplateNode, TemplateVariables};
@@ -55,7 +55,7 @@ impl YamlTarget {
     pub(super) fn new(
         overrides: &Description,
         base: Option<&ReadyMadeTarget>,
-    ) -> Result<YamlTarget, ValidationError> {
+    ) -> ValidationResult<YamlTarget> {
         // Checked before all other validation, because each role gets a copy of the description, which costs memory.
         if overrides.roles.len() > NODES_MAX {
             let message = format!("there are more than {NODES_MAX} nodes in all");
@@ -147,7 +147,7 @@ fn has_client(node: &NodeContext) -> bool {
     node.group().serves_clients || node.group().ready_made.is_some()
 }
 
-fn validate_replicas(description: &Description, client: &Protocol) -> Result<(), ValidationError> {
+fn validate_replicas(description: &Description, client: &Protocol) -> ValidationResult {
     let fail = |key: &str, message| ValidationError::at(steps!["cluster", "target", key], message);
     let is_per_request = description.quorums.as_ref().is_some_and(|it| it.per_request);
     match (description.replicas, description.isolated_reads) {
@@ -207,7 +207,7 @@ impl Target for YamlTarget {
         Ok(Launch { install: base.or(self.base).map(|it| it.install.to_owned()), ..launch })
     }
 
-    fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
+    fn validate(&self, suite: &Suite) -> ValidationResult {
         self.require_client(suite)?;
         self.validate_roles()
             .and_then(|()| self.validate_templates())

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::Function;
-use plan::suite::{ValidationError, steps};
+use plan::suite::{ValidationError, ValidationResult, steps};
 use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::YamlTarget;
@@ -25,7 +25,7 @@ const DATATYPES: [(&str, Datatype); 11] = [
     ("custom", Datatype::Custom),
 ];
 
-pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Result<(), ValidationError> {
+pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> ValidationResult {
     let known = DATATYPES.map(|(name, _)| name);
     let Some(name) = operations.keys().find(|it| !known.contains(&it.as_str())) else {
         return Ok(());
@@ -39,10 +39,9 @@ impl YamlTarget {
     pub(super) fn restrict_operations(&self, client: LoginDriver) -> Arc<dyn Driver> {
         let operations = self.description.operations.clone();
         if operations.is_empty() {
-            Arc::new(client)
-        } else {
-            Arc::new(RestrictedDriver { client, operations })
+            return Arc::new(client);
         }
+        Arc::new(RestrictedDriver { client, operations })
     }
 }
 

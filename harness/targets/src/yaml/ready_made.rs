@@ -7,16 +7,14 @@
 
 use itertools::Itertools as _;
 use plan::registry;
-use plan::suite::{ValidationError, steps};
+use plan::suite::{ValidationError, ValidationResult, steps};
 use plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use workloads::Protocol;
 
 use super::{ReadyMadeTarget, YamlTarget};
 
 /// Returns the target that each role names in `like`.
-pub(super) fn find_bases(
-    target: &Description,
-) -> Result<Vec<Option<ReadyMadeTarget>>, ValidationError> {
+pub(super) fn find_bases(target: &Description) -> ValidationResult<Vec<Option<ReadyMadeTarget>>> {
     let roles = target.roles.iter().enumerate();
     roles.map(|(index, role)| find_base(role).map_err(|it| refuse(index, "like", it))).collect()
 }
@@ -56,7 +54,7 @@ fn refuse(role: usize, key: &str, message: impl Into<String>) -> ValidationError
 pub(super) fn select_client_role(
     target: &mut Description,
     bases: &[Option<ReadyMadeTarget>],
-) -> Result<(), ValidationError> {
+) -> ValidationResult {
     let roles = &target.roles;
     // A role without a base can serve clients only if the suite names a client, or the role sets `clients: true`.
     let also_serves_clients = |it: &NodeRole| {
@@ -122,11 +120,8 @@ impl YamlTarget {
     }
 
     pub(super) fn ready_made_roles(&self) -> impl Iterator<Item = (&NodeRole, &Description)> {
-        self.description
-            .roles
-            .iter()
-            .zip(&self.role_descriptions)
-            .filter(|(it, _)| it.like.is_some())
+        let roles = self.description.roles.iter().zip(&self.role_descriptions);
+        roles.filter(|(role, _)| role.like.is_some())
     }
 
     pub(super) fn has_ready_made_roles(&self) -> bool {
@@ -146,9 +141,9 @@ impl YamlTarget {
         let mut marks = Vec::new();
         for (role, description) in self.ready_made_roles() {
             if let (Some(target), NodeKind::Tested) = (&role.like, role.kind()) {
-                let own = description.marks.iter();
-                marks
-                    .extend(own.map(|(name, source)| (format!("{target}-{name}"), source.clone())));
+                for (name, source) in &description.marks {
+                    marks.push((format!("{target}-{name}"), source.clone()));
+                }
             }
         }
         marks

@@ -1,7 +1,7 @@
 //! Resolves the *roles* of a YAML target: named groups of nodes, such as routers and shards, that override the target's
 //! keys. Looks up the effective settings (`Description`) of a node, and validates the roles.
 
-use plan::suite::{ValidationError, steps};
+use plan::suite::{ValidationError, ValidationResult, steps};
 use plan::targets::{
     DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMadeRole,
     resolve_dependencies,
@@ -66,7 +66,7 @@ impl YamlTarget {
         self.description_of(node).port.unwrap_or(DEFAULT_PORT)
     }
 
-    pub(super) fn validate_roles(&self) -> Result<(), ValidationError> {
+    pub(super) fn validate_roles(&self) -> ValidationResult {
         if let Some(index) = self.role_descriptions.iter().position(|it| !it.has_command()) {
             let message = "needs `start`, because the target has none";
             return Err(ValidationError::at(steps!["target", "roles", index], message));
