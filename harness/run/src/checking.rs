@@ -1,5 +1,6 @@
 //! Runs the checkers that a plan calls for on a history, and returns their findings. The history is that of a run, or
-//! of a crash state: a single server restarted on the disk contents that a simulated crash left.
+//! of a crash state: a single server restarted on the disk contents that a simulated crash left. A *note* is an
+//! event in which the harness recorded an observation of its own.
 
 use std::path::Path;
 
@@ -50,8 +51,8 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
         // Without a workload, only these checkers can pass meaningfully, and only if a user's own command ran.
         let has_command = history.has_note::<CommandExit>();
         let names = [checker::Crashes.name(), checker::Assertions::default().name()];
-        findings.retain(|it| {
-            it.verdict() != Verdict::Valid || has_command && names.contains(&&*it.checker)
+        findings.retain(|finding| {
+            finding.verdict() != Verdict::Valid || has_command && names.contains(&&*finding.checker)
         });
     }
     findings.extend(unfinished_reads(history));
@@ -65,7 +66,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
 /// Returns an unknown finding if the final reads of a run were cut short.
 fn unfinished_reads(history: &History) -> Option<Finding> {
     let names = [FinalReadsBegin::NAME, FinalReadsEnd::NAME];
-    let last = history.nemesis().iter().map(|it| it.f.name()).rfind(|it| names.contains(it))?;
+    let last = history.nemesis().iter().map(|it| it.f.name()).rfind(|name| names.contains(name))?;
     let why =
         Reason::FinalReadsCutShort.because("the run ended before its final reads were complete");
     (last == FinalReadsBegin::NAME && !history.has_note::<CrashState>())
@@ -74,7 +75,7 @@ fn unfinished_reads(history: &History) -> Option<Finding> {
 
 /// Returns the checker commands that `plan` names.
 pub fn commands(plan: &Plan) -> Vec<CheckerCommand> {
-    plan.suite.workloads.iter().flat_map(|load| load.workload.checker_commands()).collect()
+    plan.suite.workloads.iter().flat_map(|config| config.workload.checker_commands()).collect()
 }
 
 /// Runs the checker commands of a plan that the user trusts. `file` holds `history`.
@@ -82,21 +83,21 @@ pub fn run_checker_commands(plan: &Plan, history: &History, file: &Path) -> Vec<
     commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 
-/// Checks a history with all checkers. Runs the checker commands on `file`, unless `known` has their findings.
+/// Checks a history with all checkers. Runs the checker commands on `file`, unless `saved` has their findings.
 pub fn check_with_commands(
     plan: &Plan,
-    known: Option<&[Finding]>,
+    saved: Option<&[Finding]>,
     history: &History,
     file: &Path,
     budget: &Budget,
 ) -> Vec<Finding> {
     let mut findings = derive_findings(plan, history, budget);
     for (index, command) in commands(plan).iter().enumerate() {
-        let mut not_run = command.check(history);
-        not_run.waive(&plan.suite.waive);
-        if let Some(finding) = findings.iter_mut().find(|it| **it == not_run) {
-            *finding = match known {
-                Some(known) => known.get(index).cloned().unwrap_or(not_run),
+        let mut placeholder = command.check(history);
+        placeholder.waive(&plan.suite.waive);
+        if let Some(finding) = findings.iter_mut().find(|finding| **finding == placeholder) {
+            *finding = match saved {
+                Some(saved) => saved.get(index).cloned().unwrap_or(placeholder),
                 None => command.run(history, file),
             };
             finding.waive(&plan.suite.waive);

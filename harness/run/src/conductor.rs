@@ -1,4 +1,5 @@
 //! Runs the phases of a run in order, and completes its history at the end, even after an error or an interrupt.
+//! Besides operations, a history has *notes* (the harness's observations) and *gaps* (what it could not establish).
 
 use anyhow::Result;
 use checker::Reason;
@@ -42,16 +43,16 @@ impl<'r> Conductor<'r> {
         }
     }
 
-    /// Runs all phases, from the setup of the workloads to the final probes.
+    /// Runs all phases, from the setup of the workloads to the probes, which test availability at the end.
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
         let Conductor { supervisor, machine, leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
         if plan.suite.cluster.syncs_first_start() {
             supervisor.cluster.settle_disks().await?;
         }
-        containers.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
+        containers.not_checked.iter().try_for_each(|subject| recorder.not_checked(subject))?;
         let target = &supervisor.cluster.target;
-        target.info.not_checked.iter().try_for_each(|it| recorder.not_checked(it))?;
+        target.info.not_checked.iter().try_for_each(|subject| recorder.not_checked(subject))?;
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process_alive();
         supervisor.cluster.supervising(clients.await_connectable()).await??;
@@ -70,17 +71,17 @@ impl<'r> Conductor<'r> {
         if !containers.has_workload_exited(supervisor) {
             await_responsive_nodes(supervisor, &mut timer, &generators).await?;
         }
-        let mut target = await_quiescence(supervisor, &mut timer).await?;
+        let mut target_state = await_quiescence(supervisor, &mut timer).await?;
 
         containers.await_self_driven(supervisor).await?;
         let final_checks = |it: &dyn Workload| it.hooks().map_or_default(RunHooks::final_checks);
         invoke_serially(supervisor, "checks", final_checks).await?;
         containers.record_gaps(supervisor)?;
         let is_quiescent = loop {
-            let Some(state) = target else { break false };
+            let Some(state) = target_state else { break false };
             match read_final_state(supervisor, &mut timer, state).await? {
                 Some(is_quiescent) => break is_quiescent,
-                None => target = await_quiescence(supervisor, &mut timer).await?,
+                None => target_state = await_quiescence(supervisor, &mut timer).await?,
             }
         };
 
@@ -107,7 +108,7 @@ impl<'r> Conductor<'r> {
         Ok(output)
     }
 
-    /// Stops the cluster, and completes the history with assertions and coverage marks.
+    /// Stops the cluster, and completes the history with assertions and coverage marks (named hit counters).
     pub async fn stop(mut self, scrapers: marks::MetricScrapers) -> Result<()> {
         let run = self.supervisor.run;
         run.progress.phase("stopping");
@@ -121,7 +122,7 @@ impl<'r> Conductor<'r> {
         if !marks.is_empty() {
             let marks = marks
                 .into_iter()
-                .map(|(name, it)| (name, MarkHits { about: it.about, hits: it.hits }));
+                .map(|(name, mark)| (name, MarkHits { about: mark.about, hits: mark.hits }));
             run.recorder.note(&Marks(marks.collect()))?;
         }
         self.is_complete = true;

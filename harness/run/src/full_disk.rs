@@ -9,13 +9,14 @@ use checker::{Anomaly, AnomalyKind, Finding, History, Reason};
 const MARGIN_NANOS: u64 = 2_000_000_000;
 
 pub(super) fn downgrade_full_disk_failures(history: &History, findings: &mut [Finding]) {
-    let full = history.nemesis().iter().find_map(|event| {
+    // The harness records the full disk as a gap (a reason for the verdict Unknown) in a `Limits` note.
+    let disk_full = history.nemesis().iter().find_map(|event| {
         let mut gaps = Limits::from_event(event)?.undecided.into_iter();
-        Some((event.time, gaps.find(|it| it.reason == Reason::ResultsDiskFull)?))
+        Some((event.time, gaps.find(|gap| gap.reason == Reason::ResultsDiskFull)?))
     });
-    let Some((time, gap)) = full else { return };
+    let Some((time, gap)) = disk_full else { return };
     let is_due_to_disk = |anomaly: &mut Anomaly| {
-        let mut ends = anomaly.witness.iter().map(|it| it.ended.unwrap_or(time));
+        let mut ends = anomaly.witness.iter().map(|operation| operation.ended.unwrap_or(time));
         anomaly.kind == AnomalyKind::FailedTestCommand
             && ends.all(|end| end.saturating_add(MARGIN_NANOS) >= time)
     };

@@ -122,7 +122,7 @@ async fn run_phases(
     let plan = containers.plan.as_ref().unwrap_or(plan);
     let clients = await_available(plan, &mut cluster).await?;
     let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
-    for hooks in clients.workloads.iter().filter_map(|it| it.hooks()) {
+    for hooks in clients.workloads.iter().filter_map(|workload| workload.hooks()) {
         hooks.keep_output_in(&directory.outputs());
     }
     let (leader_watch, clock) = (cluster.watch_leaders(), RunClock::start());

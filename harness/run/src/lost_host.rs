@@ -57,7 +57,7 @@ impl HostFailure {
             }
         }
         file.set_len(length)?;
-        summaries.iter().try_for_each(|it| writeln!(file, "{}", serde_json::to_string(it)?))
+        summaries.iter().try_for_each(|note| writeln!(file, "{}", serde_json::to_string(note)?))
     }
 
     fn may_explain(self, event: &Event) -> bool {

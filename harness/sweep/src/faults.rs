@@ -87,7 +87,7 @@ impl Fault {
         targets: &[Arc<ResolvedTarget>],
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
-        let are_lightweight = targets.iter().all(|it| it.info.is_lightweight);
+        let are_lightweight = targets.iter().all(|target| target.info.is_lightweight);
         let [warm_up, default_ms, recovery] =
             if are_lightweight { PHASES_MS } else { EXTERNAL_PHASES_MS };
         // The fault-free baseline is at least as long as the fault.
@@ -98,7 +98,7 @@ impl Fault {
         let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
                 && !targets.is_empty()
-                && targets.iter().all(|it| it.supports(Capability::Leader));
+                && targets.iter().all(|target| target.supports(Capability::Leader));
         let (nodes, leader_note) =
             if targets_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
         let fault =

@@ -51,7 +51,7 @@ impl Grid {
     /// Appends a cell without predictions, and its headings if they are new.
     pub(super) fn push(&mut self, row: &Heading, column: &Heading, suite: Suite) -> &mut Cell {
         for (headings, heading) in [(&mut self.configurations, row), (&mut self.faults, column)] {
-            if headings.iter().all(|it| it.name != heading.name) {
+            if headings.iter().all(|known| known.name != heading.name) {
                 headings.push(heading.clone());
             }
         }
@@ -74,9 +74,9 @@ impl Grid {
     /// Returns a sentence that names the bundled store's conflict policies in these cells. Empty for other targets.
     pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
-        let suites = suites.filter(|it| it.cluster.supports(Capability::Placement));
+        let suites = suites.filter(|suite| suite.cluster.supports(Capability::Placement));
         let keyspaces = suites.flat_map(|suite| {
-            let names = suite.workloads.iter().map(|it| it.workload.keyspace());
+            let names = suite.workloads.iter().map(|config| config.workload.keyspace());
             names.filter_map(|name| suite.cluster.keyspaces.get(name))
         });
         let policies = keyspaces.map(|keyspace| match keyspace.policy {
@@ -111,7 +111,7 @@ impl Cell {
     pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
         let theory = || theory::expected(&self.suite, keyspace, self.preset?, checker);
         let prediction = self.predictions.iter().rfind(|it| it.covers(keyspace, checker));
-        prediction.map(|it| it.expected.clone()).or_else(theory)
+        prediction.map(|prediction| prediction.expected.clone()).or_else(theory)
     }
 }
 
@@ -121,6 +121,6 @@ pub(super) fn heading(name: &str, about: &str) -> Heading {
 
 /// Reduces `name` to characters that are safe in paths and links: `n3-r2-w2-strict`.
 fn slug(name: &str) -> String {
-    let letters = name.chars().map(|it| if it == ' ' { '-' } else { it.to_ascii_lowercase() });
-    letters.filter(|it| it.is_ascii_alphanumeric() || *it == '-').take(SLUG_MAX).collect()
+    let letters = name.chars().map(|c| if c == ' ' { '-' } else { c.to_ascii_lowercase() });
+    letters.filter(|c| c.is_ascii_alphanumeric() || *c == '-').take(SLUG_MAX).collect()
 }

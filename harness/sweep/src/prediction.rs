@@ -30,8 +30,8 @@ impl Prediction {
     }
 
     pub(super) fn covers(&self, keyspace: &str, checker: &str) -> bool {
-        self.keyspace.as_ref().is_none_or(|it| it == keyspace)
-            && self.checkers.iter().any(|it| it == checker)
+        self.keyspace.as_ref().is_none_or(|own| own == keyspace)
+            && self.checkers.iter().any(|own| own == checker)
     }
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn parse(
         let property = word
             .strip_suffix(MARKS)
             .ok_or_else(|| format!("`{word}` comes before any property"))?;
-        let reason = words.peeking_take_while(|it| !it.ends_with(MARKS)).join(" ");
+        let reason = words.peeking_take_while(|word| !word.ends_with(MARKS)).join(" ");
         let checkers = checkers(property, names, available)?;
         let expected = if word.ends_with('✓') {
             Expected::Holds

@@ -62,9 +62,8 @@ impl Table {
     /// Returns a grid with a cell for each row under each of the table's columns and each predefined fault in `faults`.
     pub fn compose(&self, faults: &Faults) -> Result<Grid> {
         if self.rows.is_empty() {
-            return Err(
-                self.locate_error(ValidationError::at(steps!["rows"], "names no configuration"))
-            );
+            let error = ValidationError::at(steps!["rows"], "names no configuration");
+            return Err(self.locate_error(error));
         }
         let has_predictions = self.predictions.is_some() || !self.properties.is_empty();
         let predicted = if has_predictions { self.compose_predicted()?.cells } else { Vec::new() };
@@ -73,17 +72,17 @@ impl Table {
         for (row, column) in self.rows.iter().cartesian_product(&columns) {
             let name = grid.next_cell_name(row.0, column.0);
             let cell =
-                add_cell(&mut grid, name, row, column).map_err(|it| self.locate_error(it))?;
+                add_cell(&mut grid, name, row, column).map_err(|error| self.locate_error(error))?;
             let predicted_cell =
                 predicted.iter().find(|it| (&it.configuration, &it.fault) == (row.0, column.0));
-            cell.predictions = predicted_cell.map_or_default(|it| it.predictions.clone());
+            cell.predictions = predicted_cell.map_or_default(|cell| cell.predictions.clone());
         }
         Ok(grid)
     }
 
     /// Returns a grid of only the cells that have an entry in the predictions, in that order.
     pub fn compose_predicted(&self) -> Result<Grid> {
-        self.predicted_cells().map_err(|it| self.locate_error(it))
+        self.predicted_cells().map_err(|error| self.locate_error(error))
     }
 
     fn predicted_cells(&self) -> Result<Grid, ValidationError> {
@@ -112,7 +111,7 @@ impl Table {
                 let cell = add_cell(&mut grid, name, row, column)?;
                 cell.predictions =
                     self.parse_cell(text.as_deref(), &cell.suite).map_err(cell_error)?;
-                let violated = cell.predictions.iter().find(|it| !it.holds());
+                let violated = cell.predictions.iter().find(|prediction| !prediction.holds());
                 cell.suite.found_by = violated.and_then(|it| it.checkers.first().cloned());
             }
         }
@@ -145,17 +144,17 @@ impl Table {
     }
 }
 
-/// Finds the row or column `name` in `all`. An error points to the given line and column of the predictions.
+/// Finds the row or column `name` in `entries`. An error points to the given line and column of the predictions.
 fn look_up<'t, T>(
-    all: &'t IndexMap<String, T>,
+    entries: &'t IndexMap<String, T>,
     kind: &str,
     name: Option<&str>,
     [line, column]: [usize; 2],
 ) -> Result<(&'t String, &'t T), ValidationError> {
     let name = name.unwrap_or("~");
-    all.get_key_value(name).ok_or_else(|| {
+    entries.get_key_value(name).ok_or_else(|| {
         let message = format!("`{name}` is not among the {kind}");
-        let help = format!("there are: {}", all.keys().sorted().join(", "));
+        let help = format!("there are: {}", entries.keys().sorted().join(", "));
         ValidationError::at(steps!["table", line, column], message).help(help)
     })
 }

@@ -60,9 +60,8 @@ impl<'c> CellTally<'c> {
             run.verdict(keyspace, checkers) != Verdict::Unknown
                 || reasons.any(Undecided::may_be_a_bug)
         };
-        Verdict::worst(
-            self.runs.values().filter(is_counted).map(|run| run.verdict(keyspace, checkers)),
-        )
+        let counted = self.runs.values().filter(is_counted);
+        Verdict::worst(counted.map(|run| run.verdict(keyspace, checkers)))
     }
 
     /// Returns the results of `keyspace`, with paths relative to `output_dir`. *Requires* at least one run.
@@ -77,7 +76,11 @@ impl<'c> CellTally<'c> {
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
         let findings = self.runs.values().flat_map(|run| run.keyspace_findings(Some(keyspace)));
-        let checkers = findings.filter(|it| is_listed(it)).map(|it| &it.checker).unique();
+        let is_evidence = |finding: &Finding| {
+            finding.keyspace.is_some() && finding.checker == PropertyVerdict::EVIDENCE
+        };
+        let listed = findings.filter(|finding| is_property(finding) || is_evidence(finding));
+        let checkers = listed.map(|finding| &finding.checker).unique();
         let mut properties =
             checkers.map(|checker| self.property(keyspace, checker, samples)).collect_vec();
         if samples.baseline_fails() {
@@ -103,9 +106,9 @@ impl<'c> CellTally<'c> {
     /// invalid only if it violates a property that was expected to hold.
     pub(super) fn describe(&self, outcome: &RunOutcome) -> String {
         let violated = outcome.findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
-        let (unexpected, allowed): (Vec<_>, Vec<_>) = violated.partition(|it| {
-            let keyspace = it.keyspace.as_deref().unwrap_or_default();
-            self.expected(keyspace, &it.checker) == Some(Expected::Holds)
+        let (unexpected, allowed): (Vec<_>, Vec<_>) = violated.partition(|finding| {
+            let keyspace = finding.keyspace.as_deref().unwrap_or_default();
+            self.expected(keyspace, &finding.checker) == Some(Expected::Holds)
         });
         let names =
             |findings: &[&Finding]| findings.iter().map(|it| &it.checker).unique().join(", ");
@@ -156,18 +159,11 @@ fn is_property(finding: &Finding) -> bool {
         || finding.keyspace.is_some() && !PRECONDITIONS.contains(&finding.checker.as_str())
 }
 
-/// Whether a finding has an entry in its cell, and so in the JSON and CSV files.
-fn is_listed(finding: &Finding) -> bool {
-    is_property(finding)
-        || finding.keyspace.is_some() && finding.checker == PropertyVerdict::EVIDENCE
-}
-
 impl CellRun {
     /// Returns the findings about the whole run, and about one keyspace or all.
     fn keyspace_findings(&self, keyspace: Option<&str>) -> impl Iterator<Item = &Finding> {
-        let findings = self.findings.iter();
-        findings.filter(move |it| {
-            keyspace.zip(it.keyspace.as_deref()).is_none_or(|(one, other)| one == other)
+        self.findings.iter().filter(move |it| {
+            keyspace.zip(it.keyspace.as_deref()).is_none_or(|(wanted, actual)| wanted == actual)
         })
     }
 
@@ -186,11 +182,9 @@ impl CellRun {
     }
 
     fn severity(&self, keyspace: &str) -> (Verdict, usize) {
-        let verdict = Verdict::worst(self.keyspace_findings(Some(keyspace)).map(Finding::verdict));
-        (
-            verdict,
-            self.keyspace_findings(Some(keyspace)).map(|finding| finding.anomalies.len()).sum(),
-        )
+        let findings = || self.keyspace_findings(Some(keyspace));
+        let anomalies = findings().map(|finding| finding.anomalies.len()).sum();
+        (Verdict::worst(findings().map(Finding::verdict)), anomalies)
     }
 }
 

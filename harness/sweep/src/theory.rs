@@ -29,7 +29,7 @@ pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let is_plain = cluster.supports(Capability::Placement) && cluster.datacentres.is_empty();
     let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
     let Keyspace { n, r, w, .. } = *keyspace;
-    let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|it| it as u32);
+    let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|count| count as u32);
     Some(PartialQuorum { replicas, read, write })
 }
 

@@ -33,7 +33,7 @@ impl FromStr for Variation {
             text.split_once('=').ok_or("expected a name and values, such as r=1,2,3")?;
         // An argument cannot contain NUL, so that can stand for an escaped comma.
         let list = list.replace("\\,", "\0");
-        let values = list.split(',').map(|it| it.trim().replace('\0', ",")).collect_vec();
+        let values = list.split(',').map(|value| value.trim().replace('\0', ",")).collect_vec();
         if values.iter().any(String::is_empty) {
             return Err("a value is empty");
         }
@@ -46,7 +46,7 @@ pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -
     let keeps_faults = faults.kinds.is_empty();
     ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
     let variants = variants(file, text, variations)?;
-    let targets = variants.iter().map(|it| it.suite.cluster.target()).collect_vec();
+    let targets = variants.iter().map(|variant| variant.suite.cluster.target()).collect_vec();
     let columns = faults.columns(&[], &targets)?;
     let mut grid = Grid::default();
     for Variant { name, suite } in variants {
@@ -63,7 +63,7 @@ pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -
                 faults: column.faults.clone(),
                 ..suite.clone()
             };
-            validate(&suite).map_err(|it| anyhow!("--fault does not fit {name}: {it}"))?;
+            validate(&suite).map_err(|error| anyhow!("--fault does not fit {name}: {error}"))?;
             grid.push(&row, &heading(fault, &column.about), suite).preset = column.preset;
         }
         if keeps_faults {
@@ -81,7 +81,7 @@ pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -
 }
 
 fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Variant>> {
-    if let Some(name) = variations.iter().map(|it| &it.name).duplicates().next() {
+    if let Some(name) = variations.iter().map(|variation| &variation.name).duplicates().next() {
         bail!("--vary names `{name}` twice; list its values once, separated by commas");
     }
     let rows = variations.iter().map(|it| it.values.len()).fold(1, usize::saturating_mul);
@@ -91,8 +91,8 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Vari
     let variants = axes.multi_cartesian_product().map(|values| {
         let name = values.iter().map(|(name, value)| format!("{name}={value}")).join(" ");
         let mut suite =
-            Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|it| {
-                if name.is_empty() { it } else { it.with_context(&format!("with {name}")) }
+            Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|error| {
+                if name.is_empty() { error } else { error.with_context(&format!("with {name}")) }
             })?;
         // Known failures do not apply: a sweep reports every violation, and fails only on unexpected ones.
         suite.known_failures.clear();
@@ -106,7 +106,7 @@ fn ensure_distinct_rows(grid: &Grid) -> Result<()> {
     let mut rows: Vec<Variant> = Vec::new();
     for cell in grid.cells.iter().step_by(grid.faults.len()) {
         let suite = Suite { suite: String::new(), about: String::new(), ..cell.suite.clone() };
-        if let Some(equal) = rows.iter().find(|it| it.suite == suite) {
+        if let Some(equal) = rows.iter().find(|row| row.suite == suite) {
             bail!(
                 "{} and {} give the same suite: a value is repeated, or is used only in the faults \
                  and phases that --fault replaces",

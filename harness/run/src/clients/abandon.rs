@@ -60,9 +60,9 @@ impl Abandonment {
         worker: usize,
     ) -> Option<Abandoner> {
         let mut rng = Seed(plan.seed).stream(&format!("abandon/{worker}"));
-        let policy = if plan.script.iter().any(|it| it.abandon) {
-            let lines = plan.script.iter().filter(|it| it.client == client.client);
-            AbandonPolicy::Scripted(lines.map(|it| it.abandon).collect())
+        let policy = if plan.script.iter().any(|line| line.abandon) {
+            let lines = plan.script.iter().filter(|line| line.client == client.client);
+            AbandonPolicy::Scripted(lines.map(|line| line.abandon).collect())
         } else {
             let probability = plan.suite.workloads[client.workload].abandon?;
             AbandonPolicy::Random { probability, abandons_next: rng.random_bool(probability) }
@@ -77,7 +77,7 @@ impl Abandonment {
         }
     }
 
-    /// Records a coverage gap for each workload that was configured to abandon updates, but never did.
+    /// Records a gap (a reason for the verdict Unknown) for each workload that was to abandon updates, but never did.
     pub(crate) fn record_gaps(&self, plan: &Plan, recorder: &Recorder) -> anyhow::Result<()> {
         for (spec, state) in plan.suite.workloads.iter().zip(&self.0) {
             if spec.abandon.is_some_and(|probability| probability > 0.0)

@@ -35,14 +35,14 @@ const SHED_INTERVAL_MS: u128 = 100;
 pub struct Arrivals {
     /// Locked by the client whose turn it is. The others queue for the lock in the order in which they became free.
     schedule: Mutex<Schedule>,
-    /// How long an operation may be due before it is shed.
-    shed_after: Duration,
 }
 
 struct Schedule {
     /// When clients began to work.
     start: Instant,
     run_start: Instant,
+    /// How long an operation may be due before it is shed.
+    shed_after: Duration,
     times: ArrivalTimes,
     /// When the next operation is due, relative to `start`.
     next: Duration,
@@ -83,21 +83,20 @@ impl Arrivals {
         let schedule = Schedule {
             start,
             run_start: clock.beginning(),
+            shed_after,
             times,
             next: offset,
             timer: PreciseTimer::new()?,
             counts: notes::Arrivals::default(),
         };
-        Ok(Arrivals { schedule: Mutex::new(schedule), shed_after })
+        Ok(Arrivals { schedule: Mutex::new(schedule) })
     }
 
     /// Waits for the next due operation, claims it, and returns when it was due. Cancelling the call claims nothing.
     pub async fn next(&self) -> io::Result<Instant> {
         let free_since = Instant::now();
         let mut schedule = self.schedule.lock().await;
-        if let Some(before) = Instant::now().checked_sub(self.shed_after) {
-            schedule.shed(before);
-        }
+        schedule.shed(Instant::now());
         let due = schedule.due();
         schedule.timer.wait_until(due).await?;
         schedule.advance();
@@ -108,9 +107,7 @@ impl Arrivals {
     /// Ends the schedule at `now`, and returns its counts for the history. The caller fills in the keyspace and nodes.
     pub(crate) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
-        if let Some(before) = now.checked_sub(self.shed_after) {
-            schedule.shed(before);
-        }
+        schedule.shed(now);
         while schedule.due() < now {
             schedule.counts.waiting += 1;
             schedule.advance();
@@ -129,9 +126,9 @@ impl Schedule {
         self.next = self.times.after(self.next);
     }
 
-    /// Sheds every operation that was due before this time.
-    fn shed(&mut self, before: Instant) {
-        while self.due() < before {
+    /// Sheds every operation that has been due for longer than `shed_after`.
+    fn shed(&mut self, now: Instant) {
+        while now.saturating_duration_since(self.due()) > self.shed_after {
             let since = (self.due() - self.run_start).as_millis();
             let middle = since - since % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
             *self.counts.shed.entry(middle as u64).or_default() += 1;

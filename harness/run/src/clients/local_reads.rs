@@ -2,6 +2,7 @@
 //!
 //! Ordinary reads then take their place. These can show a lost write, but not that replicas agree, so convergence is
 //! not checked. If the suite asks for that check, the verdict is Unknown; otherwise the report notes it.
+//! Either is recorded as a `Limits` note: a history event that lists what the run could not check.
 
 use checker::notes::Limits;
 use checker::{Budget, Finding, Gap, History, Property, Reason, ReplicaReads};
@@ -51,17 +52,17 @@ pub(crate) fn unsupported(keyspace: &str, is_required: bool) -> Limits {
 
 /// Returns the keyspaces whose local reads are missing or unusable, according to the notes in `history`.
 pub(crate) fn unsupported_keyspaces(history: &History) -> Vec<String> {
-    history.notes_of::<Limits>().filter_map(|it| it.no_local_reads).collect()
+    history.notes_of::<Limits>().filter_map(|note| note.no_local_reads).collect()
 }
 
 /// Returns an Unknown finding for each workload that lacks local reads, although the suite requires the convergence
 /// check or the workload has no other check.
 pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Finding> {
     let checks_only_convergence = |keyspace: &str| {
-        let mut workloads = plan.suite.workloads.iter().map(|load| &load.workload);
-        workloads.find(|it| it.keyspace() == keyspace).is_some_and(|workload| {
+        let mut workloads = plan.suite.workloads.iter().map(|config| &config.workload);
+        workloads.find(|workload| workload.keyspace() == keyspace).is_some_and(|workload| {
             let checkers = workload.checkers(1, &Budget::default());
-            let mut needs = checkers.iter().map(|it| it.needs());
+            let mut needs = checkers.iter().map(|checker| checker.needs());
             workload.compares_replicas()
                 && needs.all(|it| it.replicas == ReplicaReads::AllLocal || it.checks_activity)
         })
@@ -71,7 +72,7 @@ pub(crate) fn unchecked_convergence(plan: &Plan, history: &History) -> Vec<Findi
         let detail = if checks_only_convergence(&keyspace) {
             format!("nothing was checked in {keyspace}: {NOT_COMPARED}")
         } else {
-            undecided.into_iter().find(|it| it.reason == Reason::NoLocalReads)?.detail
+            undecided.into_iter().find(|gap| gap.reason == Reason::NoLocalReads)?.detail
         };
         let why = Reason::NoLocalReads.because(detail);
         let finding = Finding::unknown(Property::Convergence.name(), &why);

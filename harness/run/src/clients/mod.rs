@@ -55,7 +55,7 @@ impl Clients {
         nodes.retain(|name, _| serving.contains(name));
         Clients {
             nodes,
-            workloads: plan.suite.workloads.iter().map(|load| load.workload.build()).collect(),
+            workloads: plan.suite.workloads.iter().map(|config| config.workload.build()).collect(),
             driver,
             are_built_in: plan.suite.cluster.target().info.protocol.is_some(),
             timeout: plan.suite.connect_timeout(),
@@ -77,9 +77,9 @@ impl Clients {
     /// Returns a connector that keeps a multiplexing client's process alive until it is dropped. Returns `None` unless
     /// all workloads are registers or sets, because other clients may hold locks or messages and must be replaced.
     pub(crate) fn keep_process_alive(&self) -> Option<Arc<dyn Connector>> {
-        let mut datatypes = self.workloads.iter().map(|it| it.describe().datatype);
+        let mut datatypes = self.workloads.iter().map(|workload| workload.describe().datatype);
         let is_stateless = datatypes.all(|it| matches!(it, Datatype::Register | Datatype::Set));
-        self.workloads.first().filter(|_| is_stateless).map(|it| self.connector(&**it))
+        self.workloads.first().filter(|_| is_stateless).map(|workload| self.connector(&**workload))
     }
 
     /// Returns the connector for the final reads of a workload.
@@ -128,23 +128,15 @@ impl Clients {
 pub(crate) fn needs_all_replicas(workload: &dyn Workload) -> bool {
     let checkers = workload.checkers(1, &Budget::default());
     workload.describe().operations.contains(&Function::ReadReplica)
-        && checkers.iter().any(|it| it.needs().replicas != ReplicaReads::Optional)
-}
-
-/// Returns the final reads and transactions that show all data of `workload`, except for draining a queue.
-pub(crate) fn all_final_reads(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
-    let info = workload.describe();
-    let mut reads = info.replica_reads(&history.keys(info.keyspace));
-    reads.extend(final_transactions(workload, history));
-    reads
+        && checkers.iter().any(|checker| checker.needs().replicas != ReplicaReads::Optional)
 }
 
 /// Returns the reads and transactions of `workload` that end a run, besides its replica reads.
 pub(crate) fn final_transactions(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
-    workload.final_reads().map_or_default(|it| it.transactions(history))
+    workload.final_reads().map_or_default(|reads| reads.transactions(history))
 }
 
 /// Returns the operations that start the final drain of `workload`.
 pub(crate) fn start_drain(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
-    workload.final_reads().map_or_default(|it| it.start_drain(history))
+    workload.final_reads().map_or_default(|reads| reads.start_drain(history))
 }

@@ -29,28 +29,25 @@ impl OpenLoopSchedules {
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
             *clients.entry(group(client)).or_default() += plan.copies;
         }
-        let mut loops = BTreeMap::new();
+        let mut schedules = BTreeMap::new();
         let group_count = clients.len() as f64;
         for (index, ((workload, nodes), clients)) in clients.into_iter().enumerate() {
-            let workload_spec = &plan.suite.workloads[workload];
-            let process = workload_spec.arrival_process();
-            let Some(rate) =
-                workload_spec.rate.clone().filter(|_| process != ArrivalProcess::ClosedLoop)
-            else {
-                continue;
-            };
+            let spec = &plan.suite.workloads[workload];
+            let process = spec.arrival_process();
+            let rate = spec.rate.clone().filter(|_| process != ArrivalProcess::ClosedLoop);
+            let Some(rate) = rate else { continue };
             let stream = format!("arrivals/{workload}/{}", nodes.join(","));
             let random =
                 (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream));
-            let part = f64::from(clients) / f64::from(workload_spec.clients);
+            let part = f64::from(clients) / f64::from(spec.clients);
             // Stagger the groups, so that those with the same rate do not send at the same moments.
             let offset = rate.after(Duration::ZERO, index as f64 / group_count / part);
             let times = ArrivalTimes { rate, part, random };
-            let arrivals = Arrivals::new(times, offset, start, clock, workload_spec.timeout);
+            let arrivals = Arrivals::new(times, offset, start, clock, spec.timeout);
             let arrivals = arrivals.context("create a timer for the clients")?;
-            loops.insert((workload, nodes), Arc::new(arrivals));
+            schedules.insert((workload, nodes), Arc::new(arrivals));
         }
-        Ok(OpenLoopSchedules(loops))
+        Ok(OpenLoopSchedules(schedules))
     }
 
     /// Returns the schedule of `client`, or `None` if it works in a closed loop.

@@ -39,14 +39,14 @@ pub struct ClientSlot {
     /// When to try the home node again, while connected to another.
     return_at: Option<Instant>,
     /// Why the last connection attempt failed, if it did.
-    connect_error: Option<String>,
+    pub(crate) connect_error: Option<String>,
     /// How long to wait before the next connection attempt. Reset when an operation leaves its connection usable.
     pause: Duration,
     connector: Arc<dyn Connector>,
     timeout: Duration,
     client: Option<Box<dyn Client>>,
     /// Set if the client program itself has failed, so that no other node would help.
-    broken: Option<BrokenClient>,
+    pub(crate) broken: Option<BrokenClient>,
     /// The nodes whose clients a scenario has paused.
     pub(crate) paused: Option<watch::Receiver<BTreeSet<String>>>,
     pub(crate) abandoner: Option<Abandoner>,
@@ -89,14 +89,6 @@ impl ClientSlot {
             // An error means that the run has ended.
             let _ = paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.current].0)).await;
         }
-    }
-
-    pub(crate) fn broken(&self) -> Option<&BrokenClient> {
-        self.broken.as_ref()
-    }
-
-    pub(crate) fn connect_error(&self) -> Option<&str> {
-        self.connect_error.as_deref()
     }
 
     /// Returns a usable connection, opened if necessary, and the name of its node. Returns `None`
@@ -149,7 +141,7 @@ impl ClientSlot {
     }
 
     fn connector_for_abandoning(&self) -> Option<Arc<dyn Connector>> {
-        self.abandoner.as_ref().filter(|it| it.will_abandon())?;
+        self.abandoner.as_ref().filter(|abandoner| abandoner.will_abandon())?;
         self.connector.for_abandoning()
     }
 

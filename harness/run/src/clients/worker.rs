@@ -60,7 +60,7 @@ impl Worker {
             }
             // Connect first, so that a disconnected worker does not claim an operation that another could send.
             if slot.client(&mut stop).await.is_none() {
-                slot.broken().cloned().map_or(Ok(()), Err)?;
+                slot.broken.clone().map_or(Ok(()), Err)?;
                 break;
             }
             let due = tokio::select! {
@@ -77,7 +77,7 @@ impl Worker {
             record(&recorder, &generator, &mut event)?;
             complete(&mut event, slot.invoke(&invocation).await?);
             record(&recorder, &generator, &mut event)?;
-            slot.broken().cloned().map_or(Ok(()), Err)?;
+            slot.broken.clone().map_or(Ok(()), Err)?;
             if event.kind == Kind::Info {
                 process += workers;
             }
@@ -152,8 +152,8 @@ mod tests {
         /// Returns a stage on which workers send `last` operations to `fake`.
         fn new(last: i64, fake: Arc<Fake>) -> Stage {
             let seen = Arc::new(Mutex::new(Vec::new()));
-            let with_fault_total = Counting { next: 1, last, seen: seen.clone() };
-            let generator: SharedGenerator = Arc::new(Mutex::new(Box::new(with_fault_total)));
+            let counting = Counting { next: 1, last, seen: seen.clone() };
+            let generator: SharedGenerator = Arc::new(Mutex::new(Box::new(counting)));
             let (tape, stop) = (Tape::new(), watch::Sender::new(false));
             Stage { tape, fake, seen, generator, stop }
         }

@@ -36,14 +36,8 @@ impl Workers {
     /// Starts workers that each wait for a reply before their next operation is due.
     pub async fn start_closed_loop(plan: &Plan, clients: &Clients, recorder: &Recorder) -> Workers {
         let slots = create_slots(plan, clients, &Abandonment::new(plan)).await;
-        Workers::start(
-            plan,
-            clients,
-            recorder,
-            slots,
-            Instant::now(),
-            &OpenLoopSchedules::default(),
-        )
+        let no_schedules = OpenLoopSchedules::default();
+        Workers::start(plan, clients, recorder, slots, Instant::now(), &no_schedules)
     }
 
     /// Starts a worker on each slot.
@@ -60,14 +54,14 @@ impl Workers {
         let pacings = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
             let spec = &plan.suite.workloads[client.workload];
             let share = f64::from(spec.clients).recip();
-            let pacing = match &script {
-                Some(script) => {
+            let pacing = match (&script, open_loops.of(client)) {
+                (Some(script), _) => {
                     Pacing::scripted(&plan.script, client.client, start, script.ended(number))
                 }
-                None => open_loops.of(client).map_or_else(
-                    || Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, workers)),
-                    Pacing::Open,
-                ),
+                (None, Some(arrivals)) => Pacing::Open(arrivals),
+                (None, None) => {
+                    Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, workers))
+                }
             };
             (number, client, pacing)
         });
@@ -157,15 +151,12 @@ pub(crate) async fn create_slots(
 
 /// Returns the source of operations for each workload: one script for all, or generators.
 fn new_generators(plan: &Plan, clients: &Clients, script: Option<Script>) -> Vec<SharedGenerator> {
+    let shared = |generator: Box<dyn Generator>| Arc::new(Mutex::new(generator));
     if let Some(script) = script {
-        let script: SharedGenerator = Arc::new(Mutex::new(Box::new(script)));
-        return vec![script; clients.workloads.len()];
+        return vec![shared(Box::new(script)); clients.workloads.len()];
     }
     let workloads = clients.workloads.iter().enumerate();
-    let generators = workloads.map(|(index, workload)| -> SharedGenerator {
-        Arc::new(Mutex::new(new_generator(plan, index, &**workload)))
-    });
-    generators.collect()
+    workloads.map(|(index, workload)| shared(new_generator(plan, index, &**workload))).collect()
 }
 
 /// Returns a generator for the workload with this index, at its first operation.

@@ -23,12 +23,12 @@ pub fn first_acknowledgement(
 ) -> Option<usize> {
     let workload_history = WorkloadHistory::new(workload, history);
     let updates = workload_history.successes().filter(|it| it.kind == OperationKind::Update);
-    updates.filter_map(|it| it.operation.completed).filter(|&index| index >= setup).min()
+    updates.filter_map(|update| update.operation.completed).filter(|&index| index >= setup).min()
 }
 
 /// Whether the checkers of `workload` notice lost updates. A bank that lost all transfers still balances, for example.
 pub fn checks_durability(workload: &dyn Workload) -> bool {
     let checkers = || workload.checkers(1, &Budget::default());
     workload.describe().datatype != Datatype::Transactional
-        || checkers().iter().any(|it| it.needs().awaited_data.is_some())
+        || checkers().iter().any(|checker| checker.needs().awaited_data.is_some())
 }

@@ -34,8 +34,8 @@ impl OperationSampler {
         let workload = plan.suite.workloads[index].workload.build();
         let generator = generator
             .unwrap_or_else(|| Arc::new(Mutex::new(new_generator(plan, index, &*workload))));
-        let clients = plan.clients.iter().filter(|it| it.workload == index);
-        let workers = clients.map(|it| it.client).collect();
+        let clients = plan.clients.iter().filter(|client| client.workload == index);
+        let workers = clients.map(|client| client.client).collect();
         OperationSampler { workload, generator, workers, tried_keys: BTreeSet::new() }
     }
 
@@ -49,7 +49,7 @@ impl OperationSampler {
         kinds
     }
 
-    /// Returns the next operation of the `wanted` kind or function. Pass its outcome to [`OperationSampler::report`].
+    /// Returns the next operation of the `wanted` kind or function. Then call [`OperationSampler::report_outcome`].
     pub(crate) fn next_of_kind(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
         // A custom operation may be refused by design, such as the second write of an immutable key.
@@ -72,8 +72,8 @@ impl OperationSampler {
 
     /// Tells the generator the outcome of the last operation.
     pub(crate) fn report(&self, invocation: &Invocation, completion: Completion) {
-        let (mut generator, mut event) =
-            (lock(&self.generator), invoked(self.workers[0], "", invocation));
+        let mut generator = lock(&self.generator);
+        let mut event = invoked(self.workers[0], "", invocation);
         generator.observe(&event);
         complete(&mut event, completion);
         generator.observe(&event);

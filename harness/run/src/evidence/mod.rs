@@ -39,18 +39,18 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
         return assess_without_workload(history).into_iter().chain(recorded).collect();
     }
     let mut findings = checker::check_all(history, &checkers(plan));
-    for load in &plan.suite.workloads {
-        findings
-            .push(assess_workload(plan, &WorkloadHistory::new(&*load.workload.build(), history)));
+    for config in &plan.suite.workloads {
+        let workload = WorkloadHistory::new(&*config.workload.build(), history);
+        findings.push(assess_workload(plan, &workload));
     }
     findings.extend(recorded);
     findings.extend(local_reads::unchecked_convergence(plan, history));
     let gaps = [
-        stray_key(plan, history).map(|it| Reason::StrayKey.because(it)),
-        unreached_node(plan, history).map(|it| Reason::UnreachedNode.because(it)),
-        missed_clients(plan, history).map(|it| Reason::FaultWithoutEffect.because(it)),
+        stray_key(plan, history).map(|detail| Reason::StrayKey.because(detail)),
+        unreached_node(plan, history).map(|detail| Reason::UnreachedNode.because(detail)),
+        missed_clients(plan, history).map(|detail| Reason::FaultWithoutEffect.because(detail)),
     ];
-    findings.extend(gaps.iter().flatten().map(|it| Finding::unknown("activity", it)));
+    findings.extend(gaps.iter().flatten().map(|gap| Finding::unknown("activity", gap)));
     findings
 }
 
@@ -62,7 +62,7 @@ fn assess_without_workload(history: &History) -> Option<Finding> {
         return Some(Finding::unknown("activity", &idle));
     }
     let faults = checker::Faults::new().check(history);
-    let incomplete = faults.undecided.iter().find(|it| it.reason == Reason::FaultIncomplete)?;
+    let incomplete = faults.undecided.iter().find(|gap| gap.reason == Reason::FaultIncomplete)?;
     Some(Finding::unknown(&faults.checker, incomplete))
 }
 
@@ -74,8 +74,8 @@ pub fn fault_checker(plan: &Plan) -> checker::Faults {
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
     let mut faults = fault_checker(plan);
     // Workloads that track recoveries report ineffective faults themselves, and are Unknown if no fault hit a request.
-    let mut workloads = plan.suite.workloads.iter().map(|it| it.workload.build());
-    if workloads.all(|it| it.hooks().and_then(RunHooks::recovery_tracker).is_some()) {
+    let mut workloads = plan.suite.workloads.iter().map(|config| config.workload.build());
+    if workloads.all(|workload| workload.hooks().and_then(RunHooks::recovery_tracker).is_some()) {
         faults = faults.allowing_idle_partitions();
     }
     let mut checkers: Vec<Box<dyn Checker>> = vec![Box::new(faults)];
@@ -94,27 +94,27 @@ fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
 
 /// Returns one Unknown finding for each distinct reason among the gaps that were recorded during the run.
 fn recorded_gaps(history: &History) -> Vec<Finding> {
-    let gaps = history.notes_of::<Limits>().flat_map(|it| it.undecided);
+    let gaps = history.notes_of::<Limits>().flat_map(|note| note.undecided);
     // `NoLocalReads` is reported as the finding of `convergence`.
-    let gaps = gaps.filter(|it| it.reason != Reason::NoLocalReads).sorted_by_key(|it| it.reason);
+    let gaps = gaps.filter(|it| it.reason != Reason::NoLocalReads).sorted_by_key(|gap| gap.reason);
     let finding = |gaps: Vec<Undecided>| {
         let finding = Finding::new("activity", "").with_undecided(gaps);
-        Finding { summary: finding.undecided.iter().map(|it| &it.detail).join("; "), ..finding }
+        Finding { summary: finding.undecided.iter().map(|gap| &gap.detail).join("; "), ..finding }
     };
-    gaps.chunk_by(|it| it.reason).into_iter().map(|(_, gaps)| finding(gaps.collect())).collect()
+    gaps.chunk_by(|gap| gap.reason).into_iter().map(|(_, gaps)| finding(gaps.collect())).collect()
 }
 
 fn assess_workload(plan: &Plan, workload: &WorkloadHistory<'_>) -> Finding {
     let parts = [
         check_updates_before_faults(plan, workload).map_err(|it| Reason::NothingToLose.because(it)),
         check_availability_after_faults(plan, workload)
-            .map_err(|it| Reason::NotRecovered.because(it)),
+            .map_err(|detail| Reason::NotRecovered.because(detail)),
     ];
     let (present, missing): (Vec<_>, Vec<_>) = parts.into_iter().partition_result();
     let summary = if missing.is_empty() {
         present.join("; ")
     } else {
-        missing.iter().map(|it| &it.detail).join("; ")
+        missing.iter().map(|gap| &gap.detail).join("; ")
     };
     Finding::new("evidence", summary)
         .in_keyspace(&workload.keyspace.as_str().into())

@@ -76,10 +76,10 @@ pub(crate) struct OperationsAfterFaults {
 }
 
 impl AvailabilityTracker {
-    /// Creates a log without any operations of `workloads`.
+    /// Creates a tracker that has seen no operations of `workloads` yet.
     pub fn new(workloads: &[Arc<dyn Workload>]) -> AvailabilityTracker {
-        let services = workloads.iter().cloned().map(WorkloadStats::new).collect();
-        AvailabilityTracker(Arc::new(Mutex::new(services)))
+        let stats = workloads.iter().cloned().map(WorkloadStats::new).collect();
+        AvailabilityTracker(Arc::new(Mutex::new(stats)))
     }
 
     /// Observes all further events.
@@ -90,7 +90,7 @@ impl AvailabilityTracker {
     /// Returns a snapshot of the availability of `workload`. *Panics* if it is not a workload of this run.
     pub(crate) fn of(&self, workload: &dyn Workload) -> WorkloadStats {
         let all = lock(&self.0);
-        let stats = all.iter().find(|it| it.keyspace == workload.describe().keyspace);
+        let stats = all.iter().find(|stats| stats.keyspace == workload.describe().keyspace);
         stats.expect("every workload is observed").clone()
     }
 }
@@ -220,14 +220,13 @@ impl OperationSeries {
 
     /// Returns the nodes that alternated in serving this series, and seldom failed an operation of `refusal_series`.
     pub(crate) fn peers(&self, refusal_series: Option<&OperationSeries>) -> BTreeSet<&str> {
-        let requires_all_runs = |name: &str| {
+        let seldom_fails = |name: &str| {
             refusal_series.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
                 !node.has_refused_last
                     && node.successes >= node.refusals * SUCCESSES_PER_REFUSAL_MIN
             })
         };
-        let peers =
-            self.nodes.iter().filter(|(name, node)| node.turns > 1 && requires_all_runs(name));
+        let peers = self.nodes.iter().filter(|(name, node)| node.turns > 1 && seldom_fails(name));
         let peers: BTreeSet<_> = peers.map(|(name, _)| name.as_str()).collect();
         if peers.len() > 1 { peers } else { BTreeSet::new() }
     }

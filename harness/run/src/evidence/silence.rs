@@ -48,25 +48,25 @@ impl ResponseBaseline {
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
         let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
         let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
-        let is_prompt = |it: &Operation| {
-            it.ended.is_some_and(|end| Duration::from_nanos(end - it.began) < timeout)
+        let is_prompt = |operation: &Operation| {
+            operation.ended.is_some_and(|end| Duration::from_nanos(end - operation.began) < timeout)
         };
         let (mut answering, mut latest) = (BTreeSet::new(), BTreeMap::new());
-        for operation in history.operations().iter().filter(|it| it.is_coordinated()) {
+        for operation in history.operations().iter().filter(|op| op.is_coordinated()) {
             let Some(node) = &operation.node else { continue };
-            let is_healthy = operation.ended.is_some_and(|it| it <= healthy_until)
-                && operation.key.as_ref().is_some_and(|it| is_in_keyspace(keyspace, it));
-            if is_healthy {
+            let is_before_faults = operation.ended.is_some_and(|end| end <= healthy_until)
+                && operation.key.as_ref().is_some_and(|key| is_in_keyspace(keyspace, key));
+            if is_before_faults {
                 latest.insert((node, &operation.f), operation);
             }
-            if operation.is_ok() || is_healthy && is_prompt(operation) {
+            if operation.is_ok() || is_before_faults && is_prompt(operation) {
                 answering.insert(node);
             }
         }
-        let errors = latest.values().filter(|it| is_prompt(it)).filter_map(|it| it.error.as_ref());
+        let errors = latest.values().filter(|op| is_prompt(op)).filter_map(|op| op.error.as_ref());
         ResponseBaseline {
             peers: BTreeSet::new(),
-            usual_errors: errors.map(|it| without_numbers(it)).collect(),
+            usual_errors: errors.map(|error| without_numbers(error)).collect(),
             has_standby: latest.keys().any(|(node, _)| !answering.contains(node)),
             answering: answering.into_iter().cloned().collect(),
         }
@@ -109,7 +109,7 @@ impl Silence {
 
 /// Removes digits so that errors can be compared, because a rejection often names the current leader or its term.
 fn without_numbers(error: &str) -> String {
-    error.replace(|it: char| it.is_ascii_digit(), "")
+    error.replace(|c: char| c.is_ascii_digit(), "")
 }
 
 #[cfg(test)]

@@ -75,11 +75,11 @@ impl<'h> WorkloadHistory<'h> {
         let ended =
             self.attempts.iter().filter(|it| it.operation.ended.is_none_or(|at| at >= start));
         let probed = self.was_probed(&OperationKind::Update).then_some(OperationKind::Update);
-        ended.map(|it| it.kind.clone()).chain(probed).collect()
+        ended.map(|attempt| attempt.kind.clone()).chain(probed).collect()
     }
 
     pub(crate) fn successes(&self) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
-        self.attempts.iter().filter(|it| it.succeeded())
+        self.attempts.iter().filter(|attempt| attempt.succeeded())
     }
 
     /// Returns the attempts of one kind that ended before the first fault.
@@ -95,15 +95,14 @@ impl<'h> WorkloadHistory<'h> {
         &self,
         kind: &OperationKind,
     ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
-        self.attempts
-            .iter()
-            .filter(move |it| can_substitute(&it.kind, kind) && self.is_after_faults(it))
+        let attempts = self.attempts.iter().filter(move |it| can_substitute(&it.kind, kind));
+        attempts.filter(move |attempt| self.is_after_faults(attempt))
     }
 
     /// Returns how many operations may have changed data without being acknowledged.
     pub(crate) fn count_indeterminate_updates(&self) -> usize {
-        let updates = self.attempts.iter().filter(|it| it.kind != OperationKind::Read);
-        updates.filter(|it| it.operation.outcome == Outcome::Info).count()
+        let updates = self.attempts.iter().filter(|attempt| attempt.kind != OperationKind::Read);
+        updates.filter(|update| update.operation.outcome == Outcome::Info).count()
     }
 
     fn is_before_faults(&self, attempt: &Attempt<'_>) -> bool {
@@ -119,7 +118,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     fn was_probed(&self, kind: &OperationKind) -> bool {
-        self.probes.iter().any(|it| it.operation == kind.to_string())
+        self.probes.iter().any(|probe| probe.operation == kind.to_string())
     }
 
     /// Returns the kinds that must have succeeded after the last fault. A generator need not repeat every named
@@ -140,24 +139,24 @@ impl<'h> WorkloadHistory<'h> {
     /// Returns the nodes whose latest operation followed the last fault, and was answered without an error.
     pub(crate) fn serving_nodes(&self) -> BTreeSet<&str> {
         let mut latest = BTreeMap::new();
-        latest.extend(self.attempts.iter().map(|it| (it.node(), it)));
-        latest.retain(|_, it| it.operation.is_ok() && self.is_after_faults(it));
+        latest.extend(self.attempts.iter().map(|attempt| (attempt.node(), attempt)));
+        latest.retain(|_, attempt| attempt.operation.is_ok() && self.is_after_faults(attempt));
         latest.into_keys().collect()
     }
 
     /// Whether the client has shown that it can perform `kind`. A read must have returned a value, because a client
     /// that cannot parse values still reads nil. It also suffices that no read failed before the faults.
     pub(crate) fn has_ever_succeeded(&self, kind: &OperationKind) -> bool {
-        let mut successes = self.successes().filter(|it| it.kind == *kind);
+        let mut successes = self.successes().filter(|attempt| attempt.kind == *kind);
         if *kind != OperationKind::Read {
             return successes.next().is_some();
         }
-        successes.any(|it| it.operation.reply().is_some_and(|reply| !reply.is_nil()))
+        successes.any(|read| read.operation.reply().is_some_and(|reply| !reply.is_nil()))
             || self.attempts_before_faults(kind).all(Attempt::succeeded)
     }
 
     pub(crate) fn was_served_by(&self, node: &str) -> bool {
-        self.successes().any(|it| it.node() == node)
+        self.successes().any(|attempt| attempt.node() == node)
     }
 
     /// Finds an update function that always failed after the faults, on one key or on all, although other updates

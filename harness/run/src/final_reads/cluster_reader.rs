@@ -1,5 +1,6 @@
 //! Sends the final reads to a live cluster, and keeps supervising its nodes meanwhile. The `FinalReadRule` requests
-//! them in rounds: a round sends one workload's reads to each node. `request.load` is that workload's index.
+//! them in rounds: a round sends one workload's reads to each node, over several connections ("lanes").
+//! A "local" read returns a node's own copy of a key; an "ordinary" read is one that clients send.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use cluster::starvation::StallTimer;
 use cluster::tasks::try_join_all;
 use tokio::time::{Instant, sleep_until};
 
-use super::lanes::{FinalReads, NodeOptions, Unanswered};
+use super::lanes::{FinalReads, NodeOptions, UnansweredRead};
 use super::rule::{CheckedWorkload, CurrentTime, RoundRequest, WaitRequest};
 use super::shell::FinalReader;
 use super::{comparison, drain};
@@ -48,7 +49,7 @@ pub(super) struct ClusterReader<'a, 'r> {
     announced: Vec<String>,
     pub(super) has_isolated: bool,
     /// The reads that the latest round left unanswered, by workload index and kind of round.
-    pub(super) unanswered: BTreeMap<(usize, RoundKind), Vec<Unanswered>>,
+    pub(super) unanswered: BTreeMap<(usize, RoundKind), Vec<UnansweredRead>>,
 }
 
 impl<'a, 'r> ClusterReader<'a, 'r> {
@@ -82,9 +83,9 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let has_not_recovered = request.round.reads == RoundKind::Ordinary
             && !self.has_isolated
             && Duration::from_millis(self.facts.recovery_ms) <= suite.recovery_timeout() / 10;
-        let silence = if has_not_recovered { timeout } else { suite.final_reads_timeout() };
+        let silence_limit = if has_not_recovered { timeout } else { suite.final_reads_timeout() };
         // Several clients of each node start at once, and share the CPUs.
-        let default = silence.max(timeout) + run.clients.connect_time() * 8;
+        let default = silence_limit.max(timeout) + run.clients.connect_time() * 8;
         // A server that has been slow since the faults would otherwise let every first attempt time out.
         let slow_timeout = self.slowest_answer * 8;
         FinalReads {
@@ -99,17 +100,17 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 
     /// Returns the nodes that seem to refuse reads because they do not lead. Their refusals are retried only briefly.
     fn followers(&mut self, request: &RoundRequest) -> Result<Vec<String>> {
-        let checked = &self.workloads[request.load];
-        let is_direct = self.supervisor.run.clients.driver.is_direct();
+        let workload = &self.workloads[request.load];
+        let is_in_process = self.supervisor.run.clients.driver.is_direct();
         Ok(match request.round.reads {
-            RoundKind::Drain => checked.followers(self.facts, &self.history()?),
+            RoundKind::Drain => workload.followers(self.facts, &self.history()?),
             RoundKind::Ordinary => {
-                let peers = checked.peers(self.facts);
-                request.nodes.iter().filter(|it| !peers.contains(it)).cloned().collect()
+                let peers = workload.peers(self.facts);
+                request.nodes.iter().filter(|node| !peers.contains(node)).cloned().collect()
             }
             RoundKind::Local if self.has_isolated => Vec::new(),
-            _ if checked.needs_all_replicas || is_direct => Vec::new(),
-            _ => checked.followers(self.facts, self.before),
+            _ if workload.needs_all_replicas || is_in_process => Vec::new(),
+            _ => workload.followers(self.facts, self.before),
         })
     }
 
@@ -145,7 +146,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     fn round<'q>(
         &mut self,
         request: &'q RoundRequest,
-    ) -> Result<impl Future<Output = Result<Vec<Unanswered>>> + use<'q, 'a, 'r>> {
+    ) -> Result<impl Future<Output = Result<Vec<UnansweredRead>>> + use<'q, 'a, 'r>> {
         let options = self.options(request)?;
         let mut reads = self.final_reads(request);
         let workload = &*self.workloads[request.load].workload;
@@ -227,7 +228,7 @@ impl FinalReader for ClusterReader<'_, '_> {
         Ok(())
     }
 
-    /// Only in-process clients do: many client processes that start at once would take the CPUs from the nodes.
+    /// True only for in-process clients: many client processes that start at once would take the CPUs from the nodes.
     fn reads_concurrently(&self) -> bool {
         self.supervisor.run.clients.driver.is_direct()
     }

@@ -7,7 +7,7 @@ use checker::{History, Value};
 use cluster::tasks::try_join_all;
 use workloads::{BrokenClient, Completion, Invocation, Workload};
 
-use super::FinalReads;
+use super::lanes::FinalReads;
 use super::rule::differences;
 use crate::clients::slot::Node;
 
@@ -44,7 +44,7 @@ pub(super) fn compare(
     nodes: &[(String, Replies)],
 ) -> Comparison {
     let replies_to = |(index, read): (usize, &Invocation)| {
-        let replies = nodes.iter().filter_map(|(_, it)| it.get(index)?.as_ref());
+        let replies = nodes.iter().filter_map(|(_, replies)| replies.get(index)?.as_ref());
         (read.clone(), replies.collect())
     };
     let mut comparison = differences(workload, history, reads.iter().enumerate().map(replies_to));

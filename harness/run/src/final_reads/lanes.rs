@@ -16,7 +16,7 @@ use anyhow::Result;
 use checker::{Function, Kind, Value};
 use cluster::tasks::try_join_all;
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use workloads::{Completion, Connector, Invocation};
 
 use crate::clients::slot::{ClientSlot, Node};
@@ -52,12 +52,8 @@ pub struct UnansweredRead {
     pub node: String,
     /// The key.
     pub key: String,
-}
-
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Unanswered {
-    pub(crate) read: UnansweredRead,
-    pub(crate) cause: String,
+    /// Why the read was given up.
+    pub cause: String,
 }
 
 #[derive(Clone, Default)]
@@ -82,8 +78,7 @@ impl FinalReads {
     /// Sends every read to every node. *Requires* that all workers have ended. *Returns* the reads
     /// that were not answered within `response_timeout`, in ascending order.
     pub async fn run(self) -> Result<Vec<UnansweredRead>> {
-        let unanswered = self.run_with(&|_, _| None, &BTreeMap::new()).await?;
-        Ok(unanswered.into_iter().map(|it| it.read).collect())
+        self.run_with(&|_, _| None, &BTreeMap::new()).await
     }
 
     /// Like [`FinalReads::run`], but also sends the reads that `follow_up` returns, and takes options for each node.
@@ -91,7 +86,7 @@ impl FinalReads {
         self,
         follow_up: FollowUp<'_>,
         options: &BTreeMap<String, NodeOptions>,
-    ) -> Result<Vec<Unanswered>> {
+    ) -> Result<Vec<UnansweredRead>> {
         let mut lanes = Vec::new();
         for node in &self.nodes {
             let queue: Queue = Arc::new(Mutex::new(self.invocations.iter().cloned().collect()));
@@ -112,9 +107,9 @@ impl FinalReads {
         queue: Queue,
         follow_up: FollowUp<'_>,
         options: NodeOptions,
-    ) -> Result<Vec<Unanswered>> {
+    ) -> Result<Vec<UnansweredRead>> {
         // A lane ends by its deadline, never by this channel. The sender must exist until then.
-        let (_running, mut never_stop) = watch::channel(false);
+        let (_sender, mut never_stop) = watch::channel(false);
         let (name, mut last_error) = (node.0.clone(), None);
         let slot_with_timeout =
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
@@ -127,10 +122,9 @@ impl FinalReads {
         while let Some(invocation) = next_read() {
             let mut client = None;
             if Instant::now() < deadline {
-                let answered =
-                    tokio::time::timeout_at(deadline, slot.client(&mut never_stop)).await;
+                let connected = timeout_at(deadline, slot.client(&mut never_stop)).await;
                 let in_time = Instant::now() < deadline;
-                client = answered.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
+                client = connected.ok().flatten().filter(|_| in_time).map(|(_, client)| client);
             }
             // Recording the event reserves the process number, and there is no `await` before that, so it is unique.
             let number = *process.get_or_insert_with(|| self.recorder.next_process_id());
@@ -140,15 +134,14 @@ impl FinalReads {
             }
             self.recorder.record(&mut event)?;
             let Some(client) = client else {
-                let cause = self.cause(slot.connect_error().or(last_error.as_deref()));
+                let cause = self.cause(slot.connect_error.as_deref().or(last_error.as_deref()));
                 let (error, cause) = match &options.abandoned {
                     Some(error) => (error.clone(), error.clone()),
                     None => (format!("not sent, because {cause}"), cause),
                 };
                 complete(&mut event, Completion::Fail(error));
                 self.recorder.record(&mut event)?;
-                let read = UnansweredRead { node: name.clone(), key: invocation.key };
-                unanswered.push(Unanswered { read, cause });
+                unanswered.push(UnansweredRead { node: name.clone(), key: invocation.key, cause });
                 continue;
             };
             let start = Instant::now();
@@ -279,9 +272,8 @@ mod tests {
         let mut reads = reads(fake, &tape, 2, &[1, 2]);
         reads.response_timeout = Duration::from_millis(300);
         let unanswered = reads.run().await.unwrap();
-        let expected = ["register:0", "register:1"]
-            .map(|key| UnansweredRead { node: "n2".into(), key: key.into() });
-        assert_eq!(unanswered, expected);
+        let unanswered: Vec<_> = unanswered.iter().map(|read| (&*read.node, &*read.key)).collect();
+        assert_eq!(unanswered, [("n2", "register:0"), ("n2", "register:1")]);
         let events = tape.events();
         let expected =
             ["n1 register:0 Ok", "n1 register:1 Ok", "n2 register:0 Fail", "n2 register:1 Fail"];
@@ -336,7 +328,8 @@ mod tests {
         let mut reads = reads(Fake::new(lost), &tape, 1, &[1]);
         reads.response_timeout = Duration::from_millis(300);
         let unanswered = reads.run().await.unwrap();
-        assert_eq!(unanswered, [UnansweredRead { node: "n1".into(), key: "register:0".into() }]);
+        let unanswered: Vec<_> = unanswered.iter().map(|read| (&*read.node, &*read.key)).collect();
+        assert_eq!(unanswered, [("n1", "register:0")]);
         let attempts = tape.events().len() / 2;
         assert!((1..30).contains(&attempts), "{attempts} attempts");
     }

@@ -25,7 +25,6 @@ use plan::fault::FaultTag;
 use workloads::OperationKind;
 
 use self::cluster_reader::{ClusterReader, NodeRestarted, RepairFailed};
-use self::lanes::Unanswered;
 pub use self::lanes::{FinalReads, UnansweredRead};
 use self::rule::FinalReadRule;
 use self::shell::FinalReader as _;
@@ -50,7 +49,7 @@ pub(crate) async fn read_final_state(
     let rule = FinalReadRule::new(run.plan, &before);
     let facts = gather_facts(supervisor, timer, target);
     let mut reader =
-        ClusterReader::new(supervisor, &rule.workloads, &facts, &before, timer.slowest_answer());
+        ClusterReader::new(supervisor, &rule.workloads, &facts, &before, timer.slowest_answer);
     let result = shell::execute(&rule, &facts, &mut reader).await;
     if reader.has_isolated {
         reader.isolate(false)?;
@@ -61,11 +60,11 @@ pub(crate) async fn read_final_state(
         Err(error) if error.is::<RepairFailed>() => return Ok(Some(false)),
         result => result?,
     };
-    reader.unanswered.values().try_for_each(|it| record_unanswered(run, it))?;
+    reader.unanswered.values().try_for_each(|reads| record_unanswered(run, reads))?;
     let history = run.recorder.history()?;
     for workload in &run.clients.workloads {
         record_early_faults(run, &**workload, &history)?;
-        workload.gaps(&history).into_iter().try_for_each(|it| run.recorder.gap(it))?;
+        workload.gaps(&history).into_iter().try_for_each(|gap| run.recorder.gap(gap))?;
     }
     advise_on_local_reads(run, &history);
     record_failed_reads(run, &history, before.ledger().entries().len())?;
@@ -85,9 +84,9 @@ fn gather_facts(
     facts.backoff_ms = tcp_backoff(run).as_millis() as u64;
     facts.members = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for workload in &run.clients.workloads {
-        let service = run.service.of(&**workload);
-        let peers = service.peers(&OperationKind::Read);
-        let peers = facts.members.iter().filter(|it| peers.contains(it.as_str())).cloned();
+        let stats = run.service.of(&**workload);
+        let peers = stats.peers(&OperationKind::Read);
+        let peers = facts.members.iter().filter(|node| peers.contains(node.as_str())).cloned();
         facts.peers.insert(workload.describe().keyspace.to_owned(), peers.collect());
     }
     facts
@@ -96,17 +95,17 @@ fn gather_facts(
 /// Returns how long a server may need to notice that partitioned clients are gone. It withholds their unacknowledged
 /// messages until TCP retransmits, and that backoff can be as long as the partition was.
 fn tcp_backoff(run: RunContext<'_>) -> Duration {
-    let partitions = run.plan.faults.iter().filter(|it| it.act.has(FaultTag::BlocksClients));
+    let partitions = run.plan.faults.iter().filter(|fault| fault.act.has(FaultTag::BlocksClients));
     let is_unplanned = run.session.is_some_and(|it| it.has_injected(FaultTag::BlocksClients));
     let blocked = if is_unplanned { Duration::MAX } else { partitions.map(|it| it.lasting).sum() };
     TCP_BACKOFF_MAX.min(blocked)
 }
 
-fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
-    for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.read.node == b.read.node) {
-        let Unanswered { read: UnansweredRead { node, key }, cause } = first;
-        run.recorder
-            .not_checked(format!("{count} final reads of {node}, such as {key}: {cause}"))?;
+fn record_unanswered(run: RunContext<'_>, reads: &[UnansweredRead]) -> Result<()> {
+    for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.node == b.node) {
+        let UnansweredRead { node, key, cause } = first;
+        let subject = format!("{count} final reads of {node}, such as {key}: {cause}");
+        run.recorder.not_checked(subject)?;
     }
     Ok(())
 }
@@ -114,15 +113,15 @@ fn record_unanswered(run: RunContext<'_>, reads: &[Unanswered]) -> Result<()> {
 /// Tells the author of a client program how to report local reads as unsupported, if the latest ones have failed.
 fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
     let rounds = Rounds::of(history);
-    let local = rounds.all().iter().rev().filter(|it| {
-        it.note.reads == RoundKind::Local && !rounds.lacks_local_reads(&it.note.keyspace)
+    let local = rounds.all().iter().rev().filter(|round| {
+        round.note.reads == RoundKind::Local && !rounds.lacks_local_reads(&round.note.keyspace)
     });
     let mut reads = local.unique_by(|it| &it.note.keyspace).flat_map(|it| it.operations(history));
     let is_refusal =
-        |error: &str| [NOT_SUPPORTED, NOT_A_REPLICA].iter().any(|it| error.starts_with(it));
+        |error: &str| [NOT_SUPPORTED, NOT_A_REPLICA].iter().any(|prefix| error.starts_with(prefix));
     if !run.clients.driver.is_direct()
         && !history.has_note::<ReadIsolation>()
-        && reads.any(|it| it.error.is_some_and(|it| !is_refusal(&it)))
+        && reads.any(|read| read.error.is_some_and(|error| !is_refusal(&error)))
     {
         run.progress.note(
             "some replica reads failed. If the server has no local reads, let the client answer \
@@ -133,21 +132,21 @@ fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
 
 /// Lists keys whose final reads failed as "not checked". The final reads begin at the operation index `start`.
 fn record_failed_reads(run: RunContext<'_>, history: &History, start: usize) -> Result<()> {
-    if run.clients.workloads.iter().all(|it| needs_all_replicas(&**it)) {
+    if run.clients.workloads.iter().all(|workload| needs_all_replicas(&**workload)) {
         return Ok(());
     }
     // A node that is no replica of a key refuses its replica read.
     let mut unread = unanswered_reads(history);
-    unread.retain(|it| it.f == Function::ReadReplica);
-    if let Some(error) = unread.iter().find_map(|it| it.error.as_ref()) {
+    unread.retain(|read| read.f == Function::ReadReplica);
+    if let Some(error) = unread.iter().find_map(|read| read.error.as_ref()) {
         let keys = unread.len();
         run.recorder.not_checked(format!("the final state of {keys} keys: {error}"))?;
     }
-    let reads = history.operations()[start..].iter().filter(|it| it.f != Function::ReadReplica);
-    let last = reads.rev().unique_by(|&it| (&it.node, &it.key, it.argument.to_string()));
-    for read in last.filter(|it| !it.is_ok()).unique_by(|&it| (&it.node, &it.key)) {
+    let reads = history.operations()[start..].iter().filter(|op| op.f != Function::ReadReplica);
+    let last = reads.rev().unique_by(|&read| (&read.node, &read.key, read.argument.to_string()));
+    for read in last.filter(|read| !read.is_ok()).unique_by(|&read| (&read.node, &read.key)) {
         let [node, key, error] =
-            [&read.node, &read.key, &read.error].map(|it| it.as_deref().unwrap_or_default());
+            [&read.node, &read.key, &read.error].map(|field| field.as_deref().unwrap_or_default());
         run.recorder.not_checked(format!("the final state of {key} on {node}: {error}"))?;
     }
     Ok(())
@@ -159,10 +158,10 @@ pub(crate) fn unanswered_reads(history: &History) -> Vec<&Operation> {
     let Some((_, start, _)) = phases.iter().rfind(|(name, ..)| name == Phase::FINAL_READS) else {
         return Vec::new();
     };
-    let reads = history.operations().iter().rev().take_while(|it| it.began >= *start);
-    let request = |it: &Operation| (it.key.clone(), it.f.clone(), it.argument.to_string());
-    let mut seen: BTreeSet<_> = reads.clone().filter(|it| it.is_ok()).map(request).collect();
-    let mut unanswered: Vec<_> = reads.filter(|it| seen.insert(request(it))).collect();
+    let reads = history.operations().iter().rev().take_while(|op| op.began >= *start);
+    let request = |op: &Operation| (op.key.clone(), op.f.clone(), op.argument.to_string());
+    let mut seen: BTreeSet<_> = reads.clone().filter(|read| read.is_ok()).map(request).collect();
+    let mut unanswered: Vec<_> = reads.filter(|read| seen.insert(request(read))).collect();
     unanswered.reverse();
     unanswered
 }

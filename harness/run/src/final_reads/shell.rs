@@ -1,5 +1,6 @@
 //! The I/O loop of the final reads: asks the pure [`FinalReadRule`] for its next action, and executes that through a
-//! [`FinalReader`]. A round is one batch of a workload's reads, sent to each node.
+//! [`FinalReader`]. A round is one batch of a workload's reads, sent to each node. A note is an event
+//! that holds the harness's own observation; it is created with the time 0, which the reader replaces.
 
 use anyhow::Result;
 use checker::notes::{FinalReadsBegin, Repaired, RunNote as _};
@@ -45,17 +46,17 @@ pub async fn execute(
     reader.record(facts.to_event(0))?;
     let mut history = reader.history()?;
     loop {
-        let decided = reader.now();
-        match rule.next(&history, decided) {
+        let decided_at = reader.now();
+        match rule.next(&history, decided_at) {
             FinalReadAction::Wait(wait) => {
                 reader.wait(wait).await?;
                 continue;
             }
             FinalReadAction::Read(requests) => {
-                let at_once = if reader.reads_concurrently() { requests.len() } else { 1 };
-                for rounds in requests.chunks(at_once) {
+                let batch_size = if reader.reads_concurrently() { requests.len() } else { 1 };
+                for rounds in requests.chunks(batch_size) {
                     for request in rounds {
-                        let note = request.note(decided, reader.now());
+                        let note = request.note(decided_at, reader.now());
                         reader.record(note)?;
                     }
                     reader.read(rounds).await?;
@@ -70,10 +71,10 @@ pub async fn execute(
                 reader.record(Repaired::default().to_event(0))?;
             }
             FinalReadAction::Record(notes) => {
-                notes.into_iter().try_for_each(|it| reader.record(it))?;
+                notes.into_iter().try_for_each(|note| reader.record(note))?;
             }
             FinalReadAction::Finish(notes, summary) => {
-                notes.into_iter().try_for_each(|it| reader.record(it))?;
+                notes.into_iter().try_for_each(|note| reader.record(note))?;
                 return Ok(summary);
             }
         }

@@ -13,18 +13,16 @@ pub(crate) fn downgrade_unconfirmed_losses(
     findings: &mut [Finding],
 ) {
     let rounds = Rounds::of(history);
-    let last_rounds = rounds.all().iter().rev().unique_by(|it| &it.note.keyspace);
-    // A round "is due" if it began after the deadline. Histories without rounds name the keyspace in `awaits_data`.
+    let last_rounds = rounds.all().iter().rev().unique_by(|round| &round.note.keyspace);
+    // A history without rounds lists the keyspaces that still await data in a `Limits` note.
     let mut unconfirmed =
         last_rounds.filter(|it| !it.is_due()).map(|it| it.note.keyspace.clone()).collect_vec();
     unconfirmed.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
     for (checker, finding) in checkers.iter().zip(findings) {
         let needs = checker.needs();
         // A checker with `obligations` tracks a deadline for each key in the rounds itself, and needs no correction.
-        let is_before_deadline = unconfirmed
-            .iter()
-            .any(|it| finding.keyspace.as_ref().is_none_or(|checked| checked == it))
-            && (rounds.all().is_empty() || needs.obligations.is_none());
+        let is_before_deadline = (rounds.all().is_empty() || needs.obligations.is_none())
+            && unconfirmed.iter().any(|it| finding.keyspace.as_ref().is_none_or(|own| own == it));
         // Without any final reads, a missing set element may only mean that the clients' last reads were stale.
         let lacks_final_reads = needs.awaited_data == Some(AwaitedData::Elements)
             && history.start_of_final_reads().is_none();

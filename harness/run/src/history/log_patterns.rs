@@ -17,15 +17,15 @@ const LINES_PER_PATTERN_MAX: usize = 50;
 /// order. Each distinct line is a separate failure, so that a known failure cannot hide a new one.
 pub fn search_logs(
     cluster: &Cluster,
-    run: &RunDirectory,
+    directory: &RunDirectory,
     record: &mut dyn FnMut(Event) -> Result<()>,
 ) -> Result<Vec<String>> {
     let mut lines = BTreeMap::new();
     let mut templates = BTreeMap::new();
-    for (node, state) in cluster.nodes().iter().filter(|(_, it)| !it.launch.fail_on_log.is_empty())
-    {
+    let searched = cluster.nodes().iter().filter(|(_, state)| !state.launch.fail_on_log.is_empty());
+    for (node, state) in searched {
         let patterns = compile_fatal_patterns(&state.launch.fail_on_log)?;
-        let log = run.node(node).join("node.log");
+        let log = directory.node(node).join("node.log");
         let search = Search::run(&log, &patterns, LINES_PER_PATTERN_MAX)
             .with_context(|| format!("failed to read {}", log.display()))?;
         // There is no log if the node never ran, as with a spare node that never joined.

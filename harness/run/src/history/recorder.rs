@@ -44,7 +44,7 @@ struct Shared {
     /// A blocking mutex, because it is held for less than a microsecond, and never across an await.
     writer: Mutex<HistoryWriter>,
     /// Outside the lock, so that the progress display never blocks a worker.
-    counters: Counters,
+    counters: EventCounts<AtomicU64>,
 }
 
 /// The age at which the buffer is written, which bounds the events that are lost if the run is killed.
@@ -69,28 +69,19 @@ enum Closed {
     Broken(std::io::ErrorKind),
 }
 
-#[derive(Default)]
-struct Counters {
-    invoked: AtomicU64,
-    ok: AtomicU64,
-    fail: AtomicU64,
-    info: AtomicU64,
-    faults: AtomicU64,
-}
-
 /// How many events of each kind were recorded so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct EventCounts {
+pub struct EventCounts<Count = u64> {
     /// Invocations of clients.
-    pub invoked: u64,
+    pub invoked: Count,
     /// Completions of operations that happened.
-    pub ok: u64,
+    pub ok: Count,
     /// Completions of operations that did not happen.
-    pub fail: u64,
+    pub fail: Count,
     /// Completions of operations that may have happened.
-    pub info: u64,
+    pub info: Count,
     /// Faults that became active.
-    pub faults: u64,
+    pub faults: Count,
 }
 
 /// Why an event could not be recorded. The run cannot continue.
@@ -133,18 +124,16 @@ impl Recorder {
             closed: None,
             observers: Vec::new(),
         });
-        let (path, counters) = (path.to_owned(), Counters::default());
+        let (path, counters) = (path.to_owned(), EventCounts::default());
         Recorder { shared: Arc::new(Shared { clock, path, writer, counters }) }
     }
 
     /// Appends `event`, and sets its time to the current one, which is read under the lock that orders the lines.
     pub fn record(&self, event: &mut Event) -> Result<(), RecorderError> {
-        let appended = {
-            let mut writer = lock(&self.shared.writer);
-            event.time = self.shared.clock.now();
-            writer.append(event)
-        };
-        appended.map_err(|closed| self.write_error(closed))?;
+        let mut writer = lock(&self.shared.writer);
+        event.time = self.shared.clock.now();
+        writer.append(event).map_err(|closed| self.write_error(closed))?;
+        drop(writer);
         self.shared.counters.count(event);
         Ok(())
     }
@@ -152,7 +141,7 @@ impl Recorder {
     /// Shows all further events to `observer`, until it is dropped.
     pub fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
         let mut writer = lock(&self.shared.writer);
-        writer.observers.retain(|it| it.strong_count() > 0);
+        writer.observers.retain(|observer| observer.strong_count() > 0);
         writer.observers.push(observer);
     }
 
@@ -166,11 +155,8 @@ impl Recorder {
         let mut writer = lock(&self.shared.writer);
         writer.flush().map_err(|closed| self.write_error(closed))?;
         let path = self.shared.path.clone();
-        writer.file.sync_all().map_err(|source| RecorderError::File {
-            operation: "sync",
-            path,
-            source,
-        })?;
+        let error = |source| RecorderError::File { operation: "sync", path, source };
+        writer.file.sync_all().map_err(error)?;
         writer.closed = Some(Closed::Finished);
         Ok(self.tally())
     }
@@ -178,7 +164,7 @@ impl Recorder {
     /// Returns the counts so far. The counters are read one by one, so they are not an atomic snapshot.
     pub fn tally(&self) -> EventCounts {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        let Counters { invoked, ok, fail, info, faults } = &self.shared.counters;
+        let EventCounts { invoked, ok, fail, info, faults } = &self.shared.counters;
         EventCounts {
             invoked: read(invoked),
             ok: read(ok),
@@ -243,7 +229,7 @@ impl HistoryWriter {
     }
 }
 
-impl Counters {
+impl EventCounts<AtomicU64> {
     fn count(&self, event: &Event) {
         let counter = match (event.process, event.kind) {
             (Process::Client(_), Kind::Invoke) => &self.invoked,

@@ -2,6 +2,7 @@
 //!
 //! An *entry* is an item of the suite's `faults` (`fault.spec` is its index), and an *act* is an injection drawn from
 //! it. Faults drawn from one entry for the same time are *siblings*. A *spare* is a node that is not a member now.
+//! `fault.fault` is the fault's number, and `fault.at` its planned start.
 
 use std::time::Duration;
 
@@ -53,7 +54,7 @@ impl FaultScheduler {
         // Forget the leader: if the membership change has to wait, another node may lead by then.
         self.leaders.remove(&(fault.spec, fault.at));
         let mut groups = cluster.groups.to_vec();
-        let rank = |group: &NodeGroup| bound.subjects.iter().position(|it| group.contains(it));
+        let rank = |group: &NodeGroup| bound.subjects.iter().position(|node| group.contains(node));
         groups.retain(|group| group.changes_members && rank(group).is_some());
         groups.sort_by_key(rank);
         let mut refusal = "the role of its nodes has no `membership`".to_owned();
@@ -78,29 +79,29 @@ impl FaultScheduler {
     ) -> Result<Option<Vec<Act>>> {
         let Plan { suite, faults, seed, .. } = &*cluster.plan;
         // A plan that `shrink` has produced has no entries to draw from.
-        let entry = suite.faults.get(fault.spec).filter(|it| it.kind() == fault.act.kind());
-        let Some(entry) = entry.filter(|it| !it.targets_leader_and_others()) else {
+        let entry = suite.faults.get(fault.spec).filter(|entry| entry.kind() == fault.act.kind());
+        let Some(entry) = entry.filter(|entry| !entry.targets_leader_and_others()) else {
             return Ok(None);
         };
         let binding = self.leaders.entry((fault.spec, fault.at)).or_default();
         let mut members = suite.node_names();
-        members.retain(|it| !cluster.is_spare(it));
+        members.retain(|node| !cluster.is_spare(node));
         if binding.acts.is_none() && members != suite.member_names() {
             let mut rng = Seed(*seed).stream(&format!("redraw/{}", fault.fault));
             let mut bindings =
                 NodeBindings::new(shuffled(&members, &mut rng), &entry.selector_words(), suite);
-            bindings.order.sort_by_key(|it| it != leader);
+            bindings.order.sort_by_key(|node| node != leader);
             let spec = bindings.bind(entry, suite, &[]);
-            let spec = spec.and_then(|it| it.validate(suite, &[]).map(|()| it));
+            let spec = spec.and_then(|spec| spec.validate(suite, &[]).map(|()| spec));
             let window =
                 FaultPeriod { at: fault.at, lasting: fault.lasting, after_operations: None };
             let context = DrawContext { suite, planned: &[], window, follows_leader: true };
-            let drawn = spec.map_err(|it| anyhow!(it.message))?.draw(&context, &mut rng);
+            let drawn = spec.map_err(|error| anyhow!(error.message))?.draw(&context, &mut rng);
             binding.acts =
                 Some(drawn.into_iter().filter(|it| it.after.is_zero()).map(|it| it.act).collect());
         }
         let siblings = faults.iter().filter(|it| (it.spec, it.at) == (fault.spec, fault.at));
-        let earlier = siblings.clone().filter(|it| it.fault < fault.fault).count();
+        let earlier = siblings.clone().filter(|other| other.fault < fault.fault).count();
         let own_acts = |acts: &Vec<Act>| {
             acts.iter().skip(earlier).step_by(siblings.count().max(1)).cloned().collect()
         };
@@ -129,15 +130,15 @@ impl FaultScheduler {
     /// Returns a number for a fault that the plan does not list.
     pub(super) fn next_fault_number(&mut self, cluster: &Cluster) -> u64 {
         self.unplanned_fault_count += 1;
-        cluster.plan.faults.iter().map(|it| it.fault).max().unwrap_or(0)
+        cluster.plan.faults.iter().map(|fault| fault.fault).max().unwrap_or(0)
             + self.unplanned_fault_count
     }
 
     async fn find_leader(&mut self, cluster: &Cluster, fault: &PlannedFault) -> Result<String> {
-        let (key, mut nodes) =
-            ((fault.spec, fault.at), fault.leader_candidates(&cluster.plan.suite, &[])?);
+        let key = (fault.spec, fault.at);
+        let mut nodes = fault.leader_candidates(&cluster.plan.suite, &[])?;
         // If several roles have a leader, prefer the role of the node that stands for the leader in the plan.
-        nodes.sort_by_key(|it| fault.leader.as_ref() != Some(it));
+        nodes.sort_by_key(|node| fault.leader.as_ref() != Some(node));
         let is_first_attempt = !self.leaders.contains_key(&key);
         let LeaderBinding { query, leader, .. } = self.leaders.entry(key).or_default();
         let mut result = leader.clone().map_or_else(|| query.poll(cluster, &nodes), Ok);
@@ -159,8 +160,8 @@ impl FaultScheduler {
         let others = if fault.leader.is_some() { &[] } else { &plan.faults[..] };
         // Faults that were drawn together must stay on different nodes.
         let planned_at = plan.faults.iter().find(|it| it.fault == fault.fault).map(|it| it.at);
-        let siblings = plan.faults.iter().filter(|it| {
-            it.spec == fault.spec && Some(it.at) == planned_at && it.fault > fault.fault
+        let siblings = plan.faults.iter().filter(|other| {
+            other.spec == fault.spec && Some(other.at) == planned_at && other.fault > fault.fault
         });
         let pending = siblings.map(|it| {
             fault.leader.as_ref().map_or_else(|| it.clone(), |leader| it.with_leader(leader))
@@ -171,10 +172,8 @@ impl FaultScheduler {
         busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.clone()));
         for group in cluster.groups.clone().iter() {
             if group.nodes.iter().any(|it| cluster.is_spare(it)) {
-                fault = fault.with_spares_replaced(
-                    &cluster.members().snapshot(group, busy.clone())?,
-                    others,
-                );
+                let membership = cluster.members().snapshot(group, busy.clone())?;
+                fault = fault.with_spares_replaced(&membership, others);
             }
         }
         Ok(fault)

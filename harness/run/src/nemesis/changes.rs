@@ -1,7 +1,8 @@
 //! Follows the membership changes and `command` faults that are still running after their planned end.
 //!
 //! They must be polled until they are complete, for example to restart a node whose join was refused, or to start the
-//! next node of a data centre that is being rebuilt. The scheduler keeps them in `recovering`.
+//! next node of a data centre that is being rebuilt. The scheduler keeps them in `recovering`, each with its
+//! *nemesis*: the object that carries out the fault.
 
 use anyhow::Result;
 use cluster::Cluster;

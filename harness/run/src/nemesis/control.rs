@@ -50,7 +50,7 @@ pub struct SessionOutcome {
 impl LiveSession {
     /// Whether the session injected a fault with `tag`. *Requires* that the session has ended.
     pub(crate) fn has_injected(&self, tag: FaultTag) -> bool {
-        self.outcome().recording.steps.iter().any(|it| it.tags().contains(&tag))
+        self.outcome().recording.steps.iter().any(|step| step.tags().contains(&tag))
     }
 
     /// Locks the outcome.
@@ -62,7 +62,7 @@ impl LiveSession {
 /// A call on the control socket.
 #[derive(Serialize, Deserialize)]
 pub enum ControlRequest {
-    /// Asks for an [`Attachment`].
+    /// Asks for a [`ConnectionInfo`].
     Attach,
     /// Asks for the state of each node, and the active faults.
     Status,

@@ -29,8 +29,8 @@ impl FaultScheduler {
                 cluster.node(&node)?.runs_on_corrupt_data = false;
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
-            match self.recovering.values_mut().find(|it| {
-                it.fault.act.has(FaultTag::KeepsCorruption) && it.started.contains(&node)
+            match self.recovering.values_mut().find(|state| {
+                state.fault.act.has(FaultTag::KeepsCorruption) && state.started.contains(&node)
             }) {
                 Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
                 None => self.recorder.not_checked(format!(

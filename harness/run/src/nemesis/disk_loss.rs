@@ -1,16 +1,17 @@
-//! Delays a fault that *moves keys* (a disk loss, membership change or reconfiguration) until all nodes have caught up
-//! from the previous one. Two such faults together could destroy every copy of a write, which no store could survive.
+//! Delays a fault that moves data between nodes (a disk loss, membership change or reconfiguration) until all nodes
+//! have caught up from the previous one. Two such faults together could destroy every copy of a write, which no store
+//! could survive. A fault's *act* says what it does, and to which nodes.
 
 use std::time::Duration;
 
-use cluster::catch_up::{CatchUpBacklog, behind};
+use cluster::Cluster;
+use cluster::catch_up::{self, CatchUpBacklog};
 use cluster::tasks::spawn;
-use cluster::{Cluster, catch_up};
-use plan::fault::FaultTag;
+use plan::fault::{Act, FaultTag};
 use plan::schedule::PlannedFault;
 use tokio::time::timeout;
 
-use super::{ActiveFault, FaultScheduler};
+use super::FaultScheduler;
 
 /// How long one poll waits for the nodes to report whether they have caught up. All other faults wait meanwhile.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
@@ -29,16 +30,14 @@ impl FaultScheduler {
         if self.is_failing_over {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
-        let mut current_faults = self.active.values().chain(self.recovering.values());
-        let wiped = current_faults.clone().filter_map(ActiveFault::wiped_node);
-        let not_caught_up = reason_to_wait(wiped, &CatchUpBacklog::new());
-        if not_caught_up.is_some() {
-            return not_caught_up;
+        let wiped = self.acts().filter_map(Act::wiped_node);
+        if let Some(reason) = reason_to_wait(wiped, &CatchUpBacklog::new()) {
+            return Some(reason);
         }
-        if current_faults.clone().any(ActiveFault::changes_members) {
+        if self.acts().any(Act::changes_members) {
             return Some("a membership change is in progress".to_owned());
         }
-        if current_faults.any(|other| other.fault.act.moves_keys()) {
+        if self.acts().any(Act::moves_keys) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
         // Do not ask nodes that never lag: their health checks could outlast the fault, which would cancel it.
@@ -67,7 +66,7 @@ fn reason_to_wait<'n>(
     lost.or_else(|| {
         backlogs.iter().find_map(|(node, backlog)| match backlog {
             Ok(0) | Err(_) => None,
-            Ok(replicas) => Some(behind(node, *replicas)),
+            Ok(replicas) => Some(catch_up::behind(node, *replicas)),
         })
     })
 }

@@ -8,6 +8,7 @@
 //! A fault that kills nodes lasts until they are *back*: they answer, and have caught up if they lost their disk. The
 //! scheduler waits for that in the background. A fault is delayed while it needs a leader and there is none, or while
 //! it could destroy the last copy of a write (see `disk_loss`). If still delayed at its planned end, it is cancelled.
+//! A fault is identified by its number (`PlannedFault::fault`); its *act* says what it does, and to which nodes.
 
 mod binding;
 mod changes;
@@ -57,7 +58,8 @@ pub(crate) struct FaultScheduler {
     unplanned_fault_count: u64,
     /// The names of the node groups in which a membership change has begun.
     pub(crate) changed_groups: BTreeSet<String>,
-    is_failing_over: bool,
+    /// Whether a failover is in progress. No disk may be lost meanwhile, as it may hold a write's only copy.
+    pub(crate) is_failing_over: bool,
     /// Extra evidence, such as the round and step, of the faults that scenarios have started, by number.
     step_evidence: BTreeMap<u64, Note>,
     /// The nodes that have exited unexpectedly.
@@ -78,17 +80,9 @@ struct ActiveFault {
 }
 
 impl ActiveFault {
-    fn wiped_node(&self) -> Option<&str> {
-        self.fault.act.wiped_node()
-    }
-
-    fn changes_members(&self) -> bool {
-        self.fault.act.changes_members()
-    }
-
     /// Whether this fault ends when its nemesis is done, and not when restarted nodes are back.
     fn runs_to_completion(&self) -> bool {
-        self.changes_members() || self.fault.act.has(FaultTag::RunsInBackground)
+        self.fault.act.changes_members() || self.fault.act.has(FaultTag::RunsInBackground)
     }
 
     fn with_context<'a>(
@@ -122,12 +116,7 @@ impl FaultScheduler {
         }
     }
 
-    /// Sets whether a failover is in progress. No disk may be lost meanwhile, as it may hold a write's only copy.
-    pub(crate) fn set_failing_over(&mut self, is_under_way: bool) {
-        self.is_failing_over = is_under_way;
-    }
-
-    /// Returns the nodes that active faults *hold*: a fault controls their process, as in a kill or a pause.
+    /// Returns the nodes whose process an active fault controls, as in a kill or a pause.
     pub(crate) fn held_nodes(&self) -> BTreeSet<String> {
         let faults = self.active.values().flat_map(|state| state.fault.act.reserved_nodes());
         faults.cloned().collect()
@@ -143,7 +132,7 @@ impl FaultScheduler {
         self.recovering.values().flat_map(|state| state.started.iter().cloned())
     }
 
-    /// Returns the nodes that active faults hold, and those that delayed faults will hold.
+    /// Returns the nodes whose process an active fault controls, or a delayed fault will control.
     pub(crate) fn reserved_or_pending_nodes(&self) -> BTreeSet<String> {
         let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.reserved_nodes());
         waiting.cloned().chain(self.held_nodes()).collect()
@@ -165,8 +154,8 @@ impl FaultScheduler {
     pub(crate) fn record_crash(&mut self, crash: &Crash) -> Result<()> {
         self.recorder.note(crash)?;
         self.crashed_nodes.insert(crash.node.clone());
-        let awaits_node = |_: &u64, it: &mut ActiveFault| {
-            it.wiped_node().is_none() && it.started.contains(&crash.node)
+        let awaits_node = |_: &u64, state: &mut ActiveFault| {
+            state.fault.act.wiped_node().is_none() && state.started.contains(&crash.node)
         };
         let ended_faults: Vec<_> = self.recovering.extract_if(.., awaits_node).collect();
         ended_faults.into_iter().try_for_each(|(_, mut state)| {
@@ -177,7 +166,7 @@ impl FaultScheduler {
         })
     }
 
-    /// Injects `fault`, or holds it back until that is allowed.
+    /// Injects `fault`, or delays it until that is safe.
     pub(crate) async fn begin(
         &mut self,
         cluster: &mut Cluster,
@@ -202,7 +191,7 @@ impl FaultScheduler {
     }
 
     /// Does the periodic work: polls the active faults, ends those whose nodes are back, and
-    /// begins the first fault that was held back, if that is now allowed.
+    /// begins the first delayed fault, if that is now allowed.
     pub(crate) async fn poll(&mut self, cluster: &mut Cluster) -> Result<()> {
         for state in self.active.values_mut() {
             let (nemesis, context) = state.with_context(cluster);
@@ -243,7 +232,7 @@ impl FaultScheduler {
         }
         let (nemesis, context) = state.with_context(cluster);
         match nemesis.heal(context).await? {
-            Healed::Over => self.finish(&state),
+            Healed::Over => return self.finish(&state),
             Healed::Started(nodes) => {
                 let recovery = match &state.fault.act {
                     act if act.has(FaultTag::RestoresOldData) => RecoveryCondition::Reconnected,
@@ -251,14 +240,12 @@ impl FaultScheduler {
                     _ => RecoveryCondition::Answers,
                 };
                 self.watch.follow(fault, nodes.clone(), cluster.probes(), recovery);
-                self.recovering.insert(fault, ActiveFault { started: nodes, ..state });
-                Ok(())
+                state.started = nodes;
             }
-            Healed::StillRunning => {
-                self.recovering.insert(fault, state);
-                Ok(())
-            }
+            Healed::StillRunning => {}
         }
+        self.recovering.insert(fault, state);
+        Ok(())
     }
 
     /// Heals every active fault, in the order in which they began, and waits until all nodes are back, up to a
@@ -344,6 +331,17 @@ impl FaultScheduler {
         }
         self.record_end(&state.fault, &state.evidence)
     }
+}
+
+/// Returns a fault that is created during the run, with the number `fault`, for the suite's entry `spec`.
+pub(crate) fn unplanned_fault(
+    fault: u64,
+    spec: usize,
+    at: Duration,
+    lasting: Duration,
+    act: Act,
+) -> PlannedFault {
+    PlannedFault { fault, spec, at, after_operations: None, lasting, leader: None, role: None, act }
 }
 
 /// Whether a healed fault is worth waiting for: its work is still running, or one of its restarted nodes is up.

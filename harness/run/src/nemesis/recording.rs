@@ -1,4 +1,5 @@
 //! Records the four history events of a fault: begin requested, active, end requested, and ended (with the evidence).
+//! Each holds a [`Fault`] record. A planned fault's *act* says what it does, and to which nodes.
 
 use anyhow::Result;
 use checker::notes::{Fault, FaultBegin, FaultEnd, RunNote as _};
@@ -12,7 +13,7 @@ impl FaultScheduler {
     /// Records that a fault is requested (`Invoke`), or has become active (`Info`).
     pub(super) fn record_begin(&self, kind: Kind, mut fault: Fault) -> Result<()> {
         let notes = self.step_evidence.get(&fault.number);
-        if let Some(label) = notes.and_then(|it| it.get(FaultWindow::LABEL)) {
+        if let Some(label) = notes.and_then(|notes| notes.get(FaultWindow::LABEL)) {
             fault.evidence.get_or_insert_default().insert(FaultWindow::LABEL.into(), label.clone());
         }
         Ok(self.recorder.record(&mut Event { kind, ..FaultBegin(fault).to_event(0) })?)

@@ -1,4 +1,4 @@
-//! Checks the history of a finished run, and writes its reports. `Ending` says how the run stopped.
+//! Checks the history of a finished run, and writes its reports.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -60,6 +60,7 @@ impl Pipeline<'_> {
 
     /// Describes the run for its reports. Fails if it has no history that should be checked.
     fn run_info(&self, run_outcome: &Ending) -> Result<RunInfo> {
+        // `origin` is the wall-clock start of the history, if there is a complete history file.
         let started = match (run_outcome.origin, &run_outcome.error) {
             // After a signal, the history recorded so far is checked.
             (Some(origin), error) if error.is_none() || run_outcome.is_interrupted => origin,

@@ -88,10 +88,11 @@ pub fn run_cluster(
         result
     })
     .err();
+    let recorder = progress.recorder().filter(|_| progress.finish_history());
     Ending {
         network_mode,
         command_findings: None,
-        origin: progress.origin().filter(|_| progress.finish_history()),
+        origin: recorder.map(|recorder| recorder.clock().origin),
         is_interrupted: error.as_ref().is_some_and(anyhow::Error::is::<Interrupted>),
         error: error.as_ref().map(format_error_chain),
     }

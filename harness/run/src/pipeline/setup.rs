@@ -56,7 +56,11 @@ pub fn enter_network(
 pub fn prepare(plan: &Plan, observer: &dyn RunObserver) -> Result<()> {
     require_secrets(&plan.suite)?;
     build(&plan.suite, observer)?;
-    prepare_target(&plan.suite, observer)?;
+    plan.suite.cluster.target().check_prerequisites()?;
+    // Opening an image unpacks it.
+    for name in plan.suite.all_groups().iter().filter_map(|group| group.image.as_ref()).unique() {
+        observer.message(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
+    }
     announce(&plan.suite, plan.cuts_links(), observer);
     Ok(())
 }
@@ -101,15 +105,6 @@ fn forward_until_exit(
     }
 }
 
-/// Checks that the client can start, and unpacks images while Docker is within reach.
-fn prepare_target(suite: &Suite, observer: &dyn RunObserver) -> Result<()> {
-    suite.cluster.target().check_prerequisites()?;
-    for name in suite.all_groups().iter().filter_map(|it| it.image.as_ref()).unique() {
-        observer.message(&format!("image   {name} ({:.12})", Image::open(name)?.digest()));
-    }
-    Ok(())
-}
-
 /// Tells the user what the run will do to the Compose services or remote hosts of `suite`, if it has any.
 pub fn announce(suite: &Suite, cuts_links: bool, observer: &dyn RunObserver) {
     if let Some(project) = suite.cluster.project() {
@@ -136,8 +131,8 @@ fn announce_services(project: &Project, observer: &dyn RunObserver) {
     for (label, names) in [
         ("nodes  ", project.nodes()),
         ("tests  ", project.workloads()),
-        ("others ", project.names(|it| it == Kind::Support)),
-        ("awaits ", [project.names(|it| it == Kind::Job), setup].concat()),
+        ("others ", project.names(|kind| kind == Kind::Support)),
+        ("awaits ", [project.names(|kind| kind == Kind::Job), setup].concat()),
     ] {
         if !names.is_empty() {
             observer.message(&format!("{label} {}", names.join(", ")));

@@ -24,7 +24,7 @@ impl Prober<'_, '_> {
     pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
         let suite = &self.run.plan.suite;
         let keyspace = self.workload.describe().keyspace;
-        let config = suite.workloads.iter().find(|it| it.workload.keyspace() == keyspace);
+        let config = suite.workloads.iter().find(|config| config.workload.keyspace() == keyspace);
         let Some(config) = config.filter(|_| suite.must_recover) else { return Ok(()) };
         let (mut unused, _) = self.supervisor.members_by_placement(config);
         unused.retain(|(name, _)| !self.stats.all.was_sent_to(name));
@@ -80,8 +80,8 @@ impl Prober<'_, '_> {
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
-        if self.stats.by_kind.get(&function).is_some_and(OperationSeries::had_errors_before_faults)
-        {
+        let series = self.stats.by_kind.get(&function);
+        if series.is_some_and(OperationSeries::had_errors_before_faults) {
             let subject =
                 format!("whether all of the cluster recovered: {outage}, as some did before");
             return self.run.recorder.not_checked(subject);
@@ -122,7 +122,7 @@ impl Prober<'_, '_> {
                     continue;
                 };
                 let error = refusal.error.as_ref();
-                if error.is_some_and(|it| it.starts_with(CorruptValues::ERROR_PREFIX)) {
+                if error.is_some_and(|error| error.starts_with(CorruptValues::ERROR_PREFIX)) {
                     // That is recorded as a violation already, and is no outage.
                     return Ok(());
                 }

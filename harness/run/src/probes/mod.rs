@@ -21,7 +21,7 @@ use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use crate::clients::slot::Node;
 use crate::clients::worker::SharedGenerator;
-use crate::clients::{all_final_reads, final_transactions, start_drain};
+use crate::clients::{final_transactions, start_drain};
 use crate::evidence::draws::OperationSampler;
 use crate::evidence::service_log::{WorkloadStats, proves_function_works};
 use crate::evidence::workload_history::{
@@ -127,15 +127,14 @@ pub(crate) async fn probe_availability(
         let stats = run.service.of(&*workload);
         let is_served = |kind| {
             workload_history.succeeded_after_faults(kind)
-                && stats.by_kind.get(kind).is_none_or(|it| it.cluster.is_serving)
+                && stats.by_kind.get(kind).is_none_or(|series| series.cluster.is_serving)
         };
         let has_evidence = !workload_history.has_faults()
             && !plan.suite.must_recover
             && kinds.iter().all(is_served);
-        let sampler = OperationSampler::new(plan, index, generator);
-        let client = ProbeClient::new(run, timer, run.clients.connector(&*workload));
-        let prepared = BTreeSet::new();
-        let mut probes = Prober {
+        let mut prober = Prober {
+            client: ProbeClient::new(run, timer, run.clients.connector(&*workload)),
+            sampler: OperationSampler::new(plan, index, generator),
             run,
             supervisor,
             timer,
@@ -143,20 +142,18 @@ pub(crate) async fn probe_availability(
             history,
             workload_history,
             stats,
-            client,
-            sampler,
             nodes,
             others,
             placed,
-            prepared,
+            prepared: BTreeSet::new(),
             silent_nodes: &mut silent_nodes,
             timeout: plan.suite.workloads[index].timeout,
         };
-        let (reads, kinds) = (probes.earlier_reads(), kinds_to_probe(&kinds));
+        let (reads, kinds) = (prober.earlier_reads(), kinds_to_probe(&kinds));
         if has_evidence {
-            probes.probe_silent_nodes(&requests(&reads, &kinds), |_, _, _| false).await?;
+            prober.probe_silent_nodes(&requests(&reads, &kinds), |_, _, _| false).await?;
         } else {
-            probes.probe_all(&reads, &kinds).await?;
+            prober.probe_all(&reads, &kinds).await?;
         }
     }
     supervisor.record_crashes()
@@ -214,7 +211,9 @@ impl Prober<'_, '_> {
     }
 
     fn has_final_reads(&self) -> bool {
-        !all_final_reads(&*self.workload, self.history).is_empty()
+        let info = self.workload.describe();
+        !info.replica_reads(&self.history.keys(info.keyspace)).is_empty()
+            || !final_transactions(&*self.workload, self.history).is_empty()
             || !start_drain(&*self.workload, self.history).is_empty()
     }
 
@@ -294,14 +293,12 @@ impl Prober<'_, '_> {
         let mut last: Option<Refusal> = None;
         loop {
             // Keep a function's last error: in other attempts it may not be generated, or find nothing to change.
-            let error =
-                last.filter(|it| it.error.is_some() && matches!(request, Request::Function(_)));
-            let refusal = match (self.try_each_node(nodes, request).await?, error) {
-                (
-                    Outcome::NothingToSend | Outcome::Refused(Refusal { error: None, .. }),
-                    Some(it),
-                )
-                | (Outcome::Refused(it), _) => it,
+            let is_function = matches!(request, Request::Function(_));
+            let earlier = last.filter(|refusal| is_function && refusal.error.is_some());
+            let refusal = match (self.try_each_node(nodes, request).await?, earlier) {
+                (Outcome::Refused(refusal), _) if refusal.error.is_some() => refusal,
+                (Outcome::Refused(_) | Outcome::NothingToSend, Some(earlier)) => earlier,
+                (Outcome::Refused(refusal), None) => refusal,
                 (outcome, _) => return Ok(outcome),
             };
             if !retries.wait_to_retry(self.supervisor, &refusal.describe()).await? {

@@ -30,11 +30,11 @@ impl Prober<'_, '_> {
         let baseline =
             ResponseBaseline::of(self.history, self.workload.describe().keyspace, self.timeout)
                 .with_placement(&self.placed);
-        let requests = requests.iter().filter(|it| !matches!(it, Request::Function(_)));
+        let requests = requests.iter().filter(|request| !matches!(request, Request::Function(_)));
         let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
             let series = self.stats.by_kind.get(request.kind());
-            if series.is_some_and(|it| it.on_node(name).is_serving)
+            if series.is_some_and(|series| series.on_node(name).is_serving)
                 || self.silent_nodes.contains(name)
                 || is_probed_later(self, name, request)
             {

@@ -68,15 +68,9 @@ impl ProgressDisplay {
         lock(&self.state).recorder.clone()
     }
 
-    /// Returns the wall-clock time at which the history began, if it has.
-    pub(crate) fn origin(&self) -> Option<jiff::Timestamp> {
-        Some(lock(&self.state).recorder.as_ref()?.clock().origin)
-    }
-
     /// Flushes and closes the history of a run that was stopped. Returns whether a complete history file exists.
     pub(crate) fn finish_history(&self) -> bool {
-        let state = lock(&self.state);
-        let finished = state.recorder.as_ref().map(Recorder::finish);
+        let finished = self.recorder().as_ref().map(Recorder::finish);
         matches!(finished, Some(Ok(_) | Err(RecorderError::Finished { .. })))
     }
 

@@ -44,10 +44,8 @@ pub(crate) async fn await_quiescence(
         pending_reason = within_phase(supervisor, await_convergence).await?;
     }
     if let Some(why) = &pending_reason {
-        run.progress.note(&format!(
-            "not quiescent after {:.1?} (`phases.quiesce`): {why}",
-            start.elapsed()
-        ));
+        let elapsed = start.elapsed();
+        run.progress.note(&format!("not quiescent after {elapsed:.1?} (`phases.quiesce`): {why}"));
     }
     let is_quiescent = pending_reason.is_none();
     let state = if !is_quiescent {
@@ -84,10 +82,10 @@ async fn within_phase<'r>(
     wait: impl AsyncFn(&mut Supervisor<'r>, Duration) -> Result<Option<String>>,
 ) -> Result<Option<String>> {
     let mut timeout = supervisor.run.plan.suite.phases.quiesce;
-    let mut credit = StallAllowance::start(timeout, &supervisor.cluster);
+    let mut allowance = StallAllowance::start(timeout, &supervisor.cluster);
     loop {
         let Some(why) = wait(supervisor, timeout).await? else { return Ok(None) };
-        let Some(more) = credit.extend(supervisor)? else { return Ok(Some(why)) };
+        let Some(more) = allowance.extend(supervisor)? else { return Ok(Some(why)) };
         let note = format!("the machine is busy, so the nodes get {more:.0?} more");
         supervisor.run.progress.note(&note);
         timeout = more;
@@ -117,5 +115,5 @@ async fn has_digests(supervisor: &Supervisor<'_>) -> bool {
     let probes = supervisor.cluster.probes();
     let states =
         join_all(probes.values().map(|it| it.replica_state(supervisor.run.clients.timeout))).await;
-    states.iter().flatten().any(|it| !it.digests.is_empty())
+    states.iter().flatten().any(|state| !state.digests.is_empty())
 }

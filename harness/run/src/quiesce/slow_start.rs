@@ -27,7 +27,26 @@ pub(crate) async fn await_responsive_nodes(
     if run.plan.faults.is_empty() || !run.plan.suite.expects_recovery() {
         return Ok(());
     }
-    SlowStart { run, supervisor, timer, generators }.await_workloads().await
+    supervisor.replace_corrupted_disks().await?;
+    let history = run.recorder.history()?;
+    let mut poller = SlowStart { run, supervisor, timer, generators };
+    let (driver, is_script) = (OperationKind::Driver, !run.plan.script.is_empty());
+    for (index, workload) in run.clients.workloads.iter().enumerate() {
+        let workload_history = WorkloadHistory::new(&**workload, &history);
+        let is_drained = !start_drain(&**workload, &history).is_empty();
+        if !is_script
+            && workload_history.kinds().contains(&driver)
+            && !workload_history.succeeded_after_faults(&driver)
+        {
+            poller.await_success(index, &driver).await?;
+        } else if !is_script && is_drained && workload_history.serving_nodes().is_empty() {
+            // Poll with enqueues, because each dequeue that timed out could explain away a lost message.
+            poller.await_success(index, &OperationKind::Update).await?;
+        } else {
+            poller.await_reads(&**workload, &workload_history, &history).await?;
+        }
+    }
+    Ok(())
 }
 
 struct SlowStart<'a, 'r> {
@@ -38,28 +57,6 @@ struct SlowStart<'a, 'r> {
 }
 
 impl SlowStart<'_, '_> {
-    async fn await_workloads(&mut self) -> Result<()> {
-        self.supervisor.replace_corrupted_disks().await?;
-        let history = self.run.recorder.history()?;
-        for (index, workload) in self.run.clients.workloads.clone().into_iter().enumerate() {
-            let workload_history = WorkloadHistory::new(&*workload, &history);
-            let (driver, is_script) = (OperationKind::Driver, !self.run.plan.script.is_empty());
-            let is_drained = !start_drain(&*workload, &history).is_empty();
-            if !is_script
-                && workload_history.kinds().contains(&driver)
-                && !workload_history.succeeded_after_faults(&driver)
-            {
-                self.await_success(index, &driver).await?;
-            } else if !is_script && is_drained && workload_history.serving_nodes().is_empty() {
-                // Poll with enqueues, because each dequeue that timed out could explain away a lost message.
-                self.await_success(index, &OperationKind::Update).await?;
-            } else {
-                self.await_reads(&*workload, &workload_history, &history).await?;
-            }
-        }
-        Ok(())
-    }
-
     /// Sends new operations of `kind` from the workload with this `index`, until one succeeds or time runs out.
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
         let mut sampler =
@@ -121,11 +118,8 @@ impl SlowStart<'_, '_> {
         }
         if serving.is_empty() {
             reads.extend(final_transactions(workload, history).into_iter().take(1));
-            reads.extend(
-                workload_history
-                    .successes()
-                    .find_map(|it| read_only_invocation(workload, it.operation)),
-            );
+            let mut successes = workload_history.successes();
+            reads.extend(successes.find_map(|it| read_only_invocation(workload, it.operation)));
             self.await_any_answer(workload, &members, &reads).await?;
         }
         Ok(())
@@ -144,9 +138,8 @@ impl SlowStart<'_, '_> {
         loop {
             let mut last_error = None;
             for (node @ (name, _), read) in nodes.iter().cartesian_product(reads) {
-                let (Completion::Fail(error) | Completion::Info(error)) =
-                    self.supervisor.cluster.supervising(client.send(node, read)).await??
-                else {
+                let reply = self.supervisor.cluster.supervising(client.send(node, read)).await??;
+                let (Completion::Fail(error) | Completion::Info(error)) = reply else {
                     self.timer.observe_latency(client.latency);
                     return Ok(true);
                 };
@@ -160,10 +153,8 @@ impl SlowStart<'_, '_> {
                 }
             }
             // Do not wait during an unfinished membership change: its node answers only once `quiesce` completes it.
-            let Some(error) = last_error.filter(|_| !self.supervisor.scheduler.has_overdue_fault())
-            else {
-                return Ok(true);
-            };
+            let error = last_error.filter(|_| !self.supervisor.scheduler.has_overdue_fault());
+            let Some(error) = error else { return Ok(true) };
             if !retries.wait_to_retry(self.supervisor, &error).await? {
                 return Ok(true);
             }

@@ -19,16 +19,16 @@ pub(crate) fn record(
     clients: &Clients,
 ) -> Result<Marks> {
     let client_assertions =
-        clients.workloads.iter().filter_map(|it| Some(it.hooks()?.assertions()));
+        clients.workloads.iter().filter_map(|workload| Some(workload.hooks()?.assertions()));
     let client_assertions: Vec<_> = client_assertions.filter(|it| !it.is_empty()).collect();
     let mut all = Assertions::default();
-    let sources = nodes.iter().map(|(node, it)| (&**node, it));
+    let sources = nodes.iter().map(|(node, reported)| (&**node, reported));
     for (source, assertions) in sources.chain(client_assertions.iter().map(|it| ("a client", it))) {
         recorder.note(&note(source, assertions))?;
         all.merge(assertions.clone());
     }
-    gaps(nodes, &client_assertions, &all).into_iter().try_for_each(|it| recorder.gap(it))?;
-    let marks = all.iter().filter(|(_, it)| it.is_coverage).map(|(message, it)| {
+    gaps(nodes, &client_assertions, &all).into_iter().try_for_each(|gap| recorder.gap(gap))?;
+    let marks = all.iter().filter(|(_, assertion)| assertion.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })
     });
     Ok(marks.collect())
@@ -44,7 +44,7 @@ fn gaps(
     all: &Assertions,
 ) -> Vec<Gap> {
     fn required(assertions: &Assertions) -> BTreeSet<&str> {
-        let required = assertions.iter().filter(|(_, it)| it.must_be_evaluated);
+        let required = assertions.iter().filter(|(_, assertion)| assertion.must_be_evaluated);
         required.map(|(message, _)| message).collect()
     }
     let list = |messages: &BTreeSet<&str>| messages.iter().map(|it| format!("{it:?}")).join(", ");

@@ -11,16 +11,15 @@ use crate::progress::ProgressDisplay;
 pub(crate) struct PacketCaptures(Vec<(String, Capture)>);
 
 impl PacketCaptures {
-    /// Starts the captures, if the suite asks for them.
-    pub(crate) fn start(cluster: &mut Cluster, run: &RunDirectory) -> Result<PacketCaptures> {
+    pub(crate) fn start(cluster: &mut Cluster, directory: &RunDirectory) -> Result<PacketCaptures> {
         let mut captures = Vec::new();
         if cluster.plan.suite.pcap {
             let Network::Namespaces(fabric) = &cluster.links().network else {
                 bail!("--pcap needs network namespaces, not relays or hosts; see `schism doctor`");
             };
             for node in fabric.nodes() {
-                let path = run.captures().join(format!("{node}.pcap"));
-                let capture = std::fs::create_dir_all(run.captures())
+                let path = directory.captures().join(format!("{node}.pcap"));
+                let capture = std::fs::create_dir_all(directory.captures())
                     .and_then(|()| Capture::start(fabric, node, &path));
                 let capture =
                     capture.with_context(|| format!("failed to capture to {}", path.display()))?;

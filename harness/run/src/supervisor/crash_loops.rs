@@ -59,7 +59,7 @@ impl StabilityWatch {
 
     fn count_exits(&self, supervisor: &Supervisor<'_>, name: &str) -> usize {
         let exits = &supervisor.cluster.nodes()[name].supervision.tolerated;
-        exits.iter().filter(|it| it.time > self.start).count()
+        exits.iter().filter(|exit| exit.time > self.start).count()
     }
 
     /// Returns a crash with the end of the node's log, if the node still exits repeatedly after `phases.quiesce`.
@@ -78,10 +78,10 @@ impl StabilityWatch {
     /// Records a crash loop as a violation, or as a gap if the node may be a periodic job or a peer is unhealthy.
     async fn record(&self, supervisor: &mut Supervisor<'_>, crash: &Crash) -> Result<()> {
         let node = &supervisor.cluster.nodes()[&crash.node];
-        let mut exits = node.supervision.tolerated.iter().filter(|it| it.time > self.start);
+        let mut exits = node.supervision.tolerated.iter().filter(|exit| exit.time > self.start);
         let keeps_exiting =
             |detail: String| Reason::NodeKeepsExiting.because(detail).on(&crash.node);
-        if node.launch.may_be_job && exits.all(|it| it.status.code == Some(0)) {
+        if node.launch.may_be_job && exits.all(|exit| exit.status.code == Some(0)) {
             return supervisor.run.recorder.gap(keeps_exiting(format!(
                 "{} keeps exiting with code 0. If it is a periodic task, list it in `no-faults`",
                 crash.node
@@ -91,7 +91,7 @@ impl StabilityWatch {
         peers.retain(|name, _| {
             let dependencies = supervisor.cluster.nodes()[name].launch.depends_on.as_ref();
             self.count_exits(supervisor, name) == 0
-                && !dependencies.is_some_and(|it| it.contains_key(&crash.node))
+                && !dependencies.is_some_and(|names| names.contains_key(&crash.node))
         });
         match catch_up::lag(&catch_up::ask(&peers).await) {
             None => supervisor.scheduler.record_crash(crash),
@@ -109,13 +109,13 @@ impl StabilityWatch {
         if exits.is_empty() || node.supervision.has_completed {
             return true;
         }
-        let mut max_uptime = exits.iter().map(|it| it.uptime).max().unwrap_or_default();
+        let mut max_uptime = exits.iter().map(|exit| exit.uptime).max().unwrap_or_default();
         if run.session.is_some() {
             // In an interactive session (`schism up`) an earlier process may have run for hours, so cap the wait.
             max_uptime = max_uptime.min(run.plan.suite.recovery_timeout());
         }
         let min_uptime = max_uptime * 3 / 2 + UPTIME_MARGIN;
-        let is_stable = node.uptime().is_some_and(|it| it >= min_uptime);
+        let is_stable = node.uptime().is_some_and(|uptime| uptime >= min_uptime);
         if !is_stable && !std::mem::replace(&mut self.was_announced, true) {
             run.progress
                 .note(&format!("{name} was restarted, and must now stay up for {min_uptime:.0?}"));
@@ -133,9 +133,9 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
     }
     for (name, node) in supervisor.cluster.nodes() {
         let exits = &node.supervision.tolerated;
-        let mut at_start = exits.iter().filter(|it| !it.is_during_test);
+        let mut at_start = exits.iter().filter(|exit| !exit.is_during_test);
         // A service may exit until its peers are up, and rely on being restarted. That does not explain a fatal signal.
-        if let Some(exit) = at_start.clone().find(|it| has_fatal_signal(it.status)) {
+        if let Some(exit) = at_start.clone().find(|exit| has_fatal_signal(exit.status)) {
             let detail = format!("{name} {} during start-up: {}", exit.status, exit.ending.excerpt);
             supervisor.run.recorder.gap(Reason::CrashAtStart.because(detail).on(name))?;
         } else if at_start.next().is_some() {
@@ -143,7 +143,7 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
                 "why {name} exited during start-up, before its restart policy brought it up"
             ))?;
         }
-        if exits.iter().any(|it| it.is_during_test) {
+        if exits.iter().any(|exit| exit.is_during_test) {
             supervisor.run.recorder.not_checked(format!(
                 "why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"
             ))?;

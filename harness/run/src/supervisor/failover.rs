@@ -62,7 +62,7 @@ impl Failover {
     pub(crate) async fn find_primary(&mut self, cluster: &Cluster) {
         for name in &self.nodes {
             let role = cluster.nodes()[name].probe.role(cluster.timeouts.command()).await;
-            if role.is_ok_and(|it| it.leads) {
+            if role.is_ok_and(|role| role.leads) {
                 return self.primary.clone_from(name);
             }
         }
@@ -73,7 +73,7 @@ impl Failover {
         let nodes = [&self.fenced, &self.pending_replicas, &self.syncing];
         self.missing_since.is_none()
             && self.promotion.is_none()
-            && nodes.iter().all(|it| it.is_empty())
+            && nodes.iter().all(|set| set.is_empty())
     }
 
     /// Advances the failover by one step, without waiting for any node.
@@ -110,11 +110,10 @@ impl Failover {
         let roles = role_query.await?;
         self.role_query = None;
         self.syncing.retain(|node| !roles.contains_key(node));
-        let nodes = self.nodes.clone();
-        let is_faulted = self.is_primary_faulted(cluster, scheduler, &nodes);
+        let is_faulted = self.is_primary_faulted(cluster, scheduler);
         let links = &*cluster.links();
-        let connects = |one: &str, other: &str| links.connects(one, other);
-        if has_majority(&self.primary, &nodes, &roles, connects) {
+        let connects = |from: &str, to: &str| links.connects(from, to);
+        if has_majority(&self.primary, &self.nodes, &roles, connects) {
             self.missing_since = None;
             return self.start_followers(cluster, scheduler).await;
         }
@@ -124,10 +123,10 @@ impl Failover {
         if self.missing_since.get_or_insert_with(Instant::now).elapsed() < PRIMARY_TIMEOUT {
             return Ok(());
         }
-        if let Some(next) = successor(&self.primary, &nodes, &roles, connects) {
+        if let Some(next) = successor(&self.primary, &self.nodes, &roles, connects) {
             if self.fenced.insert(self.primary.clone()) {
                 // Choose the successor at the next poll, because replicas may have received writes before the fence.
-                return cluster.links().fence(&self.fenced, &nodes);
+                return cluster.links().fence(&self.fenced, &self.nodes);
             }
             cluster.appoint_primary(&next)?;
             let (probe, timeout) = (cluster.node(&next)?.probe.clone(), cluster.timeouts.command());
@@ -136,23 +135,15 @@ impl Failover {
         Ok(())
     }
 
-    /// Whether the primary is down, paused, still restarting, or partitioned from a majority of `nodes`.
-    fn is_primary_faulted(
-        &self,
-        cluster: &mut Cluster,
-        scheduler: &FaultScheduler,
-        nodes: &[String],
-    ) -> bool {
-        let faulted_nodes: BTreeSet<_> =
-            scheduler.held_nodes().into_iter().chain(scheduler.restarting_nodes()).collect();
-        let up: Vec<_> = nodes
-            .iter()
-            .filter(|it| cluster.is_running(it) && !faulted_nodes.contains(*it))
-            .collect();
-        let reached = up
-            .iter()
-            .filter(|it| ***it == self.primary || cluster.links().connects(&self.primary, it));
-        !up.contains(&&self.primary) || reached.count() <= nodes.len() / 2
+    /// Whether the primary is down, paused, still restarting, or partitioned from a majority of the nodes.
+    fn is_primary_faulted(&self, cluster: &mut Cluster, scheduler: &FaultScheduler) -> bool {
+        let mut faulted_nodes = scheduler.held_nodes();
+        faulted_nodes.extend(scheduler.restarting_nodes());
+        let mut reached = self.nodes.clone();
+        reached.retain(|node| cluster.is_running(node) && !faulted_nodes.contains(node));
+        reached
+            .retain(|node| *node == self.primary || cluster.links().connects(&self.primary, node));
+        !reached.contains(&self.primary) || reached.len() <= self.nodes.len() / 2
     }
 
     /// Restarts the pending replicas that can reach the primary, unless a fault controls their process. A node that is
@@ -164,12 +155,10 @@ impl Failover {
     ) -> Result<()> {
         let faulted_nodes = scheduler.held_nodes();
         self.pending_replicas.retain(|node| cluster.is_running(node));
-        let mut can_restart = |node: &String| {
+        let can_restart = |node: &String| {
             !faulted_nodes.contains(node) && cluster.links().would_connect(&self.primary, node)
         };
-        let to_restart: Vec<String> =
-            self.pending_replicas.iter().filter(|node| can_restart(node)).cloned().collect();
-        self.pending_replicas.retain(|node| !to_restart.contains(node));
+        let to_restart: Vec<_> = self.pending_replicas.extract_if(.., can_restart).collect();
         self.syncing.extend(to_restart.iter().cloned());
         cluster.kill(&to_restart).await?;
         let fenced = self.fenced.len();

@@ -9,9 +9,9 @@ use crate::supervisor::Supervisor;
 /// Records the nodes of roles without clients, such as storage behind a router, so that reports do not call them idle.
 pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
     let plan = supervisor.run.plan;
-    let has_client = |node: &String| plan.clients.iter().any(|it| it.nodes.contains(node));
-    let roles = plan.suite.roles().into_iter().filter(|it| !it.nodes.iter().any(has_client));
-    let nodes: Vec<_> = roles.flat_map(|it| it.nodes).collect();
+    let has_client = |node: &String| plan.clients.iter().any(|client| client.nodes.contains(node));
+    let roles = plan.suite.roles().into_iter().filter(|role| !role.nodes.iter().any(has_client));
+    let nodes: Vec<_> = roles.flat_map(|role| role.nodes).collect();
     if nodes.is_empty() || plan.clients.is_empty() {
         return Ok(());
     }

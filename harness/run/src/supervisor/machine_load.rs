@@ -18,7 +18,7 @@ pub(crate) struct MachineLoad {
     /// Measures the time for which nodes waited for a CPU, or the harness did not run. `None` until the first sample.
     stall_meter: Option<StallTimer>,
     /// The time from the first sample to the last, and how much of it was lost to such stalls.
-    period: Period,
+    pub(crate) period: Period,
     is_recorded: bool,
 }
 
@@ -39,11 +39,6 @@ impl MachineLoad {
         let counts = cluster.waits();
         self.period = stall_meter.add(counts.clone());
         self.starvation.look(now, counts);
-    }
-
-    /// Returns the sampled period.
-    pub(crate) fn period(&self) -> Period {
-        self.period
     }
 
     pub(crate) fn record(&mut self, delays: MachineDelays, recorder: &Recorder) -> Result<()> {

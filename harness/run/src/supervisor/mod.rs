@@ -96,12 +96,7 @@ impl<'r> Supervisor<'r> {
             }
         }
         let mut unclean = self.cluster.take_unclean_shutdowns().into_iter();
-        unclean.try_for_each(|it| self.run.recorder.gap(it))
-    }
-
-    /// Heals all faults, and waits for the nodes that were restarted.
-    pub(crate) async fn heal(&mut self) -> Result<()> {
-        self.scheduler.heal(&mut self.cluster).await
+        unclean.try_for_each(|gap| self.run.recorder.gap(gap))
     }
 
     /// Restarts the nodes that have exited on a corrupted file. Returns whether any node was restarted.
@@ -113,12 +108,12 @@ impl<'r> Supervisor<'r> {
         for failover in &mut self.failovers {
             failover.poll(&mut self.cluster, &self.scheduler).await?;
         }
-        self.scheduler.set_failing_over(self.is_failing_over());
+        self.scheduler.is_failing_over = self.is_failing_over();
         Ok(())
     }
 
     fn is_failing_over(&self) -> bool {
-        self.failovers.iter().any(|it| !it.is_settled())
+        self.failovers.iter().any(|failover| !failover.is_settled())
     }
 
     /// Waits until a pending election has ended or missed its deadline, and records the result.
@@ -166,7 +161,7 @@ impl<'r> Supervisor<'r> {
         deadline: Instant,
     ) -> Result<Option<String>> {
         let mut groups = self.cluster.groups.to_vec();
-        groups.retain(|it| self.scheduler.changed_groups.contains(&it.name));
+        groups.retain(|group| self.scheduler.changed_groups.contains(&group.name));
         while let Some(group) = groups.last() {
             let nodes = self.cluster.members().peers_of(&group.nodes[0]);
             let survey = survey(&nodes).await.map_err(|error| error.to_string());
@@ -208,9 +203,7 @@ impl<'r> Supervisor<'r> {
         }
         // With `after_operations`, a fault begins before its `at`.
         let timed = PlannedFault { at: fault.at.min(now), ..fault.clone() };
-        Ok(PlannedFault {
-            at: fault.at,
-            ..self.scheduler.with_spares_replaced(&mut self.cluster, timed)?
-        })
+        let replaced = self.scheduler.with_spares_replaced(&mut self.cluster, timed)?;
+        Ok(PlannedFault { at: fault.at, ..replaced })
     }
 }

@@ -43,7 +43,7 @@ impl ProbeClient {
         // Past the recovery deadline there is no time to double the timeout repeatedly, so start with a long one.
         let is_late = timer.elapsed() >= suite.recovery_timeout();
         let late_timeout = is_late.then(|| suite.recovery_timeout() / 10);
-        let timeouts = timeouts.chain(late_timeout).chain([timer.slowest_answer() * 2]);
+        let timeouts = timeouts.chain(late_timeout).chain([timer.slowest_answer * 2]);
         ProbeClient {
             connector,
             connections: BTreeMap::new(),
@@ -71,11 +71,8 @@ impl ProbeClient {
         Ok(completion)
     }
 
-    async fn invoke(
-        &mut self,
-        (name, address): &Node,
-        invocation: &Invocation,
-    ) -> Result<Completion> {
+    async fn invoke(&mut self, node: &Node, invocation: &Invocation) -> Result<Completion> {
+        let (name, address) = node;
         let start = Instant::now();
         let mut client = match self.connections.remove(name) {
             Some(client) => client,
@@ -95,13 +92,13 @@ impl ProbeClient {
         let recorder = self.is_recording.then_some(&self.recorder);
         let process = recorder.map_or(0, Recorder::next_process_id);
         let mut event = invoked(process, name, invocation);
-        recorder.iter().try_for_each(|it| it.record(&mut event))?;
+        recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
         self.failure = self.classify(start, client.is_usable() || client.is_elsewhere());
         complete(&mut event, completion.clone());
-        recorder.iter().try_for_each(|it| it.record(&mut event))?;
-        let corruption = event.error.filter(|it| it.starts_with(CorruptValues::ERROR_PREFIX));
+        recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
+        let corruption = event.error.filter(|error| error.starts_with(CorruptValues::ERROR_PREFIX));
         if let Some(error) = corruption.filter(|_| !self.is_recording) {
             self.recorder.note(&CorruptValue {
                 node: name.clone(),
@@ -121,10 +118,9 @@ impl ProbeClient {
 
     /// Classifies a failure, first by elapsed time, because a client may report its own timeout as an error reply.
     fn classify(&self, start: Instant, has_reply: bool) -> RequestFailure {
-        match has_reply {
-            _ if start.elapsed() >= self.timeout => RequestFailure::TimedOut,
-            true => RequestFailure::Refused,
-            false => RequestFailure::Lost,
+        if start.elapsed() >= self.timeout {
+            return RequestFailure::TimedOut;
         }
+        if has_reply { RequestFailure::Refused } else { RequestFailure::Lost }
     }
 }

@@ -18,7 +18,8 @@ const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 /// How long the cluster has had to recover from its faults, and how slowly it answers.
 pub(crate) struct RecoveryTimer {
     start: Instant,
-    slowest_answer: Duration,
+    /// The highest latency of a first successful reply from a recovering node.
+    pub(crate) slowest_answer: Duration,
     /// Extends the deadline by the time for which nodes waited for a CPU. All retry loops share it, like the timeout.
     credit: Arc<Mutex<StallAllowance>>,
 }
@@ -52,11 +53,6 @@ impl RecoveryTimer {
         self.start += since.elapsed();
     }
 
-    /// Returns the highest latency of a first successful reply from a recovering node.
-    pub(crate) fn slowest_answer(&self) -> Duration {
-        self.slowest_answer
-    }
-
     pub(crate) fn observe_latency(&mut self, latency: Duration) {
         self.slowest_answer = self.slowest_answer.max(latency);
     }
@@ -85,8 +81,8 @@ impl Retries {
     ) -> Result<bool> {
         supervisor.supervise().await?;
         if Instant::now() >= self.deadline {
-            let mut credit = lock(&self.credit);
-            self.deadline = Instant::now() + credit.extend(supervisor)?.unwrap_or_default();
+            let mut allowance = lock(&self.credit);
+            self.deadline = Instant::now() + allowance.extend(supervisor)?.unwrap_or_default();
         }
         let left = self.deadline.saturating_duration_since(Instant::now());
         if left.is_zero() || supervisor.scheduler.has_seen_crash() {

@@ -52,7 +52,7 @@ impl ContainerWorkloads {
         let is_on_machine = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
         if plan.suite.workloads.iter().any(|it| is_on_machine(it.workload.without_command())) {
             let loss = library::find_loss_on_machine();
-            found.gaps.extend(loss.map(|it| describe_loss("test commands", &it)));
+            found.gaps.extend(loss.map(|reason| describe_loss("test commands", &reason)));
         }
         let (candidates, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
@@ -67,9 +67,8 @@ impl ContainerWorkloads {
                 return Ok(ContainerWorkloads { plan: Some(plan), ..found });
             }
         }
-        for TemplateCandidate { name, .. } in
-            candidates.iter().filter(|it| it.commands().next().is_some())
-        {
+        let with_commands = candidates.iter().filter(|it| it.commands().next().is_some());
+        for TemplateCandidate { name, .. } in with_commands {
             // A target that only takes its binary from an image cannot hide the commands by a mount, so this is no gap.
             if cluster.node(name)?.launch.container.is_none() {
                 found.not_checked.push(format!("the test commands in the image of {name}"));
@@ -98,11 +97,11 @@ impl ContainerWorkloads {
             let detail = format!("test commands were skipped: {}", skipped.join(", "));
             self.gaps.insert(Reason::CommandSkipped.because(detail));
         }
-        self.has_drivers = commands.keys().any(|it| runs_under_faults(it));
-        self.has_final_checks = commands.keys().any(|it| is_final_check(it));
+        self.has_drivers = commands.keys().any(|name| runs_under_faults(name));
+        self.has_final_checks = commands.keys().any(|name| is_final_check(name));
         // `anytime_` commands may only monitor a workload that runs on its own.
-        let has_load = commands.keys().any(|it| is_driver(it));
-        for workload in candidates.iter().filter(|it| it.is_workload) {
+        let has_load = commands.keys().any(|name| is_driver(name));
+        for workload in candidates.iter().filter(|candidate| candidate.is_workload) {
             if !self.has_drivers {
                 let command = Command { container: workload.name.clone(), program: None };
                 commands
@@ -124,9 +123,9 @@ impl ContainerWorkloads {
     pub(crate) fn record_gaps(&self, supervisor: &mut Supervisor<'_>) -> Result<()> {
         let lost = lost_assertions(&mut supervisor.cluster);
         // Record one gap per reason, so that a suite that waives one reason does not waive the others.
-        let by_reason = self.gaps.union(&lost).into_group_map_by(|it| it.reason);
+        let by_reason = self.gaps.union(&lost).into_group_map_by(|gap| gap.reason);
         for (reason, gaps) in by_reason.into_iter().sorted() {
-            let details = gaps.iter().map(|it| &it.detail).join(". ");
+            let details = gaps.iter().map(|gap| &gap.detail).join(". ");
             supervisor.run.recorder.gap(reason.because(details))?;
         }
         Ok(())
@@ -137,7 +136,7 @@ impl ContainerWorkloads {
         let is_alone = supervisor.run.plan.suite.workloads.len() == 1
             && !self.has_drivers
             && !self.self_driven.is_empty();
-        is_alone && !self.self_driven.iter().any(|it| supervisor.cluster.is_running(it))
+        is_alone && !self.self_driven.iter().any(|name| supervisor.cluster.is_running(name))
     }
 
     /// Waits for self-driven containers to exit, since they may end with a check. One that neither exits nor evaluates
@@ -177,7 +176,7 @@ impl ContainerWorkloads {
 fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, Manifest)> {
     let mut candidates = Vec::new();
     let mut manifest = Manifest::default();
-    for name in all_nodes(cluster) {
+    for name in cluster.nodes().keys().cloned().collect_vec() {
         if !cluster.local_instance(&name).is_ok_and(|it| it.has_image()) {
             continue;
         }
@@ -202,7 +201,7 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, 
 }
 
 fn lost_assertions(cluster: &mut Cluster) -> BTreeSet<Undecided> {
-    let names = all_nodes(cluster);
+    let names = cluster.nodes().keys().cloned().collect_vec();
     let loss = |name: String| {
         Some(describe_loss(&name, &cluster.local_instance(&name).ok()?.find_assertion_loss()?))
     };
@@ -212,8 +211,4 @@ fn lost_assertions(cluster: &mut Cluster) -> BTreeSet<Undecided> {
 fn describe_loss(source: &str, reason: &str) -> Undecided {
     Reason::AssertionsLost
         .because(format!("Antithesis assertions of {source} may be lost: {reason}"))
-}
-
-fn all_nodes(cluster: &Cluster) -> Vec<String> {
-    cluster.nodes().keys().cloned().collect()
 }

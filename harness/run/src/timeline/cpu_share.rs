@@ -8,19 +8,10 @@ use checker::notes::Period;
 use procfs::process::Process;
 use sandbox::process::descendants::{self, descendants};
 
-/// The CPU time that the run had used when its clients started.
-pub(super) struct CpuShare(Duration);
-
-impl CpuShare {
-    pub(super) fn start() -> CpuShare {
-        CpuShare(cpu_time())
-    }
-
-    /// Whether other programs starved the run during `period`, which began at [`CpuShare::start`].
-    pub(super) fn was_crowded_out(self, period: Period) -> bool {
-        let cpus = std::thread::available_parallelism().map_or(1, usize::from);
-        is_crowded_out(period, cpu_time().saturating_sub(self.0) / cpus as u32)
-    }
+/// Whether other programs starved the run during `period`, at whose start [`cpu_time`] was `cpu_time_before`.
+pub(super) fn was_crowded_out(period: Period, cpu_time_before: Duration) -> bool {
+    let cpus = std::thread::available_parallelism().map_or(1, usize::from);
+    is_crowded_out(period, cpu_time().saturating_sub(cpu_time_before) / cpus as u32)
 }
 
 fn is_crowded_out(period: Period, time_per_cpu: Duration) -> bool {
@@ -28,7 +19,7 @@ fn is_crowded_out(period: Period, time_per_cpu: Duration) -> bool {
 }
 
 /// Returns the CPU time so far of this process and its descendants.
-fn cpu_time() -> Duration {
+pub(super) fn cpu_time() -> Duration {
     let Ok(own) = Process::myself().and_then(|it| it.stat()) else { return Duration::ZERO };
     descendants(own.pid).iter().chain([&own]).map(descendants::cpu_time).sum()
 }

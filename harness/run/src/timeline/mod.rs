@@ -32,7 +32,6 @@ use crate::nemesis::fault;
 use crate::supervisor::{
     LeaderChanges, MachineLoad, RecoveryTimer, RunContext, StabilityWatch, Supervisor,
 };
-use crate::timeline::cpu_share::CpuShare;
 use crate::timeline::live::Controller;
 use crate::timeline::quiet_periods::QuietPeriods;
 use crate::timeline::recovery_gate::RecoveryGate;
@@ -57,8 +56,8 @@ struct TimelineRunner<'a, 'r> {
     /// For how long the timeline has been paused in total.
     delay: Duration,
     last_poll: Option<Instant>,
-    /// The number of successful operations, and the time at which it last grew.
-    successes: (u64, Instant),
+    success_count: u64,
+    last_success_at: Instant,
     timeline: Timeline,
     workers: Workers,
     abandonment: Abandonment,
@@ -86,7 +85,7 @@ pub(crate) async fn run_timeline(
         slot.paused = Some(supervisor.scheduler.paused_clients());
     }
     let delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
-    let (cpu, began) = (CpuShare::start(), recorder.clock().now());
+    let (cpu_time_before, began) = (cpu_share::cpu_time(), recorder.clock().now());
     let start = Instant::now();
     let open_loops = OpenLoopSchedules::new(plan, start, recorder.clock())?;
     let mut runner = TimelineRunner {
@@ -97,7 +96,8 @@ pub(crate) async fn run_timeline(
         start,
         delay: Duration::ZERO,
         last_poll: None,
-        successes: (0, start),
+        success_count: 0,
+        last_success_at: start,
         timeline: Timeline::of(plan),
         workers: Workers::start(plan, clients, recorder, slots, start, &open_loops),
         abandonment,
@@ -108,7 +108,7 @@ pub(crate) async fn run_timeline(
     };
     let result = runner.run_steps().await;
     // A failed step may have left faults active.
-    result.and(runner.supervisor.heal().await)?;
+    result.and(runner.supervisor.scheduler.heal(&mut runner.supervisor.cluster).await)?;
     if !plan.script.is_empty() && !runner.supervisor.scheduler.has_seen_crash() {
         runner.supervisor.cluster.supervising(runner.workers.await_script()).await??;
     }
@@ -128,12 +128,12 @@ pub(crate) async fn run_timeline(
     } else {
         timer.exclude_time(end);
     }
-    open_loops.finish(plan, end).await.iter().try_for_each(|it| recorder.note(it))?;
+    open_loops.finish(plan, end).await.iter().try_for_each(|note| recorder.note(note))?;
     machine.record(delays.finish().await?, recorder)?;
     let is_available = has_recovered && plan.suite.expects_recovery();
     let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
-    let was_crowded_out = cpu.was_crowded_out(machine.period());
-    LoadPeriod { period, recovery, machine: machine.period(), was_crowded_out }
+    let was_crowded_out = cpu_share::was_crowded_out(machine.period, cpu_time_before);
+    LoadPeriod { period, recovery, machine: machine.period, was_crowded_out }
         .record_gaps(plan, recorder)?;
     if let Some(lan) = plan.suite.lan() {
         fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
@@ -317,7 +317,7 @@ impl<'r> TimelineRunner<'_, 'r> {
     fn awaits_election(&self, fault: &PlannedFault, waited: Duration) -> bool {
         let Supervisor { elections, scheduler, .. } = &*self.supervisor;
         // If no operation has succeeded for the whole election timeout, do not wait that long again for the scenario.
-        let may_finish = elections.has_time_left(self.successes.1.elapsed());
+        let may_finish = elections.has_time_left(self.last_success_at.elapsed());
         fault.needs_leader()
             && elections.has_time_left(waited)
             && (elections.is_pending() || may_finish && scheduler.awaits_first_round(fault.fault))
@@ -330,8 +330,8 @@ impl<'r> TimelineRunner<'_, 'r> {
         }
         self.last_poll = Some(Instant::now());
         let successes = self.run.recorder.tally().ok;
-        if successes > self.successes.0 {
-            self.successes = (successes, Instant::now());
+        if successes > self.success_count {
+            (self.success_count, self.last_success_at) = (successes, Instant::now());
         }
         self.machine.sample(self.start.elapsed(), &self.supervisor.cluster);
         self.supervisor.poll().await?;
@@ -342,17 +342,12 @@ impl<'r> TimelineRunner<'_, 'r> {
             scaling.poll(now, self.supervisor).await?;
         }
         if self.quiet.is_requested()? {
-            self.heal_early().await?;
+            // The timeline pauses while the healed nodes restart.
+            let start = Instant::now();
+            self.supervisor.scheduler.heal(&mut self.supervisor.cluster).await?;
+            self.delay += start.elapsed();
             self.quiet.grant()?;
         }
         self.workers.poll()
-    }
-
-    /// Heals all faults for a quiet period. The timeline pauses while nodes restart.
-    async fn heal_early(&mut self) -> Result<()> {
-        let start = Instant::now();
-        self.supervisor.heal().await?;
-        self.delay += start.elapsed();
-        Ok(())
     }
 }

@@ -33,13 +33,13 @@ impl QuietPeriods {
     pub(crate) fn listen(workloads: &[Arc<dyn Workload>]) -> Result<QuietPeriods> {
         let (workloads, now, begun) = (workloads.to_vec(), Instant::now(), BTreeSet::new());
         let periods = QuietPeriods { workloads, quiet_until: now, faulty_until: now, begun };
-        let result = periods.channels().try_for_each(|it| it.set_listening(true));
+        let result = periods.channels().try_for_each(|channel| channel.set_listening(true));
         result.context("failed to create the program for ANTITHESIS_STOP_FAULTS")?;
         Ok(periods)
     }
 
     fn channels(&self) -> impl Iterator<Item = &QuietRequests> {
-        self.workloads.iter().filter_map(|it| it.hooks()?.quiet_requests())
+        self.workloads.iter().filter_map(|workload| workload.hooks()?.quiet_requests())
     }
 
     fn pending(&self) -> Result<Vec<QuietRequest>> {
@@ -66,7 +66,7 @@ impl QuietPeriods {
         let left = self.quiet_until.saturating_duration_since(Instant::now());
         let waits =
             !left.is_zero() && waited + left < WAIT_MAX && !self.begun.contains(&fault.spec);
-        self.channels().for_each(|it| it.hold_commands(waits));
+        self.channels().for_each(|channel| channel.hold_commands(waits));
         waits
     }
 

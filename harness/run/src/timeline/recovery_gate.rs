@@ -23,11 +23,8 @@ impl RecoveryGate {
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> RecoveryGate {
         let mut gate = RecoveryGate { trackers: Vec::new(), request_timeout: Duration::ZERO };
         for config in &plan.suite.workloads {
-            let Some(tracker) =
-                config.workload.build().hooks().and_then(RunHooks::recovery_tracker)
-            else {
-                continue;
-            };
+            let tracker = config.workload.build().hooks().and_then(RunHooks::recovery_tracker);
+            let Some(tracker) = tracker else { continue };
             let tracker = Arc::new(Mutex::new(tracker));
             recorder.observe(Arc::<Mutex<RecoveryTracker>>::downgrade(&tracker));
             gate.trackers.push(tracker);

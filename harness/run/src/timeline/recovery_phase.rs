@@ -72,7 +72,7 @@ impl TimelineRunner<'_, '_> {
         {
             return Ok(true);
         }
-        let has_time_left = self.may_extend();
+        let may_extend = self.may_extend();
         let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
         while !self.supervisor.scheduler.has_seen_crash()
@@ -89,12 +89,9 @@ impl TimelineRunner<'_, '_> {
                 }
                 RecoveryState::Awaiting(operation) => {
                     let why = format!("no {operation} has succeeded since the last fault");
-                    let has_room = self.run.recorder.tally().invoked < operations_max;
-                    if !(has_time_left
-                        && has_room
-                        && retries.wait_to_retry(self.supervisor, &why).await?)
-                    {
-                        self.record_missing_traffic(&operation, has_time_left && has_room)?;
+                    let may_wait = may_extend && self.run.recorder.tally().invoked < operations_max;
+                    if !(may_wait && retries.wait_to_retry(self.supervisor, &why).await?) {
+                        self.record_missing_traffic(&operation, may_wait)?;
                         return Ok(false);
                     }
                 }
@@ -122,7 +119,7 @@ impl TimelineRunner<'_, '_> {
 }
 
 impl RecoveryState {
-    /// Returns the state of the workload that recovers last. `run.service` has each workload's availability.
+    /// Returns the state of the workload that recovers last.
     pub(crate) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> RecoveryState {
         let run = supervisor.run;
         let members = supervisor.members().into_iter().map(|(name, _)| name);
@@ -133,7 +130,7 @@ impl RecoveryState {
             if nodes.is_empty() || !workers.runs_workload(index) {
                 continue;
             }
-            let clients = run.plan.clients.iter().filter(|it| it.workload == index);
+            let clients = run.plan.clients.iter().filter(|client| client.workload == index);
             let pinned = clients.filter(|it| it.nodes.len() == 1).map(|it| &*it.nodes[0]).collect();
             let window = run.plan.suite.workloads[index].timeout + RETRY_PAUSE_MAX;
             let recent_since = run.recorder.clock().now().saturating_sub(window.as_nanos() as u64);
@@ -147,40 +144,34 @@ impl RecoveryState {
 
 impl ExpectedTraffic<'_> {
     /// Returns the state of one workload. If several operations are awaited, it names the most general.
-    pub(crate) fn recovery(&self, keyspace: &str, metrics: &WorkloadStats) -> RecoveryState {
+    pub(crate) fn recovery(&self, keyspace: &str, stats: &WorkloadStats) -> RecoveryState {
         let mut states = Vec::new();
-        if !metrics.all.is_empty() {
-            states.push(required_recovery(metrics.all.cluster, format!("operation of {keyspace}")));
+        if !stats.all.is_empty() {
+            states.push(required_recovery(stats.all.cluster, format!("operation of {keyspace}")));
         }
-        for node in metrics.all.peers(Some(&metrics.all)) {
-            let after_faults = metrics.all.on_node(node);
+        for node in stats.all.peers(Some(&stats.all)) {
+            let after_faults = stats.all.on_node(node);
             // Clients that a fault has driven to other nodes return after a moment.
             let is_expected = self.pinned.contains(&node)
                 || after_faults.first_success.is_some()
-                || after_faults.last_event.unwrap_or(metrics.healed_at) >= self.recent_since;
+                || after_faults.last_event.unwrap_or(stats.healed_at) >= self.recent_since;
             if self.is_running(node) && is_expected {
                 let operation = format!("operation of {keyspace} through {node}");
                 states.push(required_recovery(after_faults, operation));
             }
         }
-        for (kind, series) in metrics.required() {
-            states.extend(self.recovery_if_attempted(
-                metrics,
-                series.cluster,
-                format!("{kind} of {keyspace}"),
-            ));
-            for node in metrics.peers(kind).into_iter().filter(|node| self.is_running(node)) {
+        for (kind, series) in stats.required() {
+            let operation = format!("{kind} of {keyspace}");
+            states.extend(self.recovery_if_attempted(stats, series.cluster, operation));
+            for node in stats.peers(kind).into_iter().filter(|node| self.is_running(node)) {
                 let operation = format!("{kind} of {keyspace} through {node}");
-                states.extend(self.recovery_if_attempted(metrics, series.on_node(node), operation));
+                states.extend(self.recovery_if_attempted(stats, series.on_node(node), operation));
             }
         }
-        let awaited = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_)));
-        match awaited {
-            Some(first) => states.swap_remove(first),
-            None => {
-                states.into_iter().fold(RecoveryState::ServingSince(metrics.healed_at), Ord::max)
-            }
+        if let Some(first) = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_))) {
+            return states.swap_remove(first);
         }
+        states.into_iter().fold(RecoveryState::ServingSince(stats.healed_at), Ord::max)
     }
 
     fn is_running(&self, node: &str) -> bool {
@@ -191,7 +182,7 @@ impl ExpectedTraffic<'_> {
     /// subtracted, because it is not the cluster's fault.
     fn recovery_if_attempted(
         &self,
-        metrics: &WorkloadStats,
+        stats: &WorkloadStats,
         after_faults: OperationsAfterFaults,
         operation: String,
     ) -> Option<RecoveryState> {
@@ -199,15 +190,14 @@ impl ExpectedTraffic<'_> {
             return (after_faults.last_event? >= self.recent_since)
                 .then_some(RecoveryState::Awaiting(operation));
         };
-        let idle = after_faults.first_attempt?.saturating_sub(metrics.all.cluster.first_success?);
+        let idle = after_faults.first_attempt?.saturating_sub(stats.all.cluster.first_success?);
         Some(RecoveryState::ServingSince(success - idle))
     }
 }
 
 fn required_recovery(after_faults: OperationsAfterFaults, operation: String) -> RecoveryState {
-    after_faults
-        .first_success
-        .map_or(RecoveryState::Awaiting(operation), RecoveryState::ServingSince)
+    let first_success = after_faults.first_success;
+    first_success.map_or(RecoveryState::Awaiting(operation), RecoveryState::ServingSince)
 }
 
 #[cfg(test)]
@@ -219,11 +209,11 @@ mod tests {
 
     /// Each operation takes two ticks, the start of a fault one, and its end two.
     fn recovery(steps: &str, pinned: &[&str], recent_since: u64) -> RecoveryState {
-        let mut metrics = WorkloadStats::new(RegisterOptions::default().build());
-        history_of(steps).events().iter().for_each(|event| metrics.observe(event));
+        let mut stats = WorkloadStats::new(RegisterOptions::default().build());
+        history_of(steps).events().iter().for_each(|event| stats.observe(event));
         let nodes = ["n1", "n2"].map(String::from);
         ExpectedTraffic { nodes: &nodes, pinned: pinned.to_vec(), recent_since }
-            .recovery("r", &metrics)
+            .recovery("r", &stats)
     }
 
     #[test]

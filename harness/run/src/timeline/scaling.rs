@@ -1,5 +1,5 @@
-//! Autoscaling: grows and shrinks the cluster with its load, by the suite's `cluster.scale` policy. A [`Autoscaler`] makes
-//! the decisions. Each is recorded with its reason and the measured load, and is executed like a `join` or `leave`
+//! Autoscaling: grows and shrinks the cluster with its load, by the suite's `cluster.scale` policy. An [`Autoscaler`]
+//! decides. Each is recorded with its reason and the measured load, and is executed like a `join` or `leave`
 //! fault. Membership changes only during the fault phase, so that the cluster can quiesce at the end.
 
 use std::ops::Range;
@@ -16,7 +16,7 @@ use plan::schedule::PlannedFault;
 use plan::through_yaml::parse_entry;
 use serde_json::json;
 
-use crate::nemesis::FaultScheduler;
+use crate::nemesis::{FaultScheduler, unplanned_fault};
 use crate::supervisor::Supervisor;
 
 /// How long a membership change may wait for other faults before it is cancelled. A change that has begun continues.
@@ -43,7 +43,7 @@ pub(crate) struct Scaling {
 }
 
 impl Scaling {
-    /// Returns the scaling that the suite of `plan` asks for.
+    /// Returns `None` unless the suite has a `cluster.scale` policy.
     pub(crate) fn of(plan: &Plan) -> Option<Scaling> {
         let policy = plan.suite.cluster.scale.clone()?;
         let (phases, nodes) = (&plan.suite.phases, plan.suite.node_names());
@@ -76,11 +76,8 @@ impl Scaling {
             self.load_query = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
             self.next_survey = now + self.interval;
         }
-        let Some(load_query) = self.load_query.take_if(|load_query| load_query.is_finished())
-        else {
-            return Ok(());
-        };
-        let mut survey = load_query.await?;
+        let Some(query) = self.load_query.take_if(|task| task.is_finished()) else { return Ok(()) };
+        let mut survey = query.await?;
         if !self.phase.contains(&now) {
             return Ok(());
         }
@@ -120,17 +117,7 @@ impl Scaling {
             ScalingAction::Grow => membership_act("join", &self.nodes),
             _ => membership_act("leave", &self.nodes.iter().rev().cloned().collect::<Vec<_>>()),
         };
-        let (fault, spec, lasting) = (self.next_fault, self.entry, CHANGE_WAIT_MAX);
-        PlannedFault {
-            fault,
-            spec,
-            at,
-            after_operations: None,
-            lasting,
-            leader: None,
-            role: None,
-            act,
-        }
+        unplanned_fault(self.next_fault, self.entry, at, CHANGE_WAIT_MAX, act)
     }
 
     fn note(&self, decision: &Decision, observation: &Observation) -> Scale {

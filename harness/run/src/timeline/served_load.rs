@@ -54,23 +54,23 @@ impl LoadPeriod {
         if !plan.script.is_empty() || plan.suite.workloads.is_empty() {
             return Ok(());
         }
-        if self.was_crowded_out && plan.suite.workloads.iter().any(|it| it.rate.is_none()) {
+        if self.was_crowded_out && plan.suite.workloads.iter().any(|config| config.rate.is_none()) {
             recorder.not_checked("the load of an idle machine, because this one was busy")?;
         }
         let history = recorder.history()?;
-        let mut gaps = plan.suite.workloads.iter().filter_map(|it| self.gap(it, &history));
-        gaps.try_for_each(|it| recorder.gap(it))
+        let mut gaps = plan.suite.workloads.iter().filter_map(|config| self.gap(config, &history));
+        gaps.try_for_each(|gap| recorder.gap(gap))
     }
 
-    fn gap(&self, load: &Load, history: &History) -> Option<Gap> {
-        let spec = load.workload.without_command();
+    fn gap(&self, config: &Load, history: &History) -> Option<Gap> {
+        let spec = config.workload.without_command();
         // Test commands take as long as they like, and report their own failures.
         if matches!(spec, WorkloadSpec::TestTemplate(_)) {
             return None;
         }
         let keyspace = spec.keyspace();
         let is_own =
-            |it: &&Operation| it.key.as_deref().is_some_and(|key| is_in_keyspace(keyspace, key));
+            |op: &&Operation| op.key.as_deref().is_some_and(|key| is_in_keyspace(keyspace, key));
         let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
         let mut counts = LoadCounts {
             may_refuse: matches!(spec, WorkloadSpec::Custom(_)),
@@ -81,8 +81,8 @@ impl LoadPeriod {
         }
         // The configured rate counts only if clients were held up, and only its minimum: a ramp may aim to overload.
         let were_held_up =
-            self.was_crowded_out || counts.waited * 2 > counts.length * u64::from(load.clients);
-        let rate = load.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
+            self.was_crowded_out || counts.waited * 2 > counts.length * u64::from(config.clients);
+        let rate = config.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
         let length = Duration::from_nanos(counts.length);
         let demand = counts.ended.max((rate * length.as_secs_f64()) as usize);
         let served = counts.ended - counts.failures.len();
@@ -116,11 +116,10 @@ impl LoadPeriod {
 
     fn periods_without_faults(&self, history: &History) -> Vec<Range<u64>> {
         let (Range { start, end }, faults) = (self.period.clone(), history.faults());
-        let Some(first) = faults.iter().filter_map(|it| it.asked.or(it.begin)).min() else {
-            return vec![self.period.clone()];
-        };
-        let injected = faults.iter().filter(|it| it.begin.is_some());
-        let healed = injected.map(|it| it.end.unwrap_or(end)).fold(first, u64::max);
+        let first = faults.iter().filter_map(|fault| fault.asked.or(fault.begin)).min();
+        let Some(first) = first else { return vec![self.period.clone()] };
+        let injected = faults.iter().filter(|fault| fault.begin.is_some());
+        let healed = injected.map(|fault| fault.end.unwrap_or(end)).fold(first, u64::max);
         vec![start..first, healed.max(end.saturating_sub(self.recovery.as_nanos() as u64))..end]
     }
 }
@@ -128,23 +127,23 @@ impl LoadPeriod {
 impl<'h> LoadCounts<'h> {
     /// Counts the operations of `period`, starting at the first one that succeeded.
     fn add(&mut self, operations: &[&'h Operation], Range { start, end }: Range<u64>) {
-        let begins_in = |it: &Operation| (start..end).contains(&it.began);
-        let Some(first) = operations.iter().find(|it| it.is_ok() && begins_in(it)) else { return };
+        let begins_in = |op: &Operation| (start..end).contains(&op.began);
+        let Some(first) = operations.iter().find(|op| op.is_ok() && begins_in(op)) else { return };
         let sent =
-            || operations.iter().copied().filter(|it| begins_in(it) && it.began >= first.began);
-        let ended = || sent().filter(|it| it.ended.is_some_and(|at| at <= end));
+            || operations.iter().copied().filter(|op| begins_in(op) && op.began >= first.began);
+        let ended = || sent().filter(|op| op.ended.is_some_and(|at| at <= end));
         let working: BTreeSet<_> =
-            ended().filter(|it| it.is_ok()).map(|it| (&it.node, &it.f)).collect();
+            ended().filter(|op| op.is_ok()).map(|op| (&op.node, &op.f)).collect();
         // Expected errors are no failures: a follower may reject all writes, and conflicting transactions abort.
         let may_refuse = self.may_refuse;
-        let is_failure = |it: &&Operation| {
-            !it.is_ok()
-                && working.contains(&(&it.node, &it.f))
-                && !(it.outcome == Outcome::Fail && (may_refuse || it.f == Function::Txn))
+        let is_failure = |op: &&Operation| {
+            !op.is_ok()
+                && working.contains(&(&op.node, &op.f))
+                && !(op.outcome == Outcome::Fail && (may_refuse || op.f == Function::Txn))
         };
         self.length += end - first.began;
         self.waited +=
-            sent().map(|it| it.ended.map_or(end, |at| at.min(end)) - it.began).sum::<u64>();
+            sent().map(|op| op.ended.map_or(end, |at| at.min(end)) - op.began).sum::<u64>();
         self.ended += ended().count();
         self.failures.extend(ended().filter(is_failure));
     }

@@ -29,15 +29,15 @@ pub(crate) struct TemplateChoice {
 
 impl TemplateCandidate {
     pub(crate) fn commands(&self) -> impl Iterator<Item = &Program> {
-        self.programs.iter().filter(|it| is_command(&it.name))
+        self.programs.iter().filter(|program| is_command(&program.name))
     }
 }
 
 impl TemplateChoice {
     pub(crate) fn new(containers: &[TemplateCandidate], seed: u64) -> Result<TemplateChoice> {
-        let running = containers.iter().filter(|it| !it.has_ended);
+        let running = containers.iter().filter(|container| !container.has_ended);
         let runnable = running.flat_map(TemplateCandidate::commands).collect_vec();
-        let has_drivers = runnable.iter().any(|it| runs_under_faults(&it.name));
+        let has_drivers = runnable.iter().any(|command| runs_under_faults(&command.name));
         let eligible = runnable.iter().filter(|it| !has_drivers || runs_under_faults(&it.name));
         let templates: BTreeSet<String> = eligible.map(|it| it.template.clone()).collect();
         let mut choice = TemplateChoice::default();
@@ -70,10 +70,9 @@ impl TemplateChoice {
 
     fn add_commands(&mut self, containers: &[TemplateCandidate], template: &str) {
         let has_one_workload = containers.iter().filter(|it| it.is_workload).count() == 1;
-        for container in containers.iter().filter(|it| !it.has_ended) {
-            for Program { name, .. } in
-                container.programs.iter().filter(|it| it.template == template)
-            {
+        for container in containers.iter().filter(|container| !container.has_ended) {
+            let programs = container.programs.iter().filter(|program| program.template == template);
+            for Program { name, .. } in programs {
                 let program = Some(Path::new(TEMPLATES).join(template).join(name));
                 let key = if has_one_workload && container.is_workload {
                     name.clone()

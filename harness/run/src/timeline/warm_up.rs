@@ -35,21 +35,20 @@ struct PendingWorkload {
 impl WarmUp {
     /// Starts to observe the recorded events. *Requires* that no worker has started.
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> WarmUp {
-        let loads = plan.suite.workloads.iter().enumerate().filter(|_| plan.awaits_updates());
-        let pending = loads.map(|(index, load)| {
+        let mut pending = Vec::new();
+        let configs = if plan.awaits_updates() { &plan.suite.workloads[..] } else { &[] };
+        for (index, config) in configs.iter().enumerate() {
             let kinds =
                 OperationSampler::new(plan, index, None).sample_kinds_until(&OperationKind::Update);
-            let (workload, missing) = (load.workload.build(), required_before_faults(&kinds));
-            let keyspace = load.workload.keyspace().to_owned();
-            PendingWorkload {
-                workload,
-                keyspace,
-                missing,
+            pending.push(PendingWorkload {
+                missing: required_before_faults(&kinds),
+                workload: config.workload.build(),
+                keyspace: config.workload.keyspace().to_owned(),
                 in_flight: BTreeMap::new(),
                 has_completions: false,
-            }
-        });
-        let pending: Vec<_> = pending.filter(|it| !it.missing.is_empty()).collect();
+            });
+        }
+        pending.retain(|workload| !workload.missing.is_empty());
         let pending = Arc::new(Mutex::new(pending));
         recorder.observe(Arc::<Mutex<Vec<PendingWorkload>>>::downgrade(&pending));
         WarmUp { pending, timeout: plan.suite.timeouts.warm_up() }
@@ -68,10 +67,10 @@ impl WarmUp {
 impl Observer for Vec<PendingWorkload> {
     fn observe(&mut self, event: &Event) {
         let Some(key) = &event.key else { return };
-        for pending in self.iter_mut().filter(|it| is_in_keyspace(&it.keyspace, key)) {
+        for pending in self.iter_mut().filter(|workload| is_in_keyspace(&workload.keyspace, key)) {
             pending.observe(key, event);
         }
-        self.retain(|it| !it.missing.is_empty());
+        self.retain(|workload| !workload.missing.is_empty());
     }
 }
 
@@ -103,10 +102,10 @@ pub(crate) fn record_early_faults(
     }
     let workload_history = WorkloadHistory::new(workload, history);
     let required = required_before_faults(&workload_history.kinds());
-    if required
-        .iter()
-        .all(|kind| workload_history.attempts_before_faults(kind).any(Attempt::succeeded))
-    {
+    let has_succeeded = |kind: &OperationKind| {
+        workload_history.attempts_before_faults(kind).any(Attempt::succeeded)
+    };
+    if required.iter().all(has_succeeded) {
         return Ok(());
     }
     run.recorder.not_checked(format!(

@@ -40,22 +40,23 @@ impl DynamoTable {
     ) -> Result<SweepCluster> {
         let total: u8 = self.datacentres.iter().sum();
         let requested = self.n.or((total > 0).then_some(total));
+        // The suite may have a variable `n`, which then sets N.
         let suite_n = subject.variables()?.remove("n");
         values.extend(
-            requested.filter(|_| suite_n.is_some()).map(|it| ("n".to_owned(), it.to_string())),
+            requested.filter(|_| suite_n.is_some()).map(|n| ("n".to_owned(), n.to_string())),
         );
         let mut suite = subject.parse(&values)?;
         let has_keyspaces = suite.cluster.supports(Capability::Placement);
-        let suite_n = suite_n.and_then(|it| it.parse().ok());
+        let suite_n = suite_n.and_then(|text| text.parse().ok());
         let n = requested.or(suite_n).or((!subject.is_user_suite).then_some(REPLICAS));
         self.place_nodes(&mut suite, subject, n.unwrap_or(REPLICAS))?;
         self.impair_links(&mut suite)?;
         let datacentres = suite.cluster.datacentres.clone();
         let nodes = suite.client_nodes().len();
         let (n, by_datacentre) = if has_keyspaces {
-            let first_n = suite.cluster.keyspaces.values().next().map(|it| it.n);
+            let first_n = suite.cluster.keyspaces.values().next().map(|keyspace| keyspace.n);
             let n = n.map(usize::from).or(first_n).unwrap_or(REPLICAS.into());
-            (n, datacentres.values().map(|it| it.len().min(n)).collect_vec())
+            (n, datacentres.values().map(|nodes| nodes.len().min(n)).collect_vec())
         } else {
             let n = set_replicas(&mut suite, n.map(usize::from))?;
             (n, spread_replicas(&datacentres, n).into_values().collect_vec())
@@ -79,10 +80,10 @@ impl DynamoTable {
                 "--datacentres takes the replicas of two to four data centres, such as 3,2"
             );
             let mut nodes = (1..).map(|number| format!("n{number}"));
-            let each = DATACENTRE_NAMES.iter().zip(&self.datacentres).map(|(name, count)| {
+            let sites = DATACENTRE_NAMES.iter().zip(&self.datacentres).map(|(name, count)| {
                 ((*name).to_owned(), nodes.by_ref().take((*count).into()).collect())
             });
-            suite.cluster.datacentres = each.collect();
+            suite.cluster.datacentres = sites.collect();
             suite.cluster.nodes = n.into();
         } else if let Some(nodes) = self.nodes {
             suite.cluster.nodes = nodes.into();
@@ -154,17 +155,17 @@ impl SweepCluster {
 
     /// Returns the mean delay within a data centre.
     pub(super) fn lan_delay(&self) -> Duration {
-        self.suite.cluster.lan.map_or_default(|it| it.delay + it.tail)
+        self.suite.cluster.lan.map_or_default(|lan| lan.delay + lan.tail)
     }
 
     /// Returns the additional mean delay between data centres.
     pub(super) fn wan_delay(&self) -> Option<Duration> {
-        self.suite.cluster.wan.map(|it| it.delay + it.tail)
+        self.suite.cluster.wan.map(|wan| wan.delay + wan.tail)
     }
 
     pub(super) fn datacentres(&self) -> Vec<Datacentre> {
-        let all = self.suite.cluster.datacentres.iter().zip(&self.replicas);
-        let several = all.filter(|_| self.replicas.len() > 1).map(|((name, nodes), replicas)| {
+        let sites = self.suite.cluster.datacentres.iter().zip(&self.replicas);
+        let several = sites.filter(|_| self.replicas.len() > 1).map(|((name, nodes), replicas)| {
             let mut datacentre = Datacentre::default();
             datacentre.name.clone_from(name);
             datacentre.nodes.clone_from(nodes);

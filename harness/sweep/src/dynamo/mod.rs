@@ -146,7 +146,7 @@ impl Experiments<'_> {
             }
         }
         ensure!(
-            fault.iter().all(|it| matches!(it, Fault::Partition | Fault::Kill)),
+            fault.iter().all(|kind| matches!(kind, Fault::Partition | Fault::Kill)),
             "--fault takes partition and kill here; `schism sweep --policy lww` has the others"
         );
         ensure!(

@@ -48,9 +48,10 @@ impl Experiments<'_> {
             let setting = row.keyspaces[0];
             let suite = self.base_suite(setting)?;
             if self.quorum_control == QuorumControl::Variables {
-                // Two settings must not give equal clusters. `sizes` formats a setting, as in `R=1 W=2`.
-                let same_cluster = clusters.iter().find(|it| it.1.cluster == suite.cluster);
-                let label = same_cluster.map_or(setting.sizes(), |it| it.0.clone());
+                // Two settings must not give equal clusters.
+                let same_cluster =
+                    clusters.iter().find(|(_, other)| other.cluster == suite.cluster);
+                let label = same_cluster.map_or(setting.sizes(), |(label, _)| label.clone());
                 ensure!(
                     label == setting.sizes(),
                     "{label} and {} give the same cluster; select its settings with --r and --w",
@@ -105,11 +106,11 @@ impl Experiments<'_> {
         if self.quorum_control != QuorumControl::Variables {
             return Ok(self.cluster.suite.clone());
         }
-        let levels = keyspace.levels().map(|it| it.to_string());
+        let levels = keyspace.levels().map(|level| level.to_string());
         let values: VariableValues =
             ["r", "w"].map(str::to_owned).into_iter().zip(levels).collect();
         let cluster = self.options.cluster(self.subject, values);
-        let cluster = cluster.map_err(|it| anyhow!("with {}: {it}", keyspace.sizes()))?;
+        let cluster = cluster.map_err(|error| anyhow!("with {}: {error}", keyspace.sizes()))?;
         ensure!(cluster.replicas == self.cluster.replicas, "N must not depend on `r` or `w`");
         Ok(cluster.suite)
     }
@@ -136,11 +137,9 @@ impl Experiments<'_> {
             match column.preset {
                 Some(Fault::Partition) if !sites.is_empty() => {
                     let groups =
-                        json!({ "groups": sites.iter().map(|it| &it.nodes).collect_vec() });
-                    columns.push((
-                        name,
-                        build("partition", groups, "No data centre reaches another")?,
-                    ));
+                        json!({ "groups": sites.iter().map(|site| &site.nodes).collect_vec() });
+                    let column = build("partition", groups, "No data centre reaches another")?;
+                    columns.push((name, column));
                 }
                 Some(Fault::Kill) if !sites.is_empty() => {
                     for site in sites {
@@ -288,18 +287,14 @@ fn predict(setup: &Setup, keyspace: Keyspace) -> Vec<Prediction> {
     let converges = setup.facts.reports_convergence;
     // `lost-writes` expects a write on every replica in the end, which quorums alone do not guarantee.
     let keeps_writes = converges && keyspace.experiment != Experiment::LwwCart;
-    let predictions = [
-        ("stale-reads", Some(stale_reads)),
-        ("lost-writes", keeps_writes.then_some(Expected::Holds)),
-        ("convergence", converges.then_some(Expected::Holds)),
-    ];
-    let predictions = predictions.into_iter().filter_map(|(checker, expected)| {
-        Some(Prediction {
-            property: checker.to_owned(),
-            checkers: vec![checker.to_owned()],
-            expected: expected?,
-            keyspace: Some(keyspace.name()),
-        })
+    let mut expected = vec![("stale-reads", stale_reads)];
+    expected.extend(keeps_writes.then_some(("lost-writes", Expected::Holds)));
+    expected.extend(converges.then_some(("convergence", Expected::Holds)));
+    let predictions = expected.into_iter().map(|(checker, expected)| Prediction {
+        property: checker.to_owned(),
+        checkers: vec![checker.to_owned()],
+        expected,
+        keyspace: Some(keyspace.name()),
     });
     predictions.collect()
 }

@@ -19,22 +19,22 @@ use super::{CellTally, Grid};
 /// The table embedded in the binary.
 pub const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");
 
-/// Runs the cells of `grid` at the indexes `numbers`, and calls `print` with a line for each. Returns the results of
+/// Runs the cells of `grid` at `indexes`, and calls `print` with a line for each. Returns the results of
 /// the finished cells by index, together with the error that stopped the others, if any.
 pub fn run_cells<'g>(
     search: &SeedSearch,
     grid: &'g Grid,
-    numbers: &[usize],
+    indexes: &[usize],
     print: impl Fn(&str),
 ) -> (BTreeMap<usize, CellTally<'g>>, Result<()>) {
     let mut tallies = BTreeMap::new();
-    let work = |&number: &usize| {
-        let cell = &grid.cells[number];
+    let work = |&index: &usize| {
+        let cell = &grid.cells[index];
         search.repeat(&cell.suite, &cell.write_suite(&search.runs)?, CellTally::new(cell))
     };
-    let result = search.executor.for_each(numbers.iter().copied(), work, |number, tally| {
-        print(&format!("{}/{}  {}", tallies.len() + 1, numbers.len(), text::progress(&tally)));
-        tallies.insert(number, tally);
+    let result = search.executor.for_each(indexes.iter().copied(), work, |index, tally| {
+        print(&format!("{}/{}  {}", tallies.len() + 1, indexes.len(), text::progress(&tally)));
+        tallies.insert(index, tally);
         Ok(())
     });
     (tallies, result)

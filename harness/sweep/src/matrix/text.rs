@@ -18,7 +18,7 @@ const LEGEND: &str =
 
 /// Formats `tallies`, whose keys are indexes into `grid.cells`. Rows without results are left out.
 pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
-    let columns = grid.faults.iter().map(|it| it.name.as_str());
+    let columns = grid.faults.iter().map(|fault| fault.name.as_str());
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
     for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
         if row.iter().any(|(number, _)| tallies.contains_key(number)) {
@@ -35,7 +35,7 @@ fn marks(cell: &Cell, tally: Option<&CellTally<'_>>) -> String {
     match tally {
         None if cell.predictions.is_empty() => "~".to_owned(),
         None => "·".to_owned(),
-        Some(tally) => cell.predictions.iter().map(|it| mark(tally, it)).join(" "),
+        Some(tally) => cell.predictions.iter().map(|prediction| mark(tally, prediction)).join(" "),
     }
 }
 

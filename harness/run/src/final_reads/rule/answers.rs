@@ -62,16 +62,16 @@ enum Quorum<'a> {
 impl<'a> RoundAnswers<'a> {
     pub(super) fn of(
         cx: &RuleContext<'_>,
-        checked: &CheckedWorkload,
+        workload: &CheckedWorkload,
         round: &'a RecordedRound,
         previous: Option<&RoundAnswers<'_>>,
     ) -> RoundAnswers<'a> {
         let kind = round.note.reads;
-        let quorum = Quorum::of(cx, checked, kind);
+        let quorum = Quorum::of(cx, workload, kind);
         let operations = round.operations(cx.history);
         // A drain sends many operations for one key, of which the last shows how far it got.
-        let request = |it: &Operation| match kind {
-            RoundKind::Transactions => format!("{} {}", it.f, it.argument),
+        let request = |read: &Operation| match kind {
+            RoundKind::Transactions => format!("{} {}", read.f, read.argument),
             _ => String::new(),
         };
         let mut reads = BTreeMap::<_, BTreeMap<_, _>>::new();
@@ -79,7 +79,7 @@ impl<'a> RoundAnswers<'a> {
             reads.entry((&read.key, request(read))).or_default().insert(node(read), read);
         }
         let mut silent: BTreeMap<_, _> = operations.iter().rev().map(|it| (node(it), it)).collect();
-        for answer in operations.iter().filter(|it| is_answered(it)) {
+        for answer in operations.iter().filter(|read| is_answered(read)) {
             silent.remove(node(answer));
         }
         if let Some(previous) = previous.filter(|_| round.note.is_sample) {
@@ -87,32 +87,32 @@ impl<'a> RoundAnswers<'a> {
         }
         let is_silent = |read: &Operation| silent.contains_key(node(read));
         let missing_answers: Vec<_> =
-            reads.values().flat_map(|it| quorum.missing(it, is_silent)).collect();
+            reads.values().flat_map(|attempts| quorum.missing(attempts, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
             // A node that has served before may hold the missing messages.
-            let workload_history = WorkloadHistory::new(&*checked.workload, cx.history);
-            silent.keys().any(|it| workload_history.was_served_by(it))
+            let workload_history = WorkloadHistory::new(&*workload.workload, cx.history);
+            silent.keys().any(|node| workload_history.was_served_by(node))
         } else {
-            missing_answers.iter().any(|it| is_silent(it))
+            missing_answers.iter().any(|read| is_silent(read))
         };
-        let copies = reads.values().map(|nodes| nodes.values().filter(|it| it.is_ok()).count());
+        let copies = reads.values().map(|nodes| nodes.values().filter(|read| read.is_ok()).count());
         let comparison =
             (kind == RoundKind::Transactions && cx.must_compare_replicas()).then(|| {
                 let reads = reads.values().filter_map(replies);
-                differences(&*checked.workload, cx.history, reads)
+                differences(&*workload.workload, cx.history, reads)
             });
         let silent = silent.into_values().map(MissingAnswer::of);
         let mut answers = RoundAnswers {
             comparison,
             round,
-            ended: operations.iter().filter_map(|it| it.ended).max().unwrap_or(round.began),
-            keys: operations.iter().filter_map(|it| it.key.clone()).collect(),
-            silent: silent.map(|it| (it.node, it.error)).collect(),
+            ended: operations.iter().filter_map(|read| read.ended).max().unwrap_or(round.began),
+            keys: operations.iter().filter_map(|read| read.key.clone()).collect(),
+            silent: silent.map(|answer| (answer.node, answer.error)).collect(),
             missing_answers: missing_answers.into_iter().map(MissingAnswer::of).collect(),
             awaits_recovery,
             copies: copies.max().unwrap_or_default(),
-            has_unsupported_error: operations.iter().any(|it| has_error(it, NOT_SUPPORTED)),
-            has_not_replica_error: operations.iter().any(|it| has_error(it, NOT_A_REPLICA)),
+            has_unsupported_error: operations.iter().any(|read| has_error(read, NOT_SUPPORTED)),
+            has_not_replica_error: operations.iter().any(|read| has_error(read, NOT_A_REPLICA)),
         };
         answers.add_comparison(&quorum);
         answers
@@ -120,7 +120,7 @@ impl<'a> RoundAnswers<'a> {
 
     /// Returns a reason for the verdict Unknown for each node with missing answers.
     pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
-        let first_of_each_node = self.missing_answers.iter().unique_by(|it| &it.node);
+        let first_of_each_node = self.missing_answers.iter().unique_by(|answer| &answer.node);
         first_of_each_node.map(|MissingAnswer { node, key, error, .. }| {
             let others = self.missing_answers.iter().filter(|it| it.node == *node).count() - 1;
             let (reason, keys) = match others {
@@ -139,10 +139,10 @@ impl<'a> RoundAnswers<'a> {
         self.ended = *ended;
         self.comparison = Some(comparison.clone());
         self.silent =
-            comparison.silent.iter().map(|it| (it.clone(), NO_REPLY.to_owned())).collect();
+            comparison.silent.iter().map(|node| (node.clone(), NO_REPLY.to_owned())).collect();
         self.copies = if comparison.has_compared { 2 } else { 0 };
         let Quorum::Nodes(needed) = quorum else { return };
-        let missing = needed.iter().filter(|it| self.silent.contains_key(*it));
+        let missing = needed.iter().filter(|node| self.silent.contains_key(*node));
         self.missing_answers.extend(missing.map(|node| MissingAnswer {
             node: node.clone(),
             function: "read".to_owned(),
@@ -154,28 +154,28 @@ impl<'a> RoundAnswers<'a> {
 }
 
 impl<'a> Quorum<'a> {
-    /// Returns who must answer a round of this `kind`. `checked` is the workload, with its checkers.
-    fn of(cx: &'a RuleContext<'_>, checked: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
+    /// Returns who must answer a round of this `kind`.
+    fn of(cx: &'a RuleContext<'_>, workload: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
         let is_awaited =
-            checked.has_obligations(kind) || checked.checkers_awaiting(kind).next().is_some();
-        let is_only_view =
-            kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(checked.keyspace());
+            workload.has_obligations(kind) || workload.checkers_awaiting(kind).next().is_some();
+        let replaces_local_reads =
+            kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(workload.keyspace());
         let has_transactions = matches!(kind, RoundKind::Comparison | RoundKind::Transactions);
         match kind {
             RoundKind::Local if cx.isolated_reads.is_some() => Quorum::Replicas(0),
-            RoundKind::Local if checked.needs_all_replicas => Quorum::Replicas(checked.replicas),
+            RoundKind::Local if workload.needs_all_replicas => Quorum::Replicas(workload.replicas),
             RoundKind::Local if cx.expects_recovery() && !cx.is_crash_state() => {
-                Quorum::Responding(checked.replicas)
+                Quorum::Responding(workload.replicas)
             }
-            RoundKind::Local if checked.has_ordinary_reads => Quorum::Nobody,
+            RoundKind::Local if workload.has_ordinary_reads => Quorum::Nobody,
             _ if cx.is_crash_state() => Quorum::Nodes(&[]),
             RoundKind::Local => Quorum::Nobody,
             // Any node may deliver a message, and the checkers know whether one has.
-            RoundKind::Drain if checked.awaits(AwaitedData::Messages) => Quorum::Nobody,
+            RoundKind::Drain if workload.awaits(AwaitedData::Messages) => Quorum::Nobody,
             _ if cx.expects_recovery() && (is_awaited || has_transactions) => {
-                Quorum::Nodes(checked.peers(&cx.facts))
+                Quorum::Nodes(workload.peers(&cx.facts))
             }
-            _ if is_only_view && is_awaited => Quorum::Nodes(&[]),
+            _ if replaces_local_reads && is_awaited => Quorum::Nodes(&[]),
             _ => Quorum::Nobody,
         }
     }

@@ -18,7 +18,8 @@ const EXTENSIONS_MAX: u64 = cpu_credit::EXTENSIONS_MAX as u64;
 const NANOS_PER_MS: u64 = 1_000_000;
 
 pub(super) struct Deadlines {
-    start: u64,
+    pub(super) start: u64,
+    /// The stall time since the final reads began.
     stalled: u64,
     target: TargetState,
     /// How long an update may take to reach every replica.
@@ -33,19 +34,11 @@ pub(super) struct Deadlines {
     pub(super) background_end: u64,
 }
 
-/// Whether the nodes that a stage needs have recovered.
-#[derive(Clone, Copy)]
-pub(super) enum NodeRecovery {
-    /// They have all answered, from this time on.
-    Since(u64),
-    Pending,
-}
-
 /// When data that a stage misses becomes a violation.
 #[derive(Clone, Copy)]
 pub(super) struct StageDeadlines {
     pub(super) time: u64,
-    /// When the stage is abandoned, if stalls keep postponing `time`.
+    /// When the stage is abandoned, if stalls keep postponing `deadline`.
     pub(super) limit: u64,
 }
 
@@ -112,15 +105,11 @@ impl Deadlines {
 
     /// Returns the deadline for local reads, assuming that all nodes have answered from the start.
     pub(super) fn local_read_deadline(&self) -> StageDeadlines {
-        self.due(RoundKind::Local, self.recovered_from_start())
+        self.due(RoundKind::Local, Some(self.start))
     }
 
-    pub(super) fn recovered_from_start(&self) -> NodeRecovery {
-        NodeRecovery::Since(self.start)
-    }
-
-    /// Returns the deadline for a stage of this `kind`, given when its nodes recovered.
-    pub(super) fn due(&self, kind: RoundKind, recovery: NodeRecovery) -> StageDeadlines {
+    /// Returns the deadline for a stage of this `kind`, given since when all its nodes answer, if they do.
+    pub(super) fn due(&self, kind: RoundKind, recovered_at: Option<u64>) -> StageDeadlines {
         let wait = match (kind, self.target) {
             // The target's report that it is idle says nothing about messages that await redelivery.
             (RoundKind::Drain, _) => self.redelivery,
@@ -132,9 +121,9 @@ impl Deadlines {
         if wait == 0 {
             return StageDeadlines { time: self.start, limit: self.start };
         }
-        let planned = match recovery {
-            NodeRecovery::Since(time) => time.max(self.start) + wait,
-            NodeRecovery::Pending => self.start + wait.max(self.recovery),
+        let planned = match recovered_at {
+            Some(time) => time.max(self.start) + wait,
+            None => self.start + wait.max(self.recovery),
         };
         StageDeadlines { time: planned + self.stalled, limit: planned + wait * EXTENSIONS_MAX }
     }

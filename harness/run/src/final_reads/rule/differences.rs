@@ -14,14 +14,15 @@ use super::answers::RoundAnswers;
 use super::{CheckedWorkload, RuleContext};
 use crate::evidence::workload_history::WorkloadHistory;
 
-/// Compares the replies to each of `reads`, given the `history` of the updates.
+/// Compares the replies to each of `reads`, given the `history` of the updates. The result's `spreading` lists the
+/// groups of effects that have reached only some nodes. `split` parses a reply into one part for each object.
 pub(crate) fn differences<'v>(
     workload: &dyn Workload,
     history: &History,
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
 ) -> Comparison {
     let split = LazyCell::new(|| {
-        let split = workload.final_reads().and_then(|it| it.split_replies(history));
+        let split = workload.final_reads().and_then(|reads| reads.split_replies(history));
         split.unwrap_or_else(ReplyPart::opaque)
     });
     let mut comparison = Comparison::default();
@@ -32,27 +33,27 @@ pub(crate) fn differences<'v>(
             continue;
         }
         comparison.differing.get_or_insert_with(|| read.key.clone());
-        let replies = replies.iter().map(|it| split(&read, it)).collect_vec();
-        let known = comparison.spreading.len();
+        let replies = replies.iter().map(|reply| split(&read, reply)).collect_vec();
+        let known_groups = comparison.spreading.len();
         for object in 0..replies.iter().map(Vec::len).min().unwrap_or_default() {
-            let parts = replies.iter().map(|it| &it[object]).collect_vec();
-            let mut remainders = parts.iter().filter_map(|it| it.rest.as_ref());
+            let parts = replies.iter().map(|reply| &reply[object]).collect_vec();
+            let mut remainders = parts.iter().filter_map(|part| part.rest.as_ref());
             comparison.is_unexplained |= !remainders.all_equal();
             let effects = partial_effects(&parts).map(|it| hash(&format!("{index} {object} {it}")));
             let effects = effects.unique().collect_vec();
             // Unless the reply lists each update separately, one effect may hide others, so they form one group.
-            let group_size = if parts.iter().all(|it| it.is_itemized) { 1 } else { usize::MAX };
+            let group_size = if parts.iter().all(|part| part.is_itemized) { 1 } else { usize::MAX };
             comparison.spreading.extend(effects.chunks(group_size).map(<[_]>::to_vec));
         }
-        comparison.is_unexplained |= comparison.spreading.len() == known;
+        comparison.is_unexplained |= comparison.spreading.len() == known_groups;
     }
     comparison
 }
 
 /// Returns the effects of indeterminate updates that some of `parts` show, and others do not.
 fn partial_effects<'p>(parts: &[&'p ReplyPart]) -> impl Iterator<Item = &'p Value> {
-    let effects = parts.iter().flat_map(|it| &it.indeterminate);
-    effects.filter(|effect| !parts.iter().all(|it| it.indeterminate.contains(effect)))
+    let effects = parts.iter().flat_map(|part| &part.indeterminate);
+    effects.filter(|effect| !parts.iter().all(|part| part.indeterminate.contains(effect)))
 }
 
 fn hash(text: &str) -> String {
@@ -63,25 +64,25 @@ fn hash(text: &str) -> String {
 /// group of effects has `phases.quiesce` to reach all nodes, from when its newest effect was first observed.
 pub(super) fn propagation_deadline(
     cx: &RuleContext<'_>,
-    checked: &CheckedWorkload,
+    workload: &CheckedWorkload,
     rounds: &[RoundAnswers<'_>],
 ) -> Option<u64> {
     let last = rounds.last()?;
     let comparison =
         last.comparison.as_ref().filter(|it| it.differing.is_some() && !it.is_unexplained)?;
-    let mut due = BTreeMap::new();
+    let mut deadlines = BTreeMap::new();
     let mut late_observations = 0;
     for RoundAnswers { round, ended, comparison, .. } in rounds {
-        let known = due.len();
-        for effect in comparison.iter().flat_map(|it| it.spreading.iter().flatten()) {
-            due.entry(effect).or_insert_with(|| last.round.due_after_sight(round, *ended));
+        let known = deadlines.len();
+        for effect in comparison.iter().flat_map(|result| result.spreading.iter().flatten()) {
+            deadlines.entry(effect).or_insert_with(|| last.round.due_after_sight(round, *ended));
         }
-        late_observations += usize::from(round.is_due() && due.len() > known);
+        late_observations += usize::from(round.is_due() && deadlines.len() > known);
     }
     // In a reply that cannot be parsed, any new value looks like an effect. But an update changes a node only once.
     let updates =
-        WorkloadHistory::new(&*checked.workload, cx.history).count_indeterminate_updates();
+        WorkloadHistory::new(&*workload.workload, cx.history).count_indeterminate_updates();
     let is_plausible = updates > 0 && late_observations <= updates * cx.facts.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
-    groups.filter_map(|effects| effects.iter().map(|it| due[it]).max()).min()
+    groups.filter_map(|effects| effects.iter().map(|effect| deadlines[effect]).max()).min()
 }

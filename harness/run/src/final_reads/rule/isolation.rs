@@ -2,7 +2,7 @@
 //! "miss" is expected data that a read did not return. It is "due", and so a violation, once its deadline has passed.
 //!
 //! ```text
-//! isolate, read, heal ── everything holds ────────────────────────────────────────> ordinary reads
+//! isolate, read, heal ── every key passes ────────────────────────────────────────> ordinary reads
 //!                     └─ a miss ── repair ── `quiesce` ── isolate, read, heal ──┘
 //! ```
 //!
@@ -17,7 +17,7 @@ use checker::notes::{ReadIsolation, RunNote as _};
 
 use super::deadlines::nanos;
 use super::stage::ReadStage;
-use super::{FinalReadAction, RoundRequest, RuleContext, WaitRequest};
+use super::{FinalReadAction, RuleContext, WaitRequest};
 
 /// The pause before unanswered reads are repeated.
 const PAUSE: u64 = nanos(Duration::from_millis(500));
@@ -27,6 +27,7 @@ const PAUSE: u64 = nanos(Duration::from_millis(500));
 pub(super) struct Isolation {
     began: u64,
     pub(super) ended: Option<u64>,
+    /// Whether it began after the deadline for convergence, so that a miss is a violation.
     is_due: bool,
 }
 
@@ -46,13 +47,16 @@ impl Isolation {
     }
 }
 
-/// Returns the next action, or `None` when done. `stages` has each workload's index and the state of its local reads.
+/// Returns the next action, or `None` when done. `stages` has the state of each workload's local reads.
 pub(super) fn next(
     cx: &RuleContext<'_>,
-    stages: &[(usize, ReadStage<'_>)],
+    stages: &[ReadStage<'_>],
     time: u64,
 ) -> Option<FinalReadAction> {
-    let all = || stages.iter().map(|(_, stage)| stage);
+    let needs_second_isolation = || {
+        stages.iter().any(ReadStage::has_misses)
+            && stages.iter().all(|stage| stage.missing_answer().is_none())
+    };
     let (awaited, until, is_due) = match cx.isolations[..] {
         [.., active @ Isolation { ended: None, .. }] => {
             return Some(read(cx, stages, active, time));
@@ -60,11 +64,8 @@ pub(super) fn next(
         [] if !stages.is_empty() => {
             ("the end of `background-work`", cx.deadlines.background_end, false)
         }
-        [first]
-            if all().any(ReadStage::has_misses)
-                && all().all(|it| it.missing_answer().is_none()) =>
-        {
-            if cx.repaired_at.is_some_and(|it| it <= first.began) {
+        [first] if needs_second_isolation() => {
+            if cx.repaired_at.is_some_and(|time| time <= first.began) {
                 return Some(FinalReadAction::Repair);
             }
             let due = cx.deadlines.local_read_deadline();
@@ -90,7 +91,7 @@ fn set_isolation(is_active: bool, is_due: bool) -> FinalReadAction {
 /// Returns the next action while the nodes are isolated: read, wait for a retry, or heal.
 fn read(
     cx: &RuleContext<'_>,
-    stages: &[(usize, ReadStage<'_>)],
+    stages: &[ReadStage<'_>],
     active: Isolation,
     time: u64,
 ) -> FinalReadAction {
@@ -105,15 +106,12 @@ fn read(
         }
         _ => (is_first || stage.has_misses()).then_some(0),
     };
-    let unfinished: Vec<_> = stages
-        .iter()
-        .filter_map(|(index, stage)| Some((next_round(stage)?, *index, stage)))
-        .collect();
+    let unfinished: Vec<_> =
+        stages.iter().filter_map(|stage| Some((next_round(stage)?, stage))).collect();
     let due = if active.is_due { active.began } else { cx.deadlines.unreachable_deadline(time) };
-    let ready = unfinished.iter().filter(|(until, ..)| *until <= time);
-    let requests: Vec<RoundRequest> =
-        ready.map(|(_, index, stage)| stage.isolated_request(*index, due)).collect();
-    match unfinished.iter().map(|(until, ..)| *until).min() {
+    let ready = unfinished.iter().filter(|(until, _)| *until <= time);
+    let requests: Vec<_> = ready.map(|(_, stage)| stage.isolated_request(due)).collect();
+    match unfinished.iter().map(|(until, _)| *until).min() {
         None => set_isolation(false, false),
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
         Some(until) => {

@@ -28,23 +28,23 @@ pub(super) struct MissedObligations {
 impl MissedObligations {
     pub(super) fn of(
         cx: &RuleContext<'_>,
-        checked: &CheckedWorkload,
+        workload: &CheckedWorkload,
         rounds: &[RoundAnswers<'_>],
     ) -> MissedObligations {
         let Some(last) = rounds.last() else { return MissedObligations::default() };
         let note = &last.round.note;
         let mut misses = MissedObligations::default();
-        let of_checker = |it| undecided_obligations(cx, it, note.reads);
-        let mut obligations: Vec<_> = checked.obligations().flat_map(of_checker).collect();
+        let of_checker = |required| undecided_obligations(cx, required, note.reads);
+        let mut obligations: Vec<_> = workload.obligations().flat_map(of_checker).collect();
         // Whichever checkers the workload has, reads must show that replicas converge if the target cannot.
         if note.reads == RoundKind::Local && cx.facts.target == TargetState::Ready {
-            let equal = Convergence::new(checked.keyspace()).obligations_of_values(cx.history);
+            let equal = Convergence::new(workload.keyspace()).obligations_of_values(cx.history);
             // Isolated reads may end before the deadline, so a pending difference does not count for them.
-            let mut differing = equal.iter().filter(|it| match it.status {
+            let mut differing = equal.iter().filter(|obligation| match obligation.status {
                 Status::Pending { .. } => cx.isolated_reads.is_none(),
                 status => status == Status::Violated,
             });
-            misses.differing = differing.next().map(|it| it.key.clone());
+            misses.differing = differing.next().map(|obligation| obligation.key.clone());
             obligations.extend(equal);
         }
         for Obligation { key, status, went_back, .. } in obligations {
@@ -59,12 +59,12 @@ impl MissedObligations {
         }
         if let Some(comparison) = &last.comparison {
             misses.differing.clone_from(&comparison.differing);
-            match propagation_deadline(cx, checked, rounds).filter(|due| *due > last.round.began) {
+            match propagation_deadline(cx, workload, rounds).filter(|due| *due > last.round.began) {
                 Some(due) => misses.keys.extend(comparison.differing.clone().map(|key| (key, due))),
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
-        misses.lacks_data |= checked.checkers_awaiting(note.reads).any(|(checker, needs)| {
+        misses.lacks_data |= workload.checkers_awaiting(note.reads).any(|(checker, needs)| {
             let finding = checker.check(cx.history);
             // An early crash state is often too short to decide, and no wait changes that.
             let is_missing = match finding.verdict() {
@@ -94,7 +94,7 @@ fn undecided_obligations(
         let local = required.evaluate(cx.history, RoundKind::Local).into_iter();
         let violated: BTreeSet<_> =
             local.filter(|it| it.status == Status::Violated).map(|it| it.key).collect();
-        obligations.retain(|it| !violated.contains(&it.key));
+        obligations.retain(|obligation| !violated.contains(&obligation.key));
     }
     obligations
 }

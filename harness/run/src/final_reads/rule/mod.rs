@@ -69,12 +69,13 @@ pub struct CurrentTime {
 }
 
 pub(crate) enum FinalReadAction {
-    /// Record the note of each round, and send its reads.
+    /// Record the note (history entry) that announces each round, and send its reads.
     Read(Vec<RoundRequest>),
     /// Begin or end an isolation, and record that.
     Isolate(ReadIsolation),
     /// Run the repair command again, and record that.
     Repair,
+    /// Record these notes. Their time is 0 until the recorder sets it.
     Record(Vec<Event>),
     Wait(WaitRequest),
     /// Record these notes, and stop.
@@ -136,7 +137,7 @@ impl<'p> FinalReadRule<'p> {
     pub fn new(plan: &'p Plan, history: &History) -> FinalReadRule<'p> {
         let suite = configuration::at_end(plan, history).applied_to(&plan.suite);
         let workloads =
-            suite.workloads.iter().map(|load| CheckedWorkload::new(&suite, load)).collect();
+            (0..suite.workloads.len()).map(|index| CheckedWorkload::new(&suite, index)).collect();
         let isolated_reads = suite.cluster.target().info.isolated_reads;
         let has_repair = suite.cluster.supports(Capability::Repair);
         FinalReadRule { plan, workloads, isolated_reads, has_repair, drains: true }
@@ -153,27 +154,25 @@ impl<'p> FinalReadRule<'p> {
             kinds = &kinds[1..];
         }
         let mut unfinished = Vec::new();
-        for (load, checked) in self.workloads.iter().enumerate() {
+        for checked in &self.workloads {
             let latest = cx.rounds_of(checked).map(|it| it.note.reads).max().unwrap_or_default();
-            for stage in self.stages(&cx, checked, kinds.iter().filter(|it| **it >= latest)) {
-                if let Some(note) =
-                    stage.local_read_fallback().or_else(|| stage.starved_round_note(now))
-                {
+            for stage in self.stages(&cx, checked, kinds.iter().filter(|kind| **kind >= latest)) {
+                let note = stage.local_read_fallback().or_else(|| stage.starved_round_note(now));
+                if let Some(note) = note {
                     return FinalReadAction::Record(vec![note.to_event(0)]);
                 }
                 if stage.needs_repair() {
                     return FinalReadAction::Repair;
                 }
                 if !stage.is_finished() {
-                    unfinished.push((load, stage.wait(), stage));
+                    unfinished.push((stage.wait(), stage));
                     break;
                 }
             }
         }
-        let ready = unfinished.iter().filter(|(_, wait, _)| wait.until <= now.time);
-        let requests: Vec<_> =
-            ready.map(|(load, _, stage)| stage.request(*load, now.time)).collect();
-        match unfinished.into_iter().map(|(_, wait, _)| wait).min_by_key(|it| it.until) {
+        let ready = unfinished.iter().filter(|(wait, _)| wait.until <= now.time);
+        let requests: Vec<_> = ready.map(|(_, stage)| stage.request(now.time)).collect();
+        match unfinished.into_iter().map(|(wait, _)| wait).min_by_key(|it| it.until) {
             Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
             Some(wait) => FinalReadAction::Wait(wait),
             None if cx.is_quiescent.is_none() => {
@@ -189,10 +188,8 @@ impl<'p> FinalReadRule<'p> {
         if rounds.any(|it| it.note.reads > RoundKind::Local) {
             return None;
         }
-        let assess =
-            |(load, checked)| Some((load, ReadStage::assess(cx, checked, RoundKind::Local)?));
-        let stages: Vec<_> = self.workloads.iter().enumerate().filter_map(assess).collect();
-        match stages.iter().find_map(|(_, stage)| stage.local_read_fallback()) {
+        let stages = self.all_stages(cx, &[RoundKind::Local]);
+        match stages.iter().find_map(ReadStage::local_read_fallback) {
             Some(note) => Some(FinalReadAction::Record(vec![note.to_event(0)])),
             None => isolation::next(cx, &stages, now.time),
         }
@@ -260,10 +257,9 @@ impl<'p> FinalReadRule<'p> {
             let reason = "the isolated reads ended before a difference between copies was due";
             notes.push(gap_event(Reason::FinalReadsCutShort.because(reason)));
         }
-        let drains = || stages.iter().filter(|it| it.kind == RoundKind::Drain);
-        for ReadStage { checked, .. } in
-            drains().filter(|it| it.lacks_data() && cx.expects_recovery())
-        {
+        let undelivered =
+            || stages.iter().filter(|it| it.kind == RoundKind::Drain && it.lacks_data());
+        for ReadStage { checked, .. } in undelivered().filter(|_| cx.expects_recovery()) {
             let followers = checked.followers(&cx.facts, cx.history);
             let note = Followers { keyspace: checked.keyspace().to_owned(), nodes: followers };
             notes.push(note.to_event(0));
@@ -279,7 +275,7 @@ impl<'p> FinalReadRule<'p> {
         let summary = FinalReadSummary {
             is_quiescent: had_converged && differing.is_none(),
             unanswered,
-            has_undelivered: drains().any(ReadStage::lacks_data),
+            has_undelivered: undelivered().next().is_some(),
         };
         FinalReadAction::Finish(notes, summary)
     }

@@ -1,10 +1,10 @@
 //! Decides when a stage of the final reads ends. A stage repeats rounds of one kind of read for one workload, and a
-//! round sends those reads to each node. A round "holds" if it leaves no missing data or answer to wait for.
+//! round sends those reads to each node. A round "passes" if it leaves no missing data or answer to wait for.
 //! - Missing data (a "miss") is read again until its deadline. A round after that is "due": its misses are violations.
 //! - If the machine stalled the nodes during a round of client reads, the round is not due for data that replicas hold.
 //! - A required node that does not answer is asked again until its timeout.
-//! - The stage ends when three consecutive rounds over all keys hold, after the suite's `background-work`.
-//! - A replica that "went back" (lost data that it had shown) may be resyncing, and must pass more rounds once due.
+//! - The stage ends when three consecutive rounds over all keys pass, after the suite's `background-work`.
+//! - A replica that has regressed (lost data that it had shown) may be resyncing, and must pass more rounds once due.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,17 +16,17 @@ use rand::RngExt as _;
 use workloads::Invocation;
 
 use super::answers::{MissingAnswer, RoundAnswers};
-use super::deadlines::{NodeRecovery, StageDeadlines, nanos};
+use super::deadlines::{StageDeadlines, nanos};
 use super::misses::MissedObligations;
 use super::{CheckedWorkload, CurrentTime, RoundRequest, RuleContext, WaitRequest};
 use crate::clients::local_reads;
 
-/// Consecutive rounds that must hold. One could hold by chance, if a load-balanced read avoids a stale replica.
+/// Consecutive rounds that must pass. One could pass by chance, if a load-balanced read avoids a stale replica.
 const ROUNDS_MIN: usize = 3;
 const ROUNDS_AFTER_REGRESSION: usize = 8;
 /// While some keys still miss data, a round reads only a sample of at most this many of them.
 const SAMPLE_KEYS: usize = 64;
-/// The mean pause between rounds that hold, and the shortest mean pause after a miss.
+/// The mean pause between rounds that pass, and the shortest mean pause after a miss.
 const PAUSE: u64 = nanos(Duration::from_millis(100));
 const REGRESSION_PAUSE_MAX: u64 = nanos(Duration::from_secs(1));
 /// A shorter stall makes no request between nodes time out.
@@ -51,9 +51,9 @@ impl<'a> ReadStage<'a> {
         checked: &'a CheckedWorkload,
         kind: RoundKind,
     ) -> Option<Self> {
-        let invocations = Some(checked.invocations(cx, kind)).filter(|it| !it.is_empty())?;
+        let invocations = Some(checked.invocations(cx, kind)).filter(|reads| !reads.is_empty())?;
         let mut rounds = Vec::new();
-        for round in cx.rounds_of(checked).filter(|it| it.note.reads <= kind) {
+        for round in cx.rounds_of(checked).filter(|round| round.note.reads <= kind) {
             let answers = RoundAnswers::of(cx, checked, round, rounds.last());
             rounds.push(answers);
         }
@@ -76,7 +76,7 @@ impl<'a> ReadStage<'a> {
     }
 
     fn own_rounds(&self) -> &[RoundAnswers<'a>] {
-        &self.rounds[self.rounds.partition_point(|it| it.round.note.reads < self.kind)..]
+        &self.rounds[self.rounds.partition_point(|answers| answers.round.note.reads < self.kind)..]
     }
 
     pub(super) fn last(&self) -> Option<&RoundAnswers<'a>> {
@@ -85,22 +85,19 @@ impl<'a> ReadStage<'a> {
 
     /// Returns the stage's deadline. Once a round has begun after it, the deadline no longer moves.
     fn due(&self) -> StageDeadlines {
-        if let Some(last) = self.last().filter(|it| it.round.is_due()) {
+        if let Some(last) = self.last().filter(|last| last.round.is_due()) {
             return StageDeadlines { time: last.round.note.due, limit: u64::MAX };
         }
-        let mut recovery = self.cx.deadlines.recovered_from_start();
-        for rounds in
-            self.rounds.chunk_by(|one, next| one.round.note.reads == next.round.note.reads)
-        {
+        let mut recovered_at = Some(self.cx.deadlines.start);
+        for rounds in self.rounds.chunk_by(|a, b| a.round.note.reads == b.round.note.reads) {
             // Messages that a drain leaves unacknowledged are redelivered only after it ends.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
-            recovery = match rounds.iter().position(|it| !it.awaits_recovery) {
-                None => NodeRecovery::Pending,
-                Some(0) if !is_drain => recovery,
-                Some(first) => NodeRecovery::Since(rounds[first].ended),
+            recovered_at = match rounds.iter().position(|round| !round.awaits_recovery) {
+                Some(0) if !is_drain => recovered_at,
+                first => first.map(|index| rounds[index].ended),
             };
         }
-        self.cx.deadlines.due(self.kind, recovery)
+        self.cx.deadlines.due(self.kind, recovered_at)
     }
 
     pub(super) fn missing_answer(&self) -> Option<&MissingAnswer> {
@@ -109,9 +106,9 @@ impl<'a> ReadStage<'a> {
 
     /// Returns until when the latest round's missing answers are awaited, unless that time is over.
     fn answers_awaited_until(&self) -> Option<u64> {
-        let last = self.last().filter(|it| !it.missing_answers.is_empty())?;
-        let since =
-            self.rounds.iter().rev().take_while(|it| !it.missing_answers.is_empty()).last()?;
+        let last = self.last().filter(|last| !last.missing_answers.is_empty())?;
+        let newest_first = self.rounds.iter().rev();
+        let since = newest_first.take_while(|round| !round.missing_answers.is_empty()).last()?;
         let deadlines = &self.cx.deadlines;
         let until = deadlines.recovery_deadline().max(since.round.began + deadlines.silence);
         (last.ended < until || !last.round.is_due()).then(|| until.max(self.due().time))
@@ -123,13 +120,13 @@ impl<'a> ReadStage<'a> {
             && self.answers_awaited_until().is_none()
     }
 
-    /// Returns how many consecutive full rounds have held, up to and including the latest.
+    /// Returns how many consecutive full rounds have passed, up to and including the latest.
     fn held(&self) -> usize {
-        let last = self.last().filter(|it| self.holds() && !it.round.note.is_sample);
-        last.map_or(0, |it| it.round.note.held + 1)
+        let last = self.last().filter(|last| self.holds() && !last.round.note.is_sample);
+        last.map_or(0, |last| last.round.note.held + 1)
     }
 
-    /// Returns the time from which rounds that hold count towards ending the stage.
+    /// Returns the time from which rounds that pass count towards ending the stage.
     fn passes_count_from(&self) -> u64 {
         let due = if self.misses.went_back { self.due().time } else { 0 };
         due.max(self.cx.deadlines.background_end)
@@ -212,20 +209,20 @@ impl<'a> ReadStage<'a> {
         random.random_range(mean / 4..=mean * 7 / 4)
     }
 
-    /// Returns the next round, which begins at `time`. `load` is the index of the workload.
-    pub(super) fn request(&self, load: usize, time: u64) -> RoundRequest {
-        self.request_of(load, self.sample(time), self.due().time)
+    /// Returns the next round, which begins at `time`.
+    pub(super) fn request(&self, time: u64) -> RoundRequest {
+        self.request_of(self.sample(time), self.due().time)
     }
 
     /// Returns the next round on isolated nodes: the reads that lack answers, or else all.
-    pub(super) fn isolated_request(&self, load: usize, due: u64) -> RoundRequest {
+    pub(super) fn isolated_request(&self, due: u64) -> RoundRequest {
         let missing_answers = self.last().map_or(&[][..], |it| &it.missing_answers);
         let sample = (!missing_answers.is_empty())
             .then(|| self.reads_of(&missing_answers.iter().map(|it| &it.key).collect()));
-        RoundRequest { abandoned: BTreeMap::new(), ..self.request_of(load, sample, due) }
+        RoundRequest { abandoned: BTreeMap::new(), ..self.request_of(sample, due) }
     }
 
-    fn request_of(&self, load: usize, sample: Option<Vec<Invocation>>, due: u64) -> RoundRequest {
+    fn request_of(&self, sample: Option<Vec<Invocation>>, due: u64) -> RoundRequest {
         let ReadStage { cx, checked, kind, .. } = *self;
         let invocations = sample.unwrap_or_else(|| self.invocations.clone());
         let mut round = Round::default();
@@ -246,7 +243,7 @@ impl<'a> ReadStage<'a> {
         let nodes =
             if is_first_of_queue { checked.placed(&cx.facts) } else { cx.facts.members.clone() };
         RoundRequest {
-            load,
+            load: checked.index,
             round,
             invocations,
             nodes,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use checker::notes::{FinalReadsBegin, RoundKind, TargetState};
 use checker::{AwaitedData, Budget, Checker, Function, History, Needs, Obligations, Operation};
-use plan::suite::{Load, Suite};
+use plan::suite::Suite;
 use plan::targets::IsolatedRead;
 use workloads::{Invocation, Workload};
 
@@ -16,6 +16,8 @@ use crate::clients::{final_transactions, needs_all_replicas, start_drain};
 use crate::evidence::workload_history::WorkloadHistory;
 
 pub(crate) struct CheckedWorkload {
+    /// The workload's position in the suite.
+    pub(super) index: usize,
     pub(crate) workload: Arc<dyn Workload>,
     checkers: Vec<Box<dyn Checker>>,
     /// What each checker needs from the final reads.
@@ -34,22 +36,24 @@ pub(crate) struct CheckedWorkload {
 }
 
 impl CheckedWorkload {
-    pub(super) fn new(suite: &Suite, load: &Load) -> CheckedWorkload {
-        let workload = load.workload.build();
+    pub(super) fn new(suite: &Suite, index: usize) -> CheckedWorkload {
+        let config = &suite.workloads[index];
+        let workload = config.workload.build();
         let target = suite.cluster.target();
         let replicas = target.replica_count(suite, workload.describe().keyspace);
         let checkers = workload.checkers(replicas, &Budget::default());
         let is_isolated = target.info.isolated_reads.is_some();
         CheckedWorkload {
-            needs: checkers.iter().map(|it| it.needs()).collect(),
+            index,
+            needs: checkers.iter().map(|checker| checker.needs()).collect(),
             checkers,
-            demands_local_reads: load.workload.demands_local_reads()
-                || is_isolated && load.workload.compares_replicas(),
+            demands_local_reads: config.workload.demands_local_reads()
+                || is_isolated && config.workload.compares_replicas(),
             replicas,
             declared_replicas: target.info.declared_replicas,
             needs_all_replicas: needs_all_replicas(&*workload),
             has_ordinary_reads: workload.describe().operations.contains(&Function::Read),
-            placement: suite.nodes_of(&load.placement),
+            placement: suite.nodes_of(&config.placement),
             workload,
         }
     }
@@ -80,11 +84,8 @@ impl CheckedWorkload {
 
     /// Whether the latest comparison of replicas, if any, found equal replies or began after the convergence deadline.
     fn was_compared_in_time(&self, cx: &RuleContext<'_>) -> bool {
-        let comparisons =
-            cx.rounds_of(self).filter_map(|it| Some((it, &it.comparison.as_ref()?.1)));
-        comparisons
-            .last()
-            .is_none_or(|(round, result)| result.differing.is_none() || round.is_due())
+        let latest = cx.rounds_of(self).filter_map(|it| Some((it, it.comparison.as_ref()?))).last();
+        latest.is_none_or(|(round, (_, result))| result.differing.is_none() || round.is_due())
     }
 
     fn needs_ordinary_reads(&self, cx: &RuleContext<'_>) -> bool {
@@ -108,21 +109,21 @@ impl CheckedWorkload {
             if kind == RoundKind::Ordinary { cx.facts.members.clone() } else { Vec::new() };
         if cx.is_crash_state() || self.awaits(AwaitedData::Elements) {
             let placed = self.placed(&cx.facts);
-            nodes.retain(|it| !placed.contains(it));
+            nodes.retain(|node| !placed.contains(node));
         }
         let lacks_local_reads = cx.rounds.lacks_local_reads(self.keyspace());
         let version = if lacks_local_reads { INFERRED } else { Operation::ORDINARY_READ };
-        nodes.into_iter().map(|it| (it, version)).collect()
+        nodes.into_iter().map(|node| (node, version)).collect()
     }
 
     /// Whether a checker expects particular values per key from rounds of this `kind`, or checks each of their reads.
     pub(super) fn has_obligations(&self, kind: RoundKind) -> bool {
-        self.obligations().any(|it| it.are_observed_by(kind))
-            || kind == RoundKind::Ordinary && self.needs.iter().any(|it| it.ordinary_reads)
+        self.obligations().any(|required| required.are_observed_by(kind))
+            || kind == RoundKind::Ordinary && self.needs.iter().any(|needs| needs.ordinary_reads)
     }
 
     pub(super) fn obligations(&self) -> impl Iterator<Item = &Obligations> {
-        self.needs.iter().filter_map(|it| it.obligations.as_ref())
+        self.needs.iter().filter_map(|needs| needs.obligations.as_ref())
     }
 
     /// Returns the checkers that wait for data from rounds of this `kind`, but have no expectations per key.
@@ -140,13 +141,13 @@ impl CheckedWorkload {
     }
 
     pub(super) fn awaits(&self, data: AwaitedData) -> bool {
-        self.needs.iter().any(|it| it.awaited_data == Some(data))
+        self.needs.iter().any(|needs| needs.awaited_data == Some(data))
     }
 
     /// Returns the members that the workload's clients may use. If those have all left the cluster, they may use any.
     pub(super) fn placed(&self, facts: &FinalReadsBegin) -> Vec<String> {
         let mut placed = facts.members.clone();
-        placed.retain(|it| self.placement.contains(it));
+        placed.retain(|node| self.placement.contains(node));
         if placed.is_empty() { facts.members.clone() } else { placed }
     }
 
@@ -159,7 +160,7 @@ impl CheckedWorkload {
     pub(crate) fn followers(&self, facts: &FinalReadsBegin, history: &History) -> Vec<String> {
         let workload_history = WorkloadHistory::new(&*self.workload, history);
         let serving = workload_history.serving_nodes();
-        if !self.placed(facts).iter().any(|it| serving.contains(&**it)) {
+        if !self.placed(facts).iter().any(|node| serving.contains(&**node)) {
             return Vec::new();
         }
         let mut followers = facts.members.clone();

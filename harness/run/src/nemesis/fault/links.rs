@@ -1,5 +1,5 @@
-//! Compares the packet counters of impaired links (`Carried`) with the requested delay, loss and other impairments, to
-//! decide whether they took effect.
+//! Compares the packet counters of impaired links with the requested delay, loss and other impairments, to decide
+//! whether they took effect. `sum` is the total over all affected links, and `how` the requested impairment.
 
 use std::time::Duration;
 
@@ -77,18 +77,18 @@ fn carried_by(links: &Grudge, before: &LinkStatistics, after: &LinkStatistics) -
     })
 }
 
-fn combined(one: Carried, other: Carried, combine: fn(u64, u64) -> u64) -> Carried {
+fn combined(left: Carried, right: Carried, combine: fn(u64, u64) -> u64) -> Carried {
     Carried {
-        packets: combine(one.packets, other.packets),
-        lost: combine(one.lost, other.lost),
-        duplicated: combine(one.duplicated, other.duplicated),
-        overtaken: combine(one.overtaken, other.overtaken),
-        corrupted: combine(one.corrupted, other.corrupted),
-        delivered: combine(one.delivered, other.delivered),
-        delay_us: combine(one.delay_us, other.delay_us),
-        overflowed: combine(one.overflowed, other.overflowed),
-        cut: combine(one.cut, other.cut),
-        throttled: combine(one.throttled, other.throttled),
+        packets: combine(left.packets, right.packets),
+        lost: combine(left.lost, right.lost),
+        duplicated: combine(left.duplicated, right.duplicated),
+        overtaken: combine(left.overtaken, right.overtaken),
+        corrupted: combine(left.corrupted, right.corrupted),
+        delivered: combine(left.delivered, right.delivered),
+        delay_us: combine(left.delay_us, right.delay_us),
+        overflowed: combine(left.overflowed, right.overflowed),
+        cut: combine(left.cut, right.cut),
+        throttled: combine(left.throttled, right.throttled),
     }
 }
 

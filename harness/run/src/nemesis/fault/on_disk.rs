@@ -10,7 +10,7 @@ use plan::targets::Capability;
 
 use super::{Evidence, FaultContext, FaultProgress, Healed, Nemesis};
 
-/// Wraps the nemesis of a fault that affects the disks of `nodes`, and checks its effect when it ends.
+/// Wraps the nemesis (injector) of a fault that affects the disks of `nodes`, and checks its effect when it ends.
 pub(super) struct OnDisk {
     pub(super) nemesis: Box<dyn Nemesis>,
     pub(super) nodes: Vec<String>,

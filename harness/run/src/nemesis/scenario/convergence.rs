@@ -40,6 +40,7 @@ impl ConvergenceQuery {
     }
 }
 
+/// Returns why `nodes` have not converged, if so. A `Probe` is a handle for querying one node.
 async fn check(nodes: BTreeMap<String, Probe>, compare_replicas: bool) -> Result<(), String> {
     tokio::time::sleep(POLL_INTERVAL).await;
     for (name, node) in &nodes {

@@ -1,5 +1,6 @@
 //! Runs scenarios: scripted sequences of steps that start faults, stop them and wait for events. A *round* is one pass
-//! through the steps. The scheduler treats each fault that a step starts like a planned fault.
+//! through the steps. The scheduler treats each fault that a step starts like a planned fault. A scenario
+//! is itself a planned fault, and so is known by a fault number; its [`ScenarioAct`] holds the steps.
 
 mod convergence;
 pub(super) mod live;
@@ -14,8 +15,9 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::{FaultWindow, Kind};
 use cluster::Cluster;
-use plan::scenario::{ROUND, ROUNDS_COMPLETED_KEY, ScenarioAct};
+use plan::scenario::{ROUNDS_COMPLETED_KEY, ScenarioAct};
 use plan::schedule::PlannedFault;
+use serde_json::Value;
 use tokio::sync::watch;
 
 use self::round::{RoundState, ScenarioRound};
@@ -40,7 +42,6 @@ struct RoundContext<'a> {
 
 pub(super) struct ActiveScenario {
     fault: PlannedFault,
-    act: Arc<ScenarioAct>,
     round: ScenarioRound,
     completed: usize,
     /// For each round that ended early, the reason.
@@ -60,20 +61,19 @@ impl FaultScheduler {
     /// Whether `fault` is an active scenario that has not completed a round yet, and may get extra time to do so.
     pub(crate) fn awaits_first_round(&self, fault: u64) -> bool {
         let scenario = self.scenarios.active.get(&fault);
-        scenario.is_some_and(|it| it.completed == 0 && !self.scenarios.has_given_up)
+        scenario.is_some_and(|scenario| scenario.completed == 0 && !self.scenarios.has_given_up)
     }
 
     /// Whether the scenario `fault`, which is `waited` past its planned end, may continue in order to complete a round.
     pub(crate) fn is_in_overtime(&self, fault: u64, waited: Duration) -> bool {
         let scenario = self.scenarios.active.get(&fault).filter(|_| self.awaits_first_round(fault));
-        scenario.and_then(|it| it.act.overtime).is_some_and(|limit| waited < limit)
+        scenario.and_then(|it| it.round.act.overtime).is_some_and(|limit| waited < limit)
     }
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
-        let act = Arc::new(act);
-        let round = ScenarioRound::new(fault.spec, act.clone(), 0);
-        let abandoned = Vec::new();
-        let scenario = ActiveScenario { fault: fault.clone(), act, round, completed: 0, abandoned };
+        let round = ScenarioRound::new(fault.spec, Arc::new(act), 0);
+        let scenario =
+            ActiveScenario { fault: fault.clone(), round, completed: 0, abandoned: Vec::new() };
         self.scenarios.active.insert(fault.fault, scenario);
         self.record_begin(Kind::Info, describe(fault))
     }
@@ -100,28 +100,9 @@ impl FaultScheduler {
         scenario.record_end(self)
     }
 
-    /// Allocates a number for a fault that a step starts, and notes the `round` and `step` in its evidence.
-    fn number_step_fault(&mut self, cluster: &Cluster, round: usize, step: usize) -> u64 {
-        let fault = self.next_fault_number(cluster);
-        let note = self.step_evidence.entry(fault).or_default();
-        note.insert(ROUND.into(), round.into());
-        note.insert(FaultWindow::STEP.into(), step.into());
-        fault
-    }
-
-    /// Attaches the label by which `schism ctl` knows `fault`, so that logs and reports use the same name.
-    fn set_label(&mut self, fault: u64, label: &str) {
-        self.step_evidence
-            .entry(fault)
-            .or_default()
-            .insert(FaultWindow::LABEL.into(), label.into());
-    }
-
-    fn allow_no_effect(&mut self, fault: u64) {
-        self.step_evidence
-            .entry(fault)
-            .or_default()
-            .insert(FaultWindow::OPTIONAL.into(), true.into());
+    /// Adds an entry to the evidence of a fault that a step has started.
+    fn annotate(&mut self, fault: u64, name: &str, value: impl Into<Value>) {
+        self.step_evidence.entry(fault).or_default().insert(name.to_owned(), value.into());
     }
 
     /// Returns the reason if `fault` was requested, but is not safe to inject yet.
@@ -140,8 +121,8 @@ impl ActiveScenario {
         }
         self.round.heal(cx).await?;
         let number = self.completed + self.abandoned.len();
-        self.round = ScenarioRound::new(self.fault.spec, self.act.clone(), number);
-        Ok(!self.act.repeat)
+        self.round = ScenarioRound::new(self.fault.spec, self.round.act.clone(), number);
+        Ok(!self.round.act.repeat)
     }
 
     fn record_end(&self, scheduler: &FaultScheduler) -> Result<()> {

@@ -13,21 +13,21 @@ pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<S
     query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect()
 }
 
-/// Sorts the nodes: the leader, its followers (last those `held` by a kill or pause), and then other roles.
+/// Sorts the nodes: the leader, its followers (killed or paused ones last), and then other roles.
 pub(super) fn put_leader_first(
     bindings: &mut NodeBindings,
     query: &mut LeaderQuery,
     cx: &RoundContext<'_>,
 ) -> Result<(), &'static str> {
     let leader = query.poll(cx.cluster, &bindings.order)?;
-    let held = cx.scheduler.held_nodes();
+    let faulted = cx.scheduler.held_nodes();
     let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
     let is_led_by_other = |node: &String| {
         !role(node).contains(&leader) && query.leaders.iter().any(|it| role(node).contains(it))
     };
     bindings.order.sort_by_key(|it| {
-        (is_led_by_other(it), !role(it).contains(&leader), *it != leader, held.contains(it))
+        (is_led_by_other(it), !role(it).contains(&leader), *it != leader, faulted.contains(it))
     });
-    bindings.other_role_count = bindings.order.iter().filter(|it| is_led_by_other(it)).count();
+    bindings.other_role_count = bindings.order.iter().filter(|node| is_led_by_other(node)).count();
     Ok(())
 }

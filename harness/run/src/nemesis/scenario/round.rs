@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
+use checker::FaultWindow;
 use cluster::Cluster;
 use cluster::leadership::LeaderQuery;
 use plan::fault::selector::NodeBindings;
@@ -22,7 +23,7 @@ use tokio::time::Instant;
 use super::RoundContext;
 use super::node_order::{known_leaders, put_leader_first};
 use super::trigger::TriggerListener;
-use crate::nemesis::FaultScheduler;
+use crate::nemesis::{FaultScheduler, unplanned_fault};
 
 pub(super) enum RoundState {
     Waiting,
@@ -111,7 +112,7 @@ impl ScenarioRound {
                 }
             }
         }
-        let is_pending = self.faults.iter().any(|it| it.source.has_duration);
+        let is_pending = self.faults.iter().any(|fault| fault.source.has_duration);
         Ok(if is_pending { RoundState::Waiting } else { RoundState::Completed })
     }
 
@@ -130,7 +131,7 @@ impl ScenarioRound {
         let is_cut_short = self.step < self.act.steps.len();
         while let Some(fault) = self.faults.pop() {
             if is_cut_short || fault.source.has_duration {
-                cx.scheduler.allow_no_effect(fault.planned.fault);
+                cx.scheduler.annotate(fault.planned.fault, FaultWindow::OPTIONAL, true);
             }
             cx.scheduler.end_fault(cx.cluster, fault.planned.fault).await?;
         }
@@ -144,7 +145,7 @@ impl ScenarioRound {
 
     /// Describes how far the round has come.
     pub(super) fn position(&self, scheduler: &FaultScheduler) -> String {
-        let delay = self.faults.iter().find_map(|it| scheduler.wait_reason(it.planned.fault));
+        let delay = self.faults.iter().find_map(|fault| scheduler.wait_reason(fault.planned.fault));
         let delay = delay.map_or_default(|why| format!(": {why}"));
         match self.act.steps.get(self.step) {
             _ if self.bindings.order.is_empty() => {
@@ -226,9 +227,9 @@ impl ScenarioRound {
                     self.faults.iter().find(|it| it.source.label == *label).map(|it| it.step);
                 self.stop(|it| Some(it.step) == step, cx).await?;
             }
-            ScenarioStep::Sleep(time) => return Ok(self.step_started_at.elapsed() >= *time),
+            ScenarioStep::Sleep(time) => return Ok(self.time_in_step() >= *time),
             ScenarioStep::SleepUpTo(time) => {
-                return Ok(self.step_started_at.elapsed() >= time.mul_f64(self.sleep_fraction));
+                return Ok(self.time_in_step() >= time.mul_f64(self.sleep_fraction));
             }
             ScenarioStep::PauseClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
@@ -250,7 +251,7 @@ impl ScenarioRound {
     }
 
     fn keep_waiting(&self) -> Result<bool> {
-        if self.act.timeout.is_some_and(|it| self.step_started_at.elapsed() > it) {
+        if self.act.timeout.is_some_and(|it| self.time_in_step() > it) {
             return Err(ImpossibleStep("`timeout` ran out".to_owned()).into());
         }
         Ok(false)
@@ -321,29 +322,21 @@ impl ScenarioRound {
             return Err(ImpossibleStep("no node was free".to_owned()));
         }
         for TimedAct { after, lasting, act } in acts {
-            let (fault, spec) =
-                (cx.scheduler.number_step_fault(cx.cluster, self.number, self.step), self.entry);
+            let fault = cx.scheduler.next_fault_number(cx.cluster);
+            cx.scheduler.annotate(fault, scenario::ROUND, self.number);
+            cx.scheduler.annotate(fault, FaultWindow::STEP, self.step);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
-            let planned = PlannedFault {
-                fault,
-                spec,
-                at: after,
-                after_operations: None,
-                lasting,
-                leader: None,
-                role: None,
-                act,
-            };
+            // In a live session, logs and reports use the label by which `schism ctl` knows the fault.
             if self.act.live_tags.is_some() {
-                cx.scheduler.set_label(fault, &source.label);
+                cx.scheduler.annotate(fault, FaultWindow::LABEL, source.label.as_str());
             }
             if source.is_optional {
-                cx.scheduler.allow_no_effect(fault);
+                cx.scheduler.annotate(fault, FaultWindow::OPTIONAL, true);
             }
             self.faults.push(StepFault {
                 step: self.step,
                 source: source.clone(),
-                planned,
+                planned: unplanned_fault(fault, self.entry, after, lasting, act),
                 drawn_at: Instant::now(),
                 has_begun: false,
             });
@@ -353,10 +346,10 @@ impl ScenarioRound {
 
     pub(super) async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
-        for fault in
-            self.faults.iter_mut().filter(|it| cx.scheduler.wait_reason(it.planned.fault).is_some())
-        {
-            fault.drawn_at = Instant::now();
+        for fault in &mut self.faults {
+            if cx.scheduler.wait_reason(fault.planned.fault).is_some() {
+                fault.drawn_at = Instant::now();
+            }
         }
         let current = self.step;
         let is_over = |it: &StepFault| {
@@ -387,7 +380,7 @@ impl ScenarioRound {
 }
 
 /// Whether both faults need control of the same process.
-pub(super) fn are_conflicting(one: &Act, other: &Act) -> bool {
-    let can_share = one.has(FaultTag::SharesNodes) && other.has(FaultTag::SharesNodes);
-    !can_share && one.reserved_nodes().iter().any(|node| other.reserved_nodes().contains(node))
+pub(super) fn are_conflicting(act: &Act, other: &Act) -> bool {
+    let can_share = act.has(FaultTag::SharesNodes) && other.has(FaultTag::SharesNodes);
+    !can_share && act.reserved_nodes().iter().any(|node| other.reserved_nodes().contains(node))
 }

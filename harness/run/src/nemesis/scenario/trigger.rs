@@ -63,7 +63,7 @@ impl TriggerListener {
                 let countdown =
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
                 cx.scheduler.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
-                let deadline = at_most.and_then(|it| Instant::now().checked_add(it));
+                let deadline = at_most.and_then(|limit| Instant::now().checked_add(limit));
                 TriggerListener::Operations { countdown, count: *count, deadline }
             }
         }))
@@ -89,7 +89,7 @@ impl TriggerListener {
             }
             TriggerListener::Operations { countdown, count, deadline } => {
                 let remaining = lock(countdown).remaining;
-                let is_past_deadline = deadline.is_some_and(|it| Instant::now() >= it);
+                let is_past_deadline = deadline.is_some_and(|time| Instant::now() >= time);
                 if is_past_deadline && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let gap = format!("a scenario's full wait for {count} operations: {cause}");
@@ -127,12 +127,12 @@ impl Observer for Countdown {
         let (Process::Client(process), name) = (event.process, event.f.name()) else { return };
         let is_read = matches!(event.f, Function::Read | Function::ReadReplica)
             || object_effect(name) == Some(Effect::Read);
-        let is_wanted = |it: &String| it == name || it == "update" && !is_read;
+        let is_wanted = |wanted: &String| wanted == name || wanted == "update" && !is_read;
         if event.kind != Kind::Invoke {
             let has_succeeded = self.pending.remove(&process) && event.kind == Kind::Ok;
             self.remaining = self.remaining.saturating_sub(has_succeeded.into());
         } else if (self.names.is_empty() || self.names.iter().any(is_wanted))
-            && event.node.as_ref().is_some_and(|it| self.nodes.contains(it))
+            && event.node.as_ref().is_some_and(|node| self.nodes.contains(node))
         {
             self.pending.insert(process);
         }

@@ -22,14 +22,14 @@ pub(super) fn connected_majority(
     let members: Vec<_> = cluster.probes().into_keys().collect();
     let faulted_nodes = scheduler.held_nodes();
     let mut running = members.clone();
-    running.retain(|it| cluster.is_running(it) && !faulted_nodes.contains(it));
+    running.retain(|node| cluster.is_running(node) && !faulted_nodes.contains(node));
     let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
     let links = &*cluster.links();
-    let mut side = majority_side(&voters, &running, |one, other| links.connects(one, other))?;
+    let mut side = majority_side(&voters, &running, |from, to| links.connects(from, to))?;
     // An election may depend on nodes of another role, such as a lock service, so all of those must be reachable.
-    let can_elect = others.iter().all(|it| side.contains(it))
-        && scheduler.restarting_nodes().all(|it| !side.contains(&it));
-    side.retain(|it| group.contains(it));
+    let can_elect = others.iter().all(|node| side.contains(node))
+        && scheduler.restarting_nodes().all(|node| !side.contains(&node));
+    side.retain(|node| group.contains(node));
     can_elect.then_some(side)
 }
 
@@ -45,10 +45,10 @@ fn majority_side(
     connects: impl Fn(&str, &str) -> bool,
 ) -> Option<Vec<String>> {
     let reached = |node: &String| -> Vec<String> {
-        running.iter().filter(|it| *it == node || connects(node, it)).cloned().collect()
+        running.iter().filter(|other| *other == node || connects(node, other)).cloned().collect()
     };
     running.iter().map(&reached).find(|side| {
-        side.iter().filter(|it| voters.contains(it)).count() > voters.len() / 2
+        side.iter().filter(|node| voters.contains(node)).count() > voters.len() / 2
             && side.iter().all(|it| reached(it) == *side)
     })
 }

@@ -58,10 +58,10 @@ impl ElectionWatch {
         for group in &*groups {
             let majority = connected_majority(group, cluster, scheduler).unwrap_or_default();
             let mut leaders: Vec<_> = cluster.last_known_leaders().cloned().collect();
-            if leaders.iter().any(|it| group.contains(it)) {
+            if leaders.iter().any(|node| group.contains(node)) {
                 self.groups_with_leader.insert(group.name.clone());
             }
-            leaders.retain(|it| majority.contains(it));
+            leaders.retain(|node| majority.contains(node));
             let needs_leader = self.deadline.is_some()
                 && !majority.is_empty()
                 && self.groups_with_leader.contains(&group.name);
@@ -85,7 +85,7 @@ impl ElectionWatch {
 
     /// Whether a connected majority has yet to settle on one leader.
     pub(crate) fn is_pending(&self) -> bool {
-        self.unsettled_periods.values().any(|it| !it.has_separate_shards())
+        self.unsettled_periods.values().any(|period| !period.has_separate_shards())
     }
 
     /// Whether the end of the run, which is already delayed by `waited`, must keep waiting for a single leader.
@@ -101,13 +101,13 @@ impl ElectionWatch {
     pub(crate) fn has_time_left(&self, waited: Duration) -> bool {
         !self.has_missed_deadline
             && !self.groups_with_leader.is_empty()
-            && self.deadline.is_some_and(|it| waited < it * DEADLINES_MAX)
+            && self.deadline.is_some_and(|deadline| waited < deadline * DEADLINES_MAX)
     }
 
     /// Records the periods that are still open, and the reason if `must-elect-within` could not be checked.
     pub(crate) fn finish(&mut self, suite: &Suite) -> Result<()> {
         let is_undecided = !self.has_missed_deadline
-            && self.unsettled_periods.values().any(|it| !it.seems_settled());
+            && self.unsettled_periods.values().any(|period| !period.seems_settled());
         self.record_open_periods()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
@@ -139,7 +139,7 @@ impl ElectionWatch {
     fn record(&self, period: &UnsettledPeriod) -> Result<()> {
         let duration = period.last_seen_at - period.first_seen_at;
         if !self.is_overdue(period) {
-            if self.deadline.is_some_and(|it| period.may_exceed(it)) {
+            if self.deadline.is_some_and(|deadline| period.may_exceed(deadline)) {
                 self.recorder.gap(Reason::LeaderNotObserved.because(
                     "an election may have missed `must-elect-within`, but the machine was too \
                      busy or the `leader` check did not answer",

@@ -158,11 +158,11 @@ impl UnsettledPeriod {
             self.previous_stall_time = None;
             return;
         }
-        let leaders = roles.keys().filter(|it| roles[*it].leads).cloned().collect_vec();
+        let leaders = roles.keys().filter(|node| roles[*node].leads).cloned().collect_vec();
         if self.is_acceptable(&leaders) {
             return;
         }
-        if leaders.len() > 1 && leaders.iter().map(|it| &roles[it].group).all_unique() {
+        if leaders.len() > 1 && leaders.iter().map(|node| &roles[node].group).all_unique() {
             self.state = State::SeparateShards(leaders);
         } else {
             self.record_sighting(leaders, now, stall_time);
@@ -185,7 +185,7 @@ impl UnsettledPeriod {
         self.last_seen_at = now;
     }
 
-    /// Adds the `interval` between two sightings, minus its stall time (`lost`), to `counted_duration`.
+    /// Adds the `interval` between two sightings, minus its stall time, to `counted_duration`.
     fn count(&mut self, interval: Period) {
         // CPU starvation can make a round of voting time out, so a leaderless period starts counting from zero.
         self.counted_duration =

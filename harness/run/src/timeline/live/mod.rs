@@ -47,11 +47,8 @@ impl<'s> Controller<'s> {
         self.scenario.advance(&mut supervisor.cluster, &mut supervisor.scheduler).await?;
         while self.tasks.try_join_next().is_some() {}
         let interval = self.scenario.poll_interval(interval);
-        let Ok(Some(ControlCall { request, responder })) =
-            timeout(interval, self.calls.recv()).await
-        else {
-            return Ok(true);
-        };
+        let call = timeout(interval, self.calls.recv()).await;
+        let Ok(Some(ControlCall { request, responder })) = call else { return Ok(true) };
         match request {
             ControlRequest::Attach => responder.send(queries::attachment(self.session, supervisor)),
             ControlRequest::Status => {

@@ -26,9 +26,9 @@ pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> 
         let addresses = supervisor.cluster.addresses();
         let hosts = supervisor.cluster.hosts_file.clone();
         let mut serving = suite.client_nodes();
-        serving.retain(|it| !supervisor.cluster.is_spare(it));
+        serving.retain(|node| !supervisor.cluster.is_spare(node));
         anyhow::Ok(serde_json::to_value(Attachment {
-            nodes: suite.node_names().iter().map(|it| (it.clone(), addresses[it])).collect(),
+            nodes: suite.node_names().iter().map(|name| (name.clone(), addresses[name])).collect(),
             serving,
             connection: connection(&supervisor.cluster)?,
             exported: workloads::exported::environment(),
@@ -51,9 +51,9 @@ fn connection(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
     for peer in &mut node.nodes {
         peer.is_spare = cluster.is_spare(&peer.name);
     }
-    node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|it| *it == peer.name));
+    node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|leader| *leader == peer.name));
     let environment = suite.cluster.target().info.environment.clone();
-    environment.map_or(Ok(BTreeMap::new()), |it| it.connection(&node))
+    environment.map_or(Ok(BTreeMap::new()), |variables| variables.connection(&node))
 }
 
 pub(super) fn status(
@@ -70,9 +70,9 @@ pub(super) fn status(
     let nodes = join_all(nodes);
     async move {
         let nodes = nodes.await;
-        let table = nodes.iter().map(|it| it.text.trim_end()).join("\n");
+        let table = nodes.iter().map(|node| node.text.trim_end()).join("\n");
         let active = if faults.text.is_empty() { "no active faults" } else { &faults.text };
-        let nodes = nodes.into_iter().map(|it| it.json).collect_vec();
+        let nodes = nodes.into_iter().map(|node| node.json).collect_vec();
         ControlAnswer {
             text: format!("{table}\n\n{active}"),
             json: json!({ "nodes": nodes, "faults": faults.json["faults"] }),
@@ -102,7 +102,7 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
     let state = stopped.unwrap_or(if is_up { "up" } else { "unavailable" });
     let is_leader = is_up
         && probe.target.supports(Capability::Leader)
-        && probe.role(NODE_TIMEOUT).await.is_ok_and(|it| it.leads);
+        && probe.role(NODE_TIMEOUT).await.is_ok_and(|role| role.leads);
     let view = match probe.target.inspector().filter(|_| is_up) {
         Some(inspector) => inspector.peer_view(&probe.node, NODE_TIMEOUT).await.ok(),
         None => None,
@@ -111,9 +111,9 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
     let address = probe.node.address;
     let group = probe.node.group();
     // If the cluster combines several targets (`ready_made`), show each node's group to tell their leaders apart.
-    let roles = probe.node.groups.iter().filter(|it| it.receives_faults());
-    let role = match roles.clone().map(|it| it.name.len()).max() {
-        Some(width) if roles.clone().any(|it| it.ready_made.is_some()) => {
+    let roles = probe.node.groups.iter().filter(|role| role.receives_faults());
+    let role = match roles.clone().map(|role| role.name.len()).max() {
+        Some(width) if roles.clone().any(|role| role.ready_made.is_some()) => {
             format!("{:width$}  ", group.name)
         }
         _ => String::new(),
@@ -124,7 +124,7 @@ async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) 
         text: format!("{name:width$}  {role}{address:16}  {state:11}  {leader}{peers}"),
         json: json!({
             "name": name, "address": address, "state": state, "leader": is_leader, "peers": view,
-            "role": Some(&group.name).filter(|it| !it.is_empty()),
+            "role": Some(&group.name).filter(|name| !name.is_empty()),
         }),
     }
 }

@@ -1,5 +1,6 @@
 //! Handles `schism ctl await`: calls that wait for an event (a `Trigger`) in a live cluster. Each call has its own
-//! listener, so several can wait at once. *Bindings* map selectors such as `leader` to nodes.
+//! listener, so several can wait at once. *Bindings* map selectors such as `leader` to nodes. `self.round`
+//! is the scenario that records the session's steps for a replay.
 
 use anyhow::{Result, bail};
 use cluster::Cluster;
@@ -10,7 +11,7 @@ use regex_lite::Regex;
 use serde_json::json;
 
 use super::faults::poll_recovery;
-use super::{Binding, CallState, LiveScenario, OpenCall};
+use super::{CallState, LiveScenario, OpenCall};
 use crate::nemesis::control::{CallError, ControlAnswer};
 use crate::nemesis::scenario::RoundContext;
 use crate::nemesis::scenario::trigger::{TriggerListener, log_file};
@@ -30,9 +31,8 @@ impl LiveScenario {
         let must_find_leader = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
         if must_find_leader || *trigger == Trigger::Leader {
             match self.bind(call, cx) {
-                Binding::Waiting(reason) => return Ok(CallState::Waiting(reason.to_owned())),
-                Binding::Fresh(bindings) => self.rebind(Some(bindings)),
-                Binding::Unchanged => {}
+                Ok(bindings) => self.rebind(bindings),
+                Err(reason) => return Ok(CallState::Waiting(reason.to_owned())),
             }
         }
         let state = match trigger {
@@ -113,7 +113,7 @@ impl LiveScenario {
 
     pub(super) fn save_log_offsets(&mut self, cluster: &Cluster) {
         for node in cluster.nodes().keys() {
-            let length = log_file(cluster, node).metadata().map_or(0, |it| it.len());
+            let length = log_file(cluster, node).metadata().map_or(0, |metadata| metadata.len());
             self.log_offsets.insert(node.clone(), length);
         }
     }

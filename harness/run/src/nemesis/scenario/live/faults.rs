@@ -1,6 +1,8 @@
 //! Handles the `schism ctl` calls that start and heal faults in a live cluster. Each accepted call is appended as a
 //! step to the session's scenario (`self.round`). A fault has a *label*, and consists of *acts* (single injections).
 
+use std::fmt::Display;
+
 use anyhow::{Result, bail};
 use itertools::Itertools as _;
 use plan::fault::selector::NodeBindings;
@@ -12,12 +14,12 @@ use sandbox::clock::SKEWS_MAX;
 use serde_json::json;
 
 use super::{CallState, LiveScenario, OpenCall};
-use crate::nemesis::control::CallError::{Failed, Refused};
+use crate::nemesis::FaultScheduler;
+use crate::nemesis::control::CallError::{self, Failed, Refused};
 use crate::nemesis::control::{ALL_FAULTS, ControlAnswer};
 use crate::nemesis::fault::FaultProgress;
 use crate::nemesis::scenario::RoundContext;
 use crate::nemesis::scenario::round::{StepFault, are_conflicting};
-use crate::nemesis::{ActiveFault, FaultScheduler};
 
 type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
@@ -41,22 +43,21 @@ impl LiveScenario {
         validate_across_steps(&steps, &bindings, &cx.cluster.plan.suite)?;
         // Dry-run the step. Its random choices depend on the steps recorded first: `sleep`, and maybe `await: leader`.
         let steps_before = 1 + usize::from(new_bindings.is_some());
-        for act in
-            self.round.preview_acts(&fault, &bindings, steps_before, &cx.cluster.plan.suite)?
-        {
+        let acts = self.round.preview_acts(&fault, &bindings, steps_before, &cx.cluster.plan.suite);
+        for act in acts? {
             self.check_allowed(&act, cx)?;
             let planned = PlannedFault { act, ..cx.cluster.plan.faults[0].clone() };
             if let Some(reason) = cx.scheduler.reason_to_wait(cx.cluster, &planned).await {
                 return Ok(CallState::Waiting(reason));
             }
             let bound = cx.scheduler.bind(cx.cluster, &planned).await;
-            bound.map_err(|error| Refused(format!("{error:#}")))?;
+            bound.map_err(refusal)?;
         }
         self.record_sleep_step();
         self.rebind(new_bindings);
         let earlier = self.numbers(&|_| true);
         self.take_step(ScenarioStep::Start(fault), cx).await?;
-        call.faults = Some(self.numbers(&|it| !earlier.contains(&it.planned.fault)));
+        call.faults = Some(self.numbers(&|fault| !earlier.contains(&fault.planned.fault)));
         self.await_effect(call, cx)
     }
 
@@ -67,7 +68,7 @@ impl LiveScenario {
         cx: &RoundContext<'_>,
     ) -> Result<CallState> {
         let faults = call.faults.as_deref().unwrap_or_default();
-        if let Some(reason) = faults.iter().find_map(|it| cx.scheduler.wait_reason(*it)) {
+        if let Some(reason) = faults.iter().find_map(|number| cx.scheduler.wait_reason(*number)) {
             return Ok(CallState::Waiting(reason.to_owned()));
         }
         if call.answer.text.is_empty() {
@@ -75,7 +76,7 @@ impl LiveScenario {
         }
         for fault in faults.iter().filter(|_| call.waits) {
             let progress = progress(*fault, cx.scheduler);
-            let is_unfinished = progress.is_some_and(|it| it != FaultProgress::Active);
+            let is_unfinished = progress.is_some_and(|progress| progress != FaultProgress::Active);
             if is_unfinished || cx.scheduler.recovering.contains_key(fault) {
                 let reason = format!("{} is still in progress", call.answer.text);
                 return Ok(CallState::Waiting(reason));
@@ -96,7 +97,7 @@ impl LiveScenario {
     ) -> Result<CallState> {
         if call.faults.is_none() {
             let labels = self.select(pattern, cx.scheduler)?;
-            let is_selected = |it: &StepFault| labels.contains(&it.source.label);
+            let is_selected = |fault: &StepFault| labels.contains(&fault.source.label);
             call.answer = self.describe("healed ", &is_selected, cx.scheduler);
             call.faults = Some(self.numbers(&is_selected));
             if !labels.is_empty() {
@@ -108,10 +109,8 @@ impl LiveScenario {
             return Ok(CallState::Done);
         }
         let healed_faults = call.faults.as_deref().unwrap_or_default();
-        let state = poll_recovery(
-            if pattern == ALL_FAULTS { &self.round.stopped } else { healed_faults },
-            cx,
-        )?;
+        let awaited = if pattern == ALL_FAULTS { &self.round.stopped } else { healed_faults };
+        let state = poll_recovery(awaited, cx)?;
         if let CallState::Done = state {
             for (index, fault) in healed_faults.iter().enumerate() {
                 call.answer.json["faults"][index]["took_effect"] =
@@ -130,12 +129,12 @@ impl LiveScenario {
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
                 || act.kind() == pattern
                 // Network faults are not matched by node, because every node is on some side of a partition.
-                || act.links.is_none() && act.nodes.iter().any(|it| it == pattern)
+                || act.links.is_none() && act.nodes.iter().any(|node| node == pattern)
         });
         // A fault may have ended by itself just before its caller heals it.
         if labels.is_empty()
             && pattern != ALL_FAULTS
-            && !self.started().any(|it| it.label == pattern)
+            && !self.started().any(|step| step.label == pattern)
         {
             let active = self.labels(&|_| true).join(", ");
             bail!(Refused(format!("`{pattern}` matches none of the active faults: [{active}]")));
@@ -163,7 +162,7 @@ impl LiveScenario {
                 || cx.scheduler.wait_reason(fault).is_some()
                 || progress(fault, cx.scheduler).is_some_and(|it| it != FaultProgress::Complete)
         });
-        let completed = self.labels(&|it| !unfinished.contains(&it.source.label));
+        let completed = self.labels(&|fault| !unfinished.contains(&fault.source.label));
         if !completed.is_empty() {
             self.record_sleep_step();
         }
@@ -199,11 +198,11 @@ impl LiveScenario {
     /// Refuses an act that is invalid in a plan, that this cluster cannot inject, or whose nodes are busy or down.
     fn check_allowed(&self, act: &Act, cx: &mut RoundContext<'_>) -> Result<()> {
         act.validate(&cx.cluster.plan.suite, &[])?;
-        cx.cluster.links().check_support(act).map_err(|error| Refused(format!("{error:#}")))?;
-        for tag in
-            [FaultTag::SkewsClock, FaultTag::InterceptsDisk].into_iter().filter(|it| act.has(*it))
-        {
-            self.require_prepared(tag)?;
+        cx.cluster.links().check_support(act).map_err(refusal)?;
+        for tag in [FaultTag::SkewsClock, FaultTag::InterceptsDisk] {
+            if act.has(tag) {
+                self.require_prepared(tag)?;
+            }
         }
         let skews = cx.scheduler.acts().filter(|it| it.has(FaultTag::SkewsClock));
         if act.has(FaultTag::SkewsClock)
@@ -220,26 +219,20 @@ impl LiveScenario {
             if act.reconfiguration.is_some() && cx.cluster.is_spare(node) {
                 continue;
             }
-            let mut holders = self
-                .round
-                .faults
-                .iter()
-                .filter(|it| it.planned.act.reserved_nodes().contains(node));
-            let conflicts = |it: &&StepFault| {
-                are_conflicting(&it.planned.act, act) || it.planned.act.kind() == act.kind()
+            let conflicts = |StepFault { planned, .. }: &&StepFault| {
+                planned.act.reserved_nodes().contains(node)
+                    && (are_conflicting(&planned.act, act) || planned.act.kind() == act.kind())
             };
-            if let Some(StepFault { source, .. }) = holders.find(conflicts) {
+            if let Some(StepFault { source, .. }) = self.round.faults.iter().find(conflicts) {
                 bail!(Refused(format!("{} already affects {node}; heal that first", source.label)));
             }
             if !cx.cluster.is_running_or_restarting(node) {
                 bail!(Refused(format!("{node} is not running")));
             }
-            if let (Some(program), Ok(instance)) =
-                (act.program.as_deref(), cx.cluster.local_instance(node))
+            if let Some(program) = act.program.as_deref()
+                && let Ok(instance) = cx.cluster.local_instance(node)
             {
-                instance
-                    .check_program(program.as_ref())
-                    .map_err(|error| Refused(format!("{error:#}")))?;
+                instance.check_program(program.as_ref()).map_err(refusal)?;
             }
         }
         Ok(())
@@ -291,6 +284,10 @@ impl LiveScenario {
     }
 }
 
+fn refusal(error: impl Display) -> CallError {
+    Refused(format!("{error:#}"))
+}
+
 fn progress(fault: u64, scheduler: &FaultScheduler) -> Option<FaultProgress> {
     scheduler.active.get(&fault).map(|it| it.nemesis.progress())
 }
@@ -302,10 +299,8 @@ fn injected<'a>(fault: &'a StepFault, scheduler: &'a FaultScheduler) -> &'a Act 
 
 /// Waits for the nodes of the stopped `faults`. A cluster with a crashed node has not recovered.
 pub(super) fn poll_recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<CallState> {
-    if let Some(ActiveFault { fault, .. }) =
-        faults.iter().find_map(|it| cx.scheduler.recovering.get(it))
-    {
-        let (kind, act) = (fault.act.kind(), &fault.act);
+    if let Some(state) = faults.iter().find_map(|number| cx.scheduler.recovering.get(number)) {
+        let (kind, act) = (state.fault.act.kind(), &state.fault.act);
         let reason = format!("the cluster is still recovering from {kind} {act}");
         return Ok(CallState::Waiting(reason));
     }

@@ -42,6 +42,7 @@ pub(crate) struct LiveScenario {
     recorded_until: Instant,
     /// When a fault was last seen to be active.
     last_active: Instant,
+    /// The total time that the recorded `await` steps took.
     awaited: Duration,
     /// Whether a new leader was found since the selectors were bound.
     has_leader_changed: bool,
@@ -54,6 +55,7 @@ struct OpenCall {
     responder: Responder,
     arrived: Instant,
     timeout: Duration,
+    /// Whether the reply waits for restarted nodes, commands and membership changes.
     waits: bool,
     leader: LeaderQuery,
     listener: Option<TriggerListener>,
@@ -66,14 +68,6 @@ enum CallState {
     Done,
     /// Holds the reason for waiting, which becomes the error message after a timeout.
     Waiting(String),
-}
-
-/// The result of looking up the leader for a step's selectors.
-enum Binding {
-    /// The round's existing bindings still apply.
-    Unchanged,
-    Fresh(NodeBindings),
-    Waiting(&'static str),
 }
 
 impl LiveScenario {
@@ -183,9 +177,8 @@ impl LiveScenario {
             return self.await_event(trigger, call, cx);
         }
         let new_bindings = match self.bind(call, cx) {
-            Binding::Waiting(reason) => return Ok(CallState::Waiting(reason.to_owned())),
-            Binding::Unchanged => None,
-            Binding::Fresh(bindings) => Some(bindings),
+            Ok(bindings) => bindings,
+            Err(reason) => return Ok(CallState::Waiting(reason.to_owned())),
         };
         let mut bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
         validate_step(&step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
@@ -198,24 +191,25 @@ impl LiveScenario {
     }
 
     /// Looks up the leader if the step targets it, or so that a later `await new-leader` knows the previous leader.
-    fn bind(&self, call: &mut OpenCall, cx: &RoundContext<'_>) -> Binding {
+    /// Returns new bindings, `None` if the existing ones still apply, or why the call must wait.
+    fn bind(
+        &self,
+        call: &mut OpenCall,
+        cx: &RoundContext<'_>,
+    ) -> Result<Option<NodeBindings>, &'static str> {
         let is_needed = call.step.needs_leader();
         let is_useful_later = call.step.fault().is_some()
             && (self.round.faults.is_empty() || self.has_leader_changed)
             && cx.cluster.plan.suite.cluster.supports(Capability::Leader);
         if !is_needed && !is_useful_later {
-            return Binding::Unchanged;
+            return Ok(None);
         }
         let may_find_leader =
             !call.leader.has_completed || call.arrived.elapsed() < OPTIONAL_LEADER_TIMEOUT;
-        match self.round.bindings_around_leader(
-            std::slice::from_ref(&call.step),
-            &mut call.leader,
-            cx,
-        ) {
-            Ok(bindings) => Binding::Fresh(bindings),
-            Err(reason) if is_needed || may_find_leader => Binding::Waiting(reason),
-            Err(_) => Binding::Unchanged,
+        let steps = std::slice::from_ref(&call.step);
+        match self.round.bindings_around_leader(steps, &mut call.leader, cx) {
+            Err(reason) if is_needed || may_find_leader => Err(reason),
+            result => Ok(result.ok()),
         }
     }
 
