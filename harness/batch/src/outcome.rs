@@ -44,10 +44,6 @@ impl RunOutcome {
         self.known.as_ref().map_or_else(|| self.findings.clone(), |it| it.unlisted(&self.findings))
     }
 
-    pub(crate) fn shows(&self, signature: &Signature) -> bool {
-        self.symptoms.iter().any(|it| it.signature == *signature)
-    }
-
     /// Returns the anomalies found by the checker `name`.
     pub fn anomalies_of(&self, name: &str) -> &[Anomaly] {
         let is_violated = |it: &&Finding| it.checker == name && it.verdict() == Verdict::Invalid;

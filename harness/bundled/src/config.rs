@@ -43,12 +43,8 @@ fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
 /// Returns the entry of `peer` in a list of members.
 pub(super) fn member(suite: &Suite, peer: &Peer) -> store::Member {
     let (Site { datacentre, rack }, weight) = (suite.site(&peer.name), suite.weight(&peer.name));
-    store::Member {
-        weight,
-        datacentre,
-        rack,
-        ..store::Member::new(&peer.name, peer.address, peer.link)
-    }
+    let member = store::Member::new(&peer.name, peer.address, peer.link);
+    store::Member { weight, datacentre, rack, ..member }
 }
 
 /// Returns the settings for keys outside any keyspace, which a suite cannot configure. They use majority quorums if a

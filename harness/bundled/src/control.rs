@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use plan::targets::Status;
-use resp::Endpoint;
-use resp::Reply;
+use resp::{Endpoint, Reply};
 use store::cluster::map::ClusterMap;
 use workloads::connection::Connection;
 
@@ -32,14 +31,9 @@ pub struct BackgroundWork {
     pub catching_up: u64,
 }
 
-/// Asks a node for its background work.
-pub(crate) async fn background_work(node: SocketAddr, timeout: Duration) -> Result<BackgroundWork> {
-    BackgroundWork::of(&info(node, timeout).await?)
-}
-
 impl BackgroundWork {
     /// Parses the reply to `INFO`.
-    fn of(info: &str) -> Result<BackgroundWork> {
+    pub(crate) fn of(info: &str) -> Result<BackgroundWork> {
         Ok(BackgroundWork {
             hints_pending: field(info, "hints_pending")?,
             awaiting_replies: field(info, "late_tasks")?,
@@ -61,7 +55,6 @@ impl BackgroundWork {
     }
 }
 
-/// Returns the health of a node.
 pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status> {
     let info = info(node, timeout).await?;
     // A healthy node under load always waits for some replies.
@@ -95,12 +88,11 @@ pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, S
     let Reply::Array(rows) = request(node, &["KV.ROOTS"], timeout).await? else {
         bail!("KV.ROOTS did not return a list")
     };
-    let text = |reply: &Reply| match reply {
-        Reply::Bulk(bytes) => Some(String::from_utf8_lossy(bytes).into_owned()),
-        _ => None,
-    };
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let rows = rows.iter().map(|row| match row {
-        Reply::Array(pair) => text(pair.first()?).zip(text(pair.get(1)?)),
+        Reply::Array(pair) if let [Reply::Bulk(name), Reply::Bulk(root), ..] = &pair[..] => {
+            Some((text(name), text(root)))
+        }
         _ => None,
     });
     rows.collect::<Option<_>>().context("KV.ROOTS did not return pairs of strings")

@@ -25,7 +25,8 @@ use store_cli::INSECURE_VARIABLE;
 use workloads::Protocol;
 
 use crate::clients::StoreDriver;
-use crate::{config, control, validate};
+use crate::control::{self, BackgroundWork};
+use crate::{config, validate};
 
 /// The client port under `schism up`, so that `redis-cli -h n1` finds it.
 const REDIS_PORT: u16 = 6379;
@@ -115,7 +116,7 @@ impl ClientEnvironment for BundledStore {
 #[async_trait]
 impl Replicas for BundledStore {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
-        let busy = control::background_work(node.address, timeout).await?.pending();
+        let busy = BackgroundWork::of(&control::info(node.address, timeout).await?)?.pending();
         let digests = control::roots(node.address, timeout).await?;
         Ok(ReplicaState { busy, digests, position: None })
     }

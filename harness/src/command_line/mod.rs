@@ -178,7 +178,8 @@ fn run_command_line() -> u8 {
             return code;
         }
     };
-    let command = arguments.command.unwrap_or_else(|| Command::Run(run::RunArguments::default()));
+    let default_command = || Arguments::parse_from(["schism", "run"]).command;
+    let command = arguments.command.or_else(default_command).expect("`run` is a command");
     // The secrets in `.env` are registered so that output masks them. Commands that may run inside a recorded virtual
     // machine skip this, because the recording would keep a copy of every file that they read.
     match command {

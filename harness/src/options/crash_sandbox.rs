@@ -16,13 +16,8 @@ pub(crate) fn failure(error: anyhow::Error) -> Failure {
 
 /// Moves this process into new namespaces. With a `plan`, it first builds the server that the plan tests.
 pub(crate) fn enter_sandbox(plan: Option<&Plan>) -> Result<(), Failure> {
-    match plan {
-        Some(plan) => {
-            require_secrets(&plan.suite).map_err(Failure::usage)?;
-            setup::enter(plan, NetworkMode::Namespaces, &Terminal)
-                .map(drop)
-                .map_err(Failure::harness)
-        }
-        None => NetworkMode::Namespaces.enter().map(drop).map_err(Failure::harness),
-    }
+    let mode = NetworkMode::Namespaces;
+    let Some(plan) = plan else { return mode.enter().map(drop).map_err(Failure::harness) };
+    require_secrets(&plan.suite).map_err(Failure::usage)?;
+    setup::enter(plan, mode, &Terminal).map(drop).map_err(Failure::harness)
 }

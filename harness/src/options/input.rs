@@ -3,8 +3,9 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use bench::definition::Benchmark;
+use itertools::Itertools as _;
 use plan::Plan;
 use plan::suite::variables::VariableValues;
 use plan::suite::{EmbeddedSuite, Suite, SuiteError, store_options};
@@ -24,7 +25,7 @@ pub(crate) fn read_suite_text(name: &str) -> Result<String> {
 
 pub(crate) fn read_plan(path: &Path) -> Result<Plan, Failure> {
     let name = path.display().to_string();
-    let not_a_plan = || Failure::usage(anyhow::anyhow!("{name} is a suite: `schism run {name}`"));
+    let not_a_plan = || Failure::usage(anyhow!("{name} is a suite: `schism run {name}`"));
     let text = match decoding::read_text(path) {
         Err(_) if EmbeddedSuite::named(&name).is_some() => return Err(not_a_plan()),
         text => text.with_context(|| format!("failed to read {name}")).map_err(Failure::usage)?,
@@ -42,22 +43,20 @@ pub(crate) fn load_suite(name: &str) -> Result<Suite, Failure> {
 /// Loads a suite with `values` in place of the defaults of its variables.
 pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Suite, Failure> {
     let embedded = EmbeddedSuite::named(name).map(|embedded| embedded.text.to_owned());
-    let not_a_suite = |kind: &str| {
-        Failure::usage(anyhow::anyhow!("{name} is a {kind}, not a suite: `schism replay {name}`"))
+    let wrong_kind = |kind: &str, command: &str| {
+        Failure::usage(anyhow!("{name} is a {kind}: `schism {command} {name}`"))
     };
     if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
-        return Err(not_a_suite("run directory"));
+        return Err(wrong_kind("run directory, not a suite", "replay"));
     }
-    let text = embedded
-        .map_or_else(|| decoding::read_text(Path::new(name)), Ok)
-        .with_context(|| {
-            let known: Vec<&str> = plan::suite::EMBEDDED.iter().map(|it| it.name).collect();
+    let text =
+        embedded.map_or_else(|| decoding::read_text(Path::new(name)), Ok).with_context(|| {
+            let known = plan::suite::EMBEDDED.iter().map(|suite| suite.name).join(", ");
             format!(
-                "failed to read the suite {name} (a file, or one of the embedded suites: {})",
-                known.join(", ")
+                "failed to read the suite {name} (a file, or one of the embedded suites: {known})"
             )
-        })
-        .map_err(Failure::usage)?;
+        });
+    let text = text.map_err(Failure::usage)?;
     if compose::is_in(&text) {
         if !values.is_empty() {
             bail_usage!("--set needs a suite, but {name} is a Compose file");
@@ -74,13 +73,9 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
         return parsed.map_err(Failure::usage);
     }
     parsed.map_err(|error| match Plan::parse(name, &text) {
-        Ok(_) => not_a_suite("plan"),
-        Err(_) if crash::Commands::is_in(&text) && !Benchmark::is_in(&text) => {
-            Failure::usage(anyhow::anyhow!("{name} is a crash test: `schism crash-points {name}`"))
-        }
-        Err(_) if Benchmark::is_in(&text) => {
-            Failure::usage(anyhow::anyhow!("{name} is a benchmark: `schism bench {name}`"))
-        }
+        Ok(_) => wrong_kind("plan, not a suite", "replay"),
+        Err(_) if Benchmark::is_in(&text) => wrong_kind("benchmark", "bench"),
+        Err(_) if crash::Commands::is_in(&text) => wrong_kind("crash test", "crash-points"),
         Err(_) => Failure::usage(error),
     })
 }

@@ -21,10 +21,8 @@ impl VariableOptions {
 
     /// Formats the `--set` flags, each with a leading space, for the command that reproduces a run.
     pub(crate) fn flags(&self) -> String {
-        self.set
-            .iter()
-            .map(|(name, it)| format!(" --set {}", shell_word(assignment(name, it))))
-            .join("")
+        let assignments = self.set.iter().map(|(name, value)| assignment(name, value));
+        assignments.map(|text| format!(" --set {}", shell_word(text))).join("")
     }
 }
 

@@ -81,10 +81,8 @@ fn add_to_summary(report: &str, headline: &str) {
         format!("\n{headline} The report is left out for lack of room.\n"),
     ];
     if let Err(error) = append_first_that_fits(Path::new(&path), &texts) {
-        print_error(&format!(
-            "warning: failed to write the job summary {}: {error}",
-            path.display()
-        ));
+        let path = path.display();
+        print_error(&format!("warning: failed to write the job summary {path}: {error}"));
     }
 }
 

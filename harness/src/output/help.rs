@@ -60,9 +60,7 @@ pub(crate) fn manual_location() -> String {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
     let root = roots.iter().find(|it| it.join("docs/guides/tutorial.md").is_file());
-    let page = root.and_then(|it| it.join("README.md").canonicalize().ok());
-    page.map_or_else(
-        || "README.md and docs/ in the source of schism".to_owned(),
-        |it| it.display().to_string(),
-    )
+    let page = root.and_then(|root| root.join("README.md").canonicalize().ok());
+    let hint = "README.md and docs/ in the source of schism";
+    page.map_or(hint.to_owned(), |page| page.display().to_string())
 }

@@ -42,11 +42,6 @@ pub(crate) fn assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }
 
-/// Returns the arguments of this process, quoted for a shell.
-pub(crate) fn arguments() -> String {
-    quote(std::env::args_os().skip(1))
-}
-
 /// Quotes each argument for a shell, and joins them with spaces.
 pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
     let mut args = args.map(|arg| {

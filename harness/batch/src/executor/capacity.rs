@@ -7,7 +7,7 @@
 use std::num::NonZero;
 use std::time::{Duration, Instant};
 
-use procfs::{CpuTime, CurrentSI as _, KernelStats};
+use procfs::{CurrentSI as _, KernelStats};
 
 /// The interval over which CPU load is measured. It is long enough for a newly started run to begin its work.
 const WINDOW: Duration = Duration::from_millis(700);
@@ -91,16 +91,13 @@ struct Ticks {
 
 impl Ticks {
     fn now() -> Ticks {
-        KernelStats::current().map_or_default(|it| Ticks::of(&it.total))
-    }
-
-    fn of(time: &CpuTime) -> Ticks {
+        let Ok(KernelStats { total: time, .. }) = KernelStats::current() else {
+            return Ticks::default();
+        };
         let idle = time.idle + time.iowait.unwrap_or(0);
         let other: u64 = [time.irq, time.softirq, time.steal].into_iter().flatten().sum();
-        Ticks {
-            idle: idle as f64,
-            all: (time.user + time.nice + time.system + other + idle) as f64,
-        }
+        let all = time.user + time.nice + time.system + other + idle;
+        Ticks { idle: idle as f64, all: all as f64 }
     }
 
     fn idle_since(self, before: Ticks) -> f64 {

@@ -213,7 +213,7 @@ impl Executor {
         let (executor, mut count) = (Executor { jobs: Some(times), ..self.clone() }, 0);
         let run = |number: &usize| self.run_plan(plan, &scratch.join(number.to_string()));
         let on_result = |_, outcome: RunOutcome| {
-            count += usize::from(outcome.shows(signature));
+            count += usize::from(outcome.symptoms.iter().any(|seen| seen.signature == *signature));
             Ok(())
         };
         executor.for_each_with_status(0..times, run, on_result, |_, _| {})?;

@@ -152,11 +152,10 @@ impl Job {
         let latest = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
         let directory = latest.unwrap_or_else(|| self.directory.clone());
         let results = read_results(&directory);
+        let read_benchmark = || read::<Bench>(&directory.join(Bench::FILE)).ok();
         let report = match &results {
             Some((summary, _)) => Some((summary.verdict, summary.run.interrupted)),
-            None => read(&directory.join(Bench::FILE))
-                .ok()
-                .map(|it: Bench| (it.ruling.verdict(), it.run.interrupted)),
+            None => read_benchmark().map(|bench| (bench.ruling.verdict(), bench.run.interrupted)),
         };
         let status = status(exit.code(), report, stop.is_some());
         // A run may flood its output, so only the end is read.
@@ -194,13 +193,12 @@ impl ProcessOutput {
         let (summary, findings) = self.results.context("a benchmark has no findings")?;
         let verdict =
             if self.status == Status::Invalid { Verdict::Invalid } else { summary.verdict };
-        let operations = summary.operations.total();
         Ok(RunOutcome {
             verdict,
             findings,
             symptoms: summary.anomalies,
             known: summary.known,
-            operations,
+            operations: summary.operations.total(),
             took: self.took,
             directory: self.directory,
         })

@@ -4,7 +4,6 @@
 //! run's process are counted, except forks of the harness itself. Source: proc(5).
 
 use std::collections::BTreeMap;
-
 use std::time::{Duration, Instant};
 
 use procfs::process::{Process, Stat};
@@ -70,12 +69,11 @@ impl ServerLoad {
 fn servers(run_pid: i32) -> BTreeMap<i32, Usage> {
     let arguments = |pid| Process::new(pid).and_then(|it| it.cmdline()).ok();
     let harness = arguments(run_pid);
-    let usage = |process: &Stat| Usage {
-        cpu_ms: cpu_time(process).as_millis() as u64,
-        written_bytes: Process::new(process.pid)
-            .and_then(|it| it.io())
-            .map_or(0, |it| it.write_bytes),
+    let usage = |server: &Stat| {
+        let io = Process::new(server.pid).and_then(|process| process.io());
+        let written_bytes = io.map_or(0, |io| io.write_bytes);
+        Usage { cpu_ms: cpu_time(server).as_millis() as u64, written_bytes }
     };
-    let servers = descendants(run_pid).into_iter().filter(|it| arguments(it.pid) != harness);
-    servers.map(|it| (it.pid, usage(&it))).collect()
+    let servers = descendants(run_pid).into_iter().filter(|child| arguments(child.pid) != harness);
+    servers.map(|server| (server.pid, usage(&server))).collect()
 }

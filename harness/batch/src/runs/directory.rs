@@ -18,7 +18,7 @@ use results::batch::Report;
 use results::bench::Bench;
 use walkdir::{DirEntry, WalkDir};
 
-use super::invocation::InvocationEnd;
+use super::invocation::{Invocation, InvocationEnd};
 use super::record::BatchRecord;
 
 pub(super) fn run_directory(batch: &Path, suite: &str, seed: u64) -> PathBuf {
@@ -62,11 +62,10 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
 /// Whether `directory` only records a usage error. Nothing was tested then, so the record may be overwritten.
 fn has_only_usage_error(directory: &Path) -> bool {
     let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
-    let text = String::from_utf8_lossy(&text);
-    BatchRecord::parse(&text, directory).is_ok_and(|BatchRecord { merged, calls, .. }| {
-        !merged
-            && calls.iter().all(|it| it.ending == InvocationEnd::WrongUsage && it.runs.is_empty())
-    })
+    let record = BatchRecord::parse(&String::from_utf8_lossy(&text), directory);
+    let is_rejected =
+        |call: &Invocation| call.ending == InvocationEnd::WrongUsage && call.runs.is_empty();
+    record.is_ok_and(|record| !record.merged && record.calls.iter().all(is_rejected))
 }
 
 /// Returns the path of each `batch.json` in and below `root`, sorted by name, and once even if several links lead to
@@ -91,25 +90,22 @@ pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
             && !is_node_files
             && path.canonicalize().is_ok_and(|it| seen.insert(it))
     };
+    let is_cycle_or_dangling_link = |error: &walkdir::Error| {
+        error.loop_ancestor().is_some()
+            || error.path().is_some_and(|path| path != root && !path.is_dir())
+    };
     let mut found = Vec::new();
     let walk = WalkDir::new(root).follow_links(true).sort_by_file_name();
     for entry in walk.into_iter().filter_entry(is_searched) {
         let path = match entry {
             Ok(entry) => entry.into_path(),
-            // A cycle, or a dangling link.
-            Err(error)
-                if error.loop_ancestor().is_some()
-                    || error.path().is_some_and(|it| it != root && !it.is_dir()) =>
-            {
-                continue;
-            }
+            Err(error) if is_cycle_or_dangling_link(&error) => continue,
             Err(error) => {
                 return Err(error).with_context(|| format!("failed to read {}", root.display()));
             }
         };
-        if has(&path, BatchRecord::FILE)
-            || has(&path, Report::JUNIT) && has(&path, Report::MARKDOWN)
-        {
+        let has_reports = has(&path, Report::JUNIT) && has(&path, Report::MARKDOWN);
+        if has(&path, BatchRecord::FILE) || has_reports {
             found.push(path.join(BatchRecord::FILE));
         }
     }

@@ -137,9 +137,7 @@ impl Invocation {
         for run in &mut self.runs {
             let moved = directory.and_then(|current| match &self.directory {
                 None => Some(run_directory(current, &run.suite, run.seed)),
-                Some(original) => {
-                    Some(current.join(run.directory.as_ref()?.strip_prefix(original).ok()?))
-                }
+                Some(old) => Some(current.join(run.directory.as_ref()?.strip_prefix(old).ok()?)),
             });
             for (number, attempt) in (1..).zip(&mut run.retried) {
                 let moved = moved.as_ref().map(|it| attempt_directory(it, number));
@@ -178,9 +176,7 @@ impl Invocation {
             Complete | TimeLimit | FailFast => return None,
             Unfinished | Interrupted if self.is_batch() => return None,
             // An exploration saves its bugs after each run.
-            _ if self.is_merged_into(merged) && all.iter().any(completes_shard) => {
-                return None;
-            }
+            _ if self.is_merged_into(merged) && all.iter().any(completes_shard) => return None,
             // It may have found a violation that it could not record, and a retry must not clear that.
             Unfinished => "has no result: it is still running, or it was killed.".to_owned(),
             _ if all.iter().any(is_retry) || self.was_rerun_in(all) => return None,

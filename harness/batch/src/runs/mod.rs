@@ -137,13 +137,13 @@ impl Batch {
             // This fails, as intended, if runs of the suite were kept.
             let _ = fs::remove_dir(self.directory.join(suite));
         }
-        recorder.borrow_mut().call.ending =
-            match result.err().map(anyhow::Error::downcast).transpose()? {
-                None => InvocationEnd::Complete,
-                Some(Cancelled::TimeLimit) => InvocationEnd::TimeLimit,
-                Some(Cancelled::Failure) => InvocationEnd::FailFast,
-                Some(Cancelled::Signal) => InvocationEnd::Interrupted,
-            };
+        let cancelled: Option<Cancelled> = result.err().map(anyhow::Error::downcast).transpose()?;
+        recorder.borrow_mut().call.ending = match cancelled {
+            None => InvocationEnd::Complete,
+            Some(Cancelled::TimeLimit) => InvocationEnd::TimeLimit,
+            Some(Cancelled::Failure) => InvocationEnd::FailFast,
+            Some(Cancelled::Signal) => InvocationEnd::Interrupted,
+        };
         Ok(())
     }
 
@@ -187,21 +187,18 @@ impl Batch {
     fn is_transient(&self, suite: &str, output: &ProcessOutput) -> bool {
         // The load on other machines is not measured.
         let had_light_load = output.had_light_load && !self.is_on_hosts(suite);
-        let results = output.results.as_ref().filter(|_| output.status == Status::Unknown);
-        results
-            .is_some_and(|(it, findings)| retry::is_transient(findings, &it.faults, had_light_load))
+        let Some((summary, findings)) = &output.results else { return false };
+        output.status == Status::Unknown
+            && retry::is_transient(findings, &summary.faults, had_light_load)
     }
 
     /// Moves or removes the `directory` of `run`, which is attempt `number`, so that a retry can use it.
     fn archive_attempt(&self, run: &mut Run, directory: &Path, number: usize) -> io::Result<()> {
-        let kept = attempt_directory(directory, number);
         if self.keep == KeepPolicy::None {
-            fs::remove_dir_all(directory)
-        } else {
-            fs::rename(directory, &kept)
-        }?;
-        run.directory = (self.keep != KeepPolicy::None).then_some(kept);
-        Ok(())
+            return fs::remove_dir_all(directory).map(|()| run.directory = None);
+        }
+        let archived = attempt_directory(directory, number);
+        fs::rename(directory, &archived).map(|()| run.directory = Some(archived))
     }
 
     /// Saves the result of a run, and only then removes its directory.

@@ -95,8 +95,8 @@ impl BatchRecord {
         if self.merged {
             let shards = invocations().filter_map(|it| it.exploration.as_ref());
             for missing in find_missing_shards(shards, |it| ((&it.name, &it.round), it.shard)) {
-                problems
-                    .push(missing.describe(&format!("exploration of {}", missing.sibling.name)));
+                let name = &missing.sibling.name;
+                problems.push(missing.describe(&format!("exploration of {name}")));
             }
             problems.extend(invocations().filter_map(|it| it.missing_state(&self.explorations)));
         }
@@ -174,19 +174,16 @@ impl Attempt<'_> {
     }
 
     fn conclusion(&self) -> Conclusion {
-        let was_stopped_by_option = |it: &Invocation| {
-            matches!(it.ending, InvocationEnd::TimeLimit | InvocationEnd::FailFast)
-        };
+        let ending = self.invocation.map(|invocation| invocation.ending);
+        let was_stopped =
+            matches!(ending, Some(InvocationEnd::TimeLimit | InvocationEnd::FailFast));
         match self.status {
             Status::Valid | Status::Known => Conclusion::Valid,
             Status::Passed => Conclusion::Passed,
             Status::Invalid => Conclusion::Invalid,
             Status::Unknown => Conclusion::Unknown,
-            Status::CutShort | Status::NotStarted
-                if self.invocation.is_some_and(was_stopped_by_option) =>
-            {
-                Conclusion::Unknown
-            }
+            // `--time-limit` and `--fail-fast` are expected to leave runs undone.
+            Status::CutShort | Status::NotStarted if was_stopped => Conclusion::Unknown,
             Status::CutShort | Status::NotStarted | Status::Error | Status::Missing => {
                 Conclusion::Incomplete
             }

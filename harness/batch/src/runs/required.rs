@@ -45,14 +45,11 @@ fn is_whole_job(invocation: &Invocation) -> bool {
 /// Returns the suite's name and a description for each required failure that occurred in none of `runs`.
 fn missing_failures<'r>(runs: impl Iterator<Item = &'r Run>) -> BTreeSet<(String, String)> {
     let mut outcomes = BTreeMap::<String, KnownOutcome>::new();
-    for run in runs {
-        if let Some(known) = &run.scope.known {
-            let outcome = outcomes.entry(run.subject());
-            outcome.and_modify(|it| it.merge(known)).or_insert_with(|| known.clone());
-        }
+    for (suite, known) in runs.filter_map(|run| Some((run.subject(), run.scope.known.as_ref()?))) {
+        outcomes.entry(suite).and_modify(|all| all.merge(known)).or_insert_with(|| known.clone());
     }
-    let failures = outcomes.iter().flat_map(|(subject, outcome)| {
-        outcome.missing().map(move |entry| (subject.clone(), format!("{entry}: {}", entry.reason)))
+    let failures = outcomes.iter().flat_map(|(suite, outcome)| {
+        outcome.missing().map(move |entry| (suite.clone(), format!("{entry}: {}", entry.reason)))
     });
     failures.collect()
 }

@@ -30,10 +30,8 @@ pub(super) fn is_transient(
 /// effect later on the same nodes, or if it is a user's command, which reports its effect itself.
 fn missed_by_chance(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
     let identity = |it: &FaultWindow| (it.kind.clone(), it.nodes.clone(), it.description.clone());
-    fault.kind == "command"
-        || all
-            .iter()
-            .any(|it| it.took_effect && it.begin > fault.begin && identity(it) == identity(fault))
+    let mut later_hits = all.iter().filter(|other| other.took_effect && other.begin > fault.begin);
+    fault.kind == "command" || later_hits.any(|later| identity(later) == identity(fault))
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::Function::{self, Acquire, Add, Cas, Delete, Read, ReadReplica, Release, Write};
-use workloads::{ClientOptions, Connector, Datatype, Driver, Operations};
+use workloads::{Connector, Datatype, Driver, Operations};
 
 use self::mapping::RespConnector;
 
@@ -35,13 +35,11 @@ impl Driver for StoreDriver {
     }
 
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {
-        let options @ ClientOptions { adds, count_siblings, .. } = operations.options;
+        let options = operations.options;
         match operations.datatype {
-            Datatype::Set => Arc::new(RespConnector(set::SetMapping {
-                adds,
-                count_siblings,
-                written: BTreeMap::new(),
-            })),
+            Datatype::Set => {
+                Arc::new(RespConnector(set::SetMapping { options, written: BTreeMap::new() }))
+            }
             Datatype::Siblings => Arc::new(RespConnector(siblings::MvRegisterMapping)),
             _ if operations.functions.iter().any(is_pipeline) => {
                 Arc::new(RespConnector(pipeline::PipelineMapping { expiry: options.expiry }))

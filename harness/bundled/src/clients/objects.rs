@@ -44,9 +44,8 @@ impl RespMapping for ObjectMapping {
                     return Ok((Value::Bool(false), None));
                 }
                 let uncertain = |error| {
-                    RequestError::Refused(format!(
-                        "UNCERTAIN acquired, but without a token: {error}"
-                    ))
+                    let message = format!("UNCERTAIN acquired, but without a token: {error}");
+                    RequestError::Refused(message)
                 };
                 fencing_token(connection, key, owner).await.map_err(uncertain)?
             }
@@ -69,11 +68,9 @@ async fn fencing_token(
     owner: &str,
 ) -> Result<Value, RequestError> {
     let token = request_integer(connection, &["INCR", &format!("{key}/token")]).await?;
-    let is_held = read(connection, key).await?.is_some_and(|holder| holder == owner);
-    if is_held {
-        Ok(Value::Int(token))
-    } else {
-        Err(RequestError::Refused("the lock was lost".to_owned()))
+    match read(connection, key).await? {
+        Some(holder) if holder == owner => Ok(Value::Int(token)),
+        _ => Err(RequestError::Refused("the lock was lost".to_owned())),
     }
 }
 

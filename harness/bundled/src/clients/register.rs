@@ -72,12 +72,11 @@ impl RespMapping for RegisterMapping {
             }
             (Function::ReadReplica, _) => {
                 let (values, version) = read_replica(connection, key).await?;
+                let numbers = values.iter().map(|text| self.decode(text));
                 let value = match values.as_slice() {
                     [] => Value::Nil,
-                    [one] => Value::Int(self.decode(one)),
-                    several => Value::Set(
-                        several.iter().map(|it| self.decode(it)).sorted().dedup().collect(),
-                    ),
+                    [only] => Value::Int(self.decode(only)),
+                    _ => Value::Set(numbers.sorted().dedup().collect()),
                 };
                 Ok((value, Some(version)))
             }

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::{Function, Value};
 use workloads::client::Answer;
 use workloads::connection::Connection;
-use workloads::{Adds, Invocation, elements};
+use workloads::{Adds, ClientOptions, Invocation, elements};
 
 use super::mapping::{
     FailedStep, RespMapping, read_replica, read_siblings, union, unsupported, write_with_context,
@@ -25,8 +25,7 @@ const REMEMBERED_MAX: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct SetMapping {
-    pub(super) adds: Adds,
-    pub(super) count_siblings: bool,
+    pub(super) options: ClientOptions,
     /// With `Adds::Chained`, the context and elements of the last write of each key. They replace the next add's read.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,
 }
@@ -41,7 +40,7 @@ impl RespMapping for SetMapping {
         match (f, value) {
             (Function::Read, _) => {
                 let (_, siblings) = read_siblings(connection, key).await?;
-                let is_counted = self.count_siblings && siblings.len() > 1;
+                let is_counted = self.options.count_siblings && siblings.len() > 1;
                 let version = is_counted.then(|| format!("{} siblings", siblings.len()));
                 Ok((Value::Set(union(&siblings).into_iter().collect()), version))
             }
@@ -65,8 +64,8 @@ impl SetMapping {
         key: &str,
         element: i64,
     ) -> Result<(), FailedStep> {
-        let last = self.written.remove(key);
-        let (context, mut set) = if self.adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
+        let (adds, last) = (self.options.adds, self.written.remove(key));
+        let (context, mut set) = if adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
             let (context, siblings) = read_siblings(connection, key).await?;
             (context, union(&siblings))
         } else {
@@ -76,7 +75,7 @@ impl SetMapping {
         let text = elements::encode(&set);
         let request = [b"KV.PUT", key.as_bytes(), text.as_bytes()];
         let context = write_with_context(connection, &request, &context).await?;
-        if self.adds == Adds::Chained {
+        if adds == Adds::Chained {
             if self.written.len() >= REMEMBERED_MAX {
                 self.written.clear();
             }

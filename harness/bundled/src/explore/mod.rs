@@ -23,6 +23,7 @@ use self::workload_kinds::add_workloads;
 const NODE_COUNTS: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /// How long a cluster may take to recover. Nearly all need less than a tenth of it.
 const QUIESCE: Duration = Duration::from_secs(30);
+
 /// The replication factor and the read and write quorums, which all keyspaces of a run share.
 #[derive(Clone, Copy)]
 struct Quorums {
@@ -47,10 +48,8 @@ pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
     } else {
         Quorums::draw(members, choices)
     };
-    if members >= 3
-        && suite.cluster.datacentres.is_empty()
-        && choices.one_in("members may change", 6)
-    {
+    let may_change_members = members >= 3 && suite.cluster.datacentres.is_empty();
+    if may_change_members && choices.one_in("members may change", 6) {
         (suite.cluster.nodes, suite.cluster.spares) = (members + 1, 1);
         suite.phases.quiesce *= 2;
     }
@@ -89,11 +88,8 @@ fn with_lost_datacentre(mut suite: Suite, choices: &mut Choices) -> Suite {
 
 /// Lets one node lose acknowledged writes, which another replica keeps. Quorums then no longer overlap,
 /// so only sets are checked, and not for stale reads.
-fn add_unsynced_power_loss(
-    suite: &mut Suite,
-    Quorums { n, r, w, .. }: Quorums,
-    choices: &mut Choices,
-) {
+fn add_unsynced_power_loss(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
+    let Quorums { n, r, w, .. } = quorums;
     let keyspace = json!({ "policy": "siblings", "n": n, "r": r, "w": w });
     suite.cluster.keyspaces.insert("set".to_owned(), parse_entry(keyspace));
     let workload = json!({ "set": { "checkers": [LostWrites, Convergence] } });

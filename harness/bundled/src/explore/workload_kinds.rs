@@ -138,11 +138,8 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
 }
 
 /// Adds a workload under consensus, or on a single node. Returns whether it deletes keys.
-fn add_atomic_workload(
-    suite: &mut Suite,
-    Quorums { n, r, w, .. }: Quorums,
-    choices: &mut Choices,
-) -> bool {
+fn add_atomic_workload(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) -> bool {
+    let Quorums { n, r, w, .. } = quorums;
     let name = choices.one_of("atomic workload", ["cas-register", "counter", "lock", "expiry"]);
     let workload = match name {
         "expiry" => {

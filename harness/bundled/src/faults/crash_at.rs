@@ -38,13 +38,11 @@ fault_options! {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Crash {
-    /// Name of the node.
-    pub node: String,
-    /// The point at which the node crashes.
-    pub point: Point,
+    node: String,
+    point: Point,
     /// Whether the node also loses what it had not synced.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub power_loss: bool,
+    power_loss: bool,
 }
 
 /// Shows node and point: `n1: log synced and not acknowledged, with power loss`.
@@ -97,14 +95,13 @@ impl Fault for CrashAt {
     };
 
     fn validate(spec: &CrashSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let points = [path, &["points".into()]].concat();
         if spec.points.is_empty() {
-            return Err(ValidationError::at(&points, "names no point"));
+            return Err(invalid_key(path, "points", "names no point"));
         }
         let is_unreachable =
             |point| suite.cluster.memtable_bytes.is_none() && !ALWAYS_REACHED.contains(point);
         if let Some(index) = spec.points.iter().position(is_unreachable) {
-            let path = [&points[..], &[index.into()]].concat();
+            let path = [path, &["points".into(), index.into()]].concat();
             return Err(ValidationError::at(&path, "is a crash point that no node reaches within a run").help(
                 "memtables are flushed at 64 MiB, unless `cluster` has `memtable-bytes` (16000, for example)",
             ));
@@ -134,11 +131,10 @@ impl Fault for CrashAt {
 #[async_trait]
 impl Nemesis for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.crashes_before = cx.cluster.disk(&self.crash.node)?.hits()?.crashes;
-        self.stops_at_point =
-            cx.cluster.disk(&self.crash.node)?.set_stop_at_point(self.crash.power_loss)?;
-        let orders = Orders { crash_at: Some(self.crash.point), ..Orders::default() };
-        cx.cluster.disk(&self.crash.node)?.set_faults(cx.fault, &orders)
+        let mut disk = cx.cluster.disk(&self.crash.node)?;
+        self.crashes_before = disk.hits()?.crashes;
+        self.stops_at_point = disk.set_stop_at_point(self.crash.power_loss)?;
+        disk.set_faults(cx.fault, &Orders { crash_at: Some(self.crash.point), ..Orders::default() })
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {

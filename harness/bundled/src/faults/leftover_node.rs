@@ -6,7 +6,6 @@ use std::slice::from_ref;
 
 use anyhow::Context as _;
 use faults::prelude::*;
-use plan::grudge::Grudge;
 
 use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;

@@ -27,21 +27,19 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
         bail!("no node answers ({})", replies.iter().filter_map(error).join("; "));
     };
     let KeyPlacement { keyspace, settings, position, replicas, fallbacks, .. } = placement;
+    let percent = position * 100.0;
     let then = if fallbacks.is_empty() { "" } else { ", then " };
     let mut lines = vec![
-        format!(
-            "{key} is at {:.1} % of the ring, in keyspace {keyspace} {settings}",
-            position * 100.0
-        ),
+        format!("{key} is at {percent:.1} % of the ring, in keyspace {keyspace} {settings}"),
         format!("preference list: {}{then}{}", replicas.join(" "), fallbacks.join(" ")),
     ];
     let actors = Actors::of(&states);
     let width = replies.iter().map(|it| it.node.len()).max().unwrap_or(0);
     let rank = |node: &str| replicas.iter().chain(fallbacks).position(|it| it == node);
     let mut nodes = Map::new();
-    for NodeReply { node, state } in
-        replies.iter().sorted_by_key(|it| rank(&it.node).unwrap_or(usize::MAX))
-    {
+    let in_ring_order =
+        replies.iter().sorted_by_key(|reply| rank(&reply.node).unwrap_or(usize::MAX));
+    for NodeReply { node, state } in in_ring_order {
         let role = match rank(node) {
             Some(rank) if rank < replicas.len() => "replica",
             Some(_) => "fallback",

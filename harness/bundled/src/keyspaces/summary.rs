@@ -26,23 +26,18 @@ pub(super) fn describe_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
 fn describe_keyspace(keyspace: &store::Keyspace, replicas: &[usize]) -> String {
     let store::Keyspace { policy, n, r, w, quorum, .. } = keyspace;
     let store::Keyspace { causality, vector_limit, max_siblings, .. } = keyspace;
-    let quorum = if quorum.is_default() { None } else { Some(quorum.to_string()) };
-    let causality = if causality.is_default() { None } else { Some(causality.to_string()) };
-    let number = |value: &Option<usize>| value.map(|value| value.to_string());
     let options = [
-        ("quorum", quorum),
-        ("causality", causality),
-        ("vector-limit", number(vector_limit)),
-        ("max-siblings", number(max_siblings)),
+        (!quorum.is_default()).then(|| format!(" quorum={quorum}")),
+        (!causality.is_default()).then(|| format!(" causality={causality}")),
+        vector_limit.map(|limit| format!(" vector-limit={limit}")),
+        max_siblings.map(|limit| format!(" max-siblings={limit}")),
     ];
-    let options =
-        options.into_iter().filter_map(|(name, value)| Some(format!(" {name}={}", value?)));
     let places = match replicas.len() {
         0 | 1 => String::new(),
         count => format!(" in each of {count} data centres"),
     };
     let warning = overlap_warning(*r, *w, replicas);
-    format!("{policy} N={n}{places} R={r} W={w}{}{warning}", options.collect::<String>())
+    format!("{policy} N={n}{places} R={r} W={w}{}{warning}", options.iter().flatten().join(""))
 }
 
 /// Returns a warning to append if read and write quorums need not overlap, so that reads may be stale; otherwise "".

@@ -1,16 +1,14 @@
 //! The control loop of `schism scale`: polls the members' load, lets `Autoscaler` decide, and adds or removes a node.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use plan::scale::{Autoscaler, LoadSurvey, Meter, ScalingAction};
 use plan::targets::membership::{Change, ChangeError};
-use resp::Address;
-use resp::ConnectOptions;
+use resp::{Address, ConnectOptions};
 use store::cluster::map::ClusterMap;
 use targets::yaml::YamlTarget;
 use tokio::time::{Instant, sleep_until};
@@ -26,15 +24,12 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The autoscaler of one cluster.
 pub struct ScaleController {
-    /// The addresses of members that the policy names.
-    seed_addresses: BTreeSet<Address>,
+    policy: PolicyFile,
     /// The addresses in the latest cluster map. Former members' addresses are dropped: another cluster may reuse them.
     member_addresses: BTreeSet<Address>,
-    nodes: BTreeMap<String, SocketAddr>,
     options: ConnectOptions,
     launch_template: YamlTarget,
-    directory: PathBuf,
-    interval: Duration,
+    /// Turns the members' counters into rates.
     meter: Meter,
     scaler: Autoscaler,
     log: DecisionLog,
@@ -52,18 +47,13 @@ impl ScaleController {
         print: fn(&str) -> Result<()>,
         is_dry_run: bool,
     ) -> Result<ScaleController> {
-        let launch_template = policy.definition().map_err(|error| anyhow!(error.message))?;
-        let PolicyFile { cluster, scale, nodes, directory, .. } = policy;
         Ok(ScaleController {
-            seed_addresses: cluster.into_iter().collect(),
             member_addresses: BTreeSet::new(),
             options,
-            launch_template,
-            directory,
-            interval: scale.every,
-            meter: Meter::new(nodes.keys().cloned()),
-            nodes,
-            scaler: Autoscaler::new(scale),
+            launch_template: policy.definition().map_err(|error| anyhow!(error.message))?,
+            meter: Meter::new(policy.nodes.keys().cloned()),
+            scaler: Autoscaler::new(policy.scale.clone()),
+            policy,
             log: DecisionLog::open(log, print)?,
             is_dry_run,
             joining: None,
@@ -72,23 +62,23 @@ impl ScaleController {
 
     /// Polls the cluster forever. Returns an error if the first poll reaches no member.
     pub async fn run(&mut self) -> Result<Infallible> {
-        let (map, _) = survey::collect(&self.seed_addresses, &self.options)
-            .await
-            .context("failed to reach the cluster")?;
+        let first_survey = survey::collect(&self.policy.cluster, &self.options).await;
+        let (map, _) = first_survey.context("failed to reach the cluster")?;
         self.check_names(&map)?;
         let start = Instant::now();
         let mut next = start;
         loop {
             sleep_until(next).await;
             self.poll(start).await?;
-            next = (next + self.interval).max(Instant::now());
+            next = (next + self.policy.scale.every).max(Instant::now());
         }
     }
 
     /// Rejects a policy that reuses the name of a member at another address, because scaling down would remove it.
     fn check_names(&self, map: &ClusterMap) -> Result<()> {
         for member in &map.members {
-            if let Some(client) = self.nodes.get(&member.node).filter(|it| **it != member.client) {
+            let configured = self.policy.nodes.get(&member.node);
+            if let Some(client) = configured.filter(|address| **address != member.client) {
                 let (node, real) = (&member.node, member.client_address());
                 bail!("the policy has {node} at {client}, but the member {node} is at {real}");
             }
@@ -97,7 +87,7 @@ impl ScaleController {
     }
 
     async fn poll(&mut self, start: Instant) -> Result<()> {
-        let addresses = &self.seed_addresses | &self.member_addresses;
+        let addresses = &self.policy.cluster | &self.member_addresses;
         let (map, mut survey) = match survey::collect(&addresses, &self.options).await {
             Ok((map, survey)) => (Some(map), survey),
             Err(_) => (None, LoadSurvey::default()),
@@ -137,12 +127,10 @@ impl ScaleController {
 
     /// Starts the first of the policy's nodes that is not a member yet.
     fn grow(&mut self, map: &ClusterMap) -> Result<()> {
-        let mut nodes = self.nodes.iter().zip(1..);
-        let Some(((node, &client), number)) = nodes.find(|((node, _), _)| !map.has_member(node))
-        else {
-            return Ok(());
-        };
-        match starter::start(&self.launch_template, &self.directory, (node, number, client), map) {
+        let PolicyFile { nodes, directory, .. } = &self.policy;
+        let spare = nodes.iter().zip(1..).find(|((node, _), _)| !map.has_member(node));
+        let Some(((node, &client), number)) = spare else { return Ok(()) };
+        match starter::start(&self.launch_template, directory, (node, number, client), map) {
             Ok(joining) => {
                 self.joining = Some(joining);
                 self.log.record_event(node, &format!("was started, and joins at {client}"))
@@ -153,8 +141,8 @@ impl ScaleController {
 
     /// Decommissions the last of the policy's nodes that is a member, trying each other member as the coordinator.
     async fn shrink(&mut self, map: &ClusterMap) -> Result<()> {
-        let is_member = |node: &&String| map.has_member(node);
-        let Some(node) = self.nodes.keys().rev().find(is_member).cloned() else { return Ok(()) };
+        let last_member = self.policy.nodes.keys().rev().find(|node| map.has_member(node));
+        let Some(node) = last_member.cloned() else { return Ok(()) };
         let leave = Change::Leave { node: node.clone() };
         let (mut refusal, mut indeterminate) = ("no other member is known".to_owned(), None);
         for member in map.members.iter().filter(|member| member.node != node) {

@@ -1,6 +1,6 @@
 //! The policy file of `schism scale`: which cluster, when it grows and shrinks, and how another node is started.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -18,7 +18,7 @@ const CONFIG_FILE: &str = "node.yaml";
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct PolicyFile {
     /// The client addresses of some members, through which the others are discovered.
-    pub(super) cluster: Vec<resp::Address>,
+    pub(super) cluster: BTreeSet<resp::Address>,
     /// When members are added and removed.
     pub(super) scale: Policy,
     /// The nodes that are added and removed, with their addresses for clients.
@@ -99,9 +99,8 @@ fn validate_node(
             .help("write node: {{node}}"));
     }
     if !config.join {
-        return Err(
-            config_error("does not ask to join the cluster".to_owned()).help("add join: true")
-        );
+        let error = config_error("does not ask to join the cluster".to_owned());
+        return Err(error.help("add join: true"));
     }
     let own = config.members.iter().find(|member| member.node == node);
     if own.is_none_or(|own| own.client != client) {
@@ -122,7 +121,6 @@ pub(super) fn variables(
     members: Vec<TemplateNode>,
 ) -> TemplateVariables {
     let home = directory.join(node);
-
     TemplateVariables {
         support_nodes: Vec::new(),
         datacentres: NodesByLocation::new(),

@@ -52,8 +52,7 @@ pub(super) fn start(
         definition.render_launch(variables.clone(), None)?;
     archive_directory(&variables.home)?;
     for (name, text) in files {
-        let path = variables.home.join(name);
-        write(&path, &text).with_context(|| format!("failed to write {}", path.display()))?;
+        batch::write_text(&text, &variables.home.join(name))?;
     }
     let log = variables.home.join("node.log");
     let output =
@@ -88,7 +87,8 @@ impl JoiningNode {
         let (node, log, took) = (&self.node, self.log.display(), self.started_at.elapsed());
         match self.child.try_wait().context("failed to ask for the state of a process")? {
             Some(status) if !status.success() || took > JOIN_TIMEOUT => {
-                let end = log_tail(&self.log);
+                let tail = logs::tail(&self.log, LOG_TAIL_BYTES).unwrap_or_default();
+                let end = tail.trim().replace('\n', " | ");
                 Ok(JoinProgress::Failed(format!("has not joined ({status}); end of {log}: {end}")))
             }
             _ => Ok(JoinProgress::Joining(format!(
@@ -119,24 +119,13 @@ fn archive_directory(home: &Path) -> Result<()> {
     }
     let old = home.with_extension("old");
     let removed = if old.exists() { fs::remove_dir_all(&old) } else { Ok(()) };
-    removed
-        .and_then(|()| fs::rename(home, &old))
-        .with_context(|| format!("failed to rename {} to {}", home.display(), old.display()))
-}
-
-fn write(path: &Path, text: &str) -> io::Result<()> {
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, text)
+    let renamed = removed.and_then(|()| fs::rename(home, &old));
+    renamed.with_context(|| format!("failed to rename {} to {}", home.display(), old.display()))
 }
 
 pub(super) fn open_for_append(path: &Path) -> io::Result<File> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     OpenOptions::new().create(true).append(true).open(path)
-}
-
-/// Returns the end of a log, in one line.
-fn log_tail(log: &Path) -> String {
-    logs::tail(log, LOG_TAIL_BYTES).unwrap_or_default().trim().replace('\n', " | ")
 }
 
 #[cfg(test)]
@@ -150,7 +139,7 @@ mod tests {
         let read = |path: &str| fs::read_to_string(directory.path().join(path)).ok();
         archive_directory(&home).expect("there is nothing to do");
         for time in ["first", "second"] {
-            write(&home.join("data/log"), time).expect("it can be written");
+            batch::write_text(time, &home.join("data/log")).expect("it can be written");
             archive_directory(&home).expect("it can be renamed");
             assert_eq!(
                 (read("n4/data/log"), read("n4.old/data/log").as_deref()),

@@ -9,8 +9,7 @@ use anyhow::{Context, Result, anyhow};
 use cluster::tasks::join_all;
 use itertools::Itertools as _;
 use plan::scale::{LoadReport, LoadSurvey};
-use resp::Address;
-use resp::ConnectOptions;
+use resp::{Address, ConnectOptions};
 use store::cluster::map::ClusterMap;
 
 use crate::control;

@@ -37,13 +37,10 @@ impl SelftestRow {
 
     /// Returns the results in a sentence.
     pub fn summary(&self) -> String {
+        let (bug, found, controls) = (self.bug, self.found.len(), self.controls.len());
+        let (seeds, valid) = (found + self.missed, self.count_controls(Verdict::Valid));
         format!(
-            "{} was found with {} of {} seeds, and {} of {} control runs were valid.",
-            self.bug,
-            self.found.len(),
-            self.found.len() + self.missed,
-            self.count_controls(Verdict::Valid),
-            self.controls.len()
+            "{bug} was found with {found} of {seeds} seeds, and {valid} of {controls} control runs were valid."
         )
     }
 

@@ -4,20 +4,19 @@
 use std::path::PathBuf;
 use std::time::Instant;
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
 use results::UPGRADE_HELP;
 use results::batch::Run;
 use results::sweep::Heading;
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 use sweep::matrix::{EMBEDDED, describe_mismatches, render, run_cells};
 use sweep::{Cell, CellTally, Grid, Table};
 
-use crate::options::execution::conclude;
+use crate::options::conclude;
 use crate::options::search::SearchOptions;
-use crate::output::console::{print_error, print_text, print_verbatim, style};
-use crate::output::result::Reporter;
+use crate::output::{Reporter, print_error, print_text, print_verbatim, style};
 
 const EXAMPLES: &str = "\
 Rows are configurations, columns are faults. Each cell predicts which properties hold and which are
@@ -76,9 +75,9 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
     indexes.retain(|&index| !matrix.cells[index].predictions.is_empty());
     if indexes.is_empty() {
-        return Err(Failure::usage(anyhow!(
+        bail_usage!(
             "these cells predict nothing, so there is nothing to test; `--print` prints their suites for `schism run`"
-        )));
+        );
     }
     let started = Instant::now();
     let search = arguments.search.start(reporter)?;
@@ -121,13 +120,11 @@ fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
 /// Returns an error for the first of the `requested` names that is not among the `headings`.
 fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Result<(), Failure> {
     let known: Vec<&str> = headings.iter().map(|it| it.name.as_str()).collect();
-    let Some(name) = requested.iter().find(|it| !known.contains(&it.as_str())) else {
-        return Ok(());
-    };
-    let known = known.join(", ");
-    Err(Failure::usage(anyhow!(
-        "there is no {kind} `{name}`; available: {known}\nhelp: {UPGRADE_HELP}"
-    )))
+    if let Some(name) = requested.iter().find(|name| !known.contains(&name.as_str())) {
+        let known = known.join(", ");
+        bail_usage!("there is no {kind} `{name}`; available: {known}\nhelp: {UPGRADE_HELP}");
+    }
+    Ok(())
 }
 
 /// Prints the suites of `cells` as separate YAML documents.

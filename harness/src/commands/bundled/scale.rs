@@ -59,9 +59,8 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let policy = PolicyFile::read(&arguments.policy).map_err(Failure::usage)?;
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
     let guard = OutputGuard::new(arguments.access.files().chain([&arguments.policy]));
-    guard
-        .allow_only("--log", &log, "a log of decisions", || is_decision_log(&log))
-        .map_err(Failure::usage)?;
+    let is_log = || is_decision_log(&log);
+    guard.allow_only("--log", &log, "a log of decisions", is_log).map_err(Failure::usage)?;
     let options = arguments.access.options().map_err(Failure::usage)?;
     let print = |text: &str| print_text(text).map_err(|failure| failure.error);
     let mut controller = ScaleController::new(policy, options, &log, print, arguments.dry_run)
@@ -69,10 +68,8 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let result = run_until_signal(async { controller.run().await.map(|never| match never {}) });
     match result {
         Err(error) if error.is::<Interrupted>() => {
-            print_text("stopped; all nodes keep running")?;
-            Ok(0)
+            print_text("stopped; all nodes keep running").map(|()| 0)
         }
-        Err(error) => Err(Failure::harness(error)),
-        Ok(code) => Ok(code),
+        result => result.map_err(Failure::harness),
     }
 }

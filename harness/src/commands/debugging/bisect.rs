@@ -93,16 +93,13 @@ fn search(
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
     let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
     let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
-    let dir = reporter
-        .create_output_dir(arguments.runs.as_ref().unwrap_or(&default_runs().join("bisect")))?;
-    let kept_run_count =
-        (arguments.runs.is_some() || arguments.result.results.is_some()).then_some(dir);
+    let runs = arguments.runs.clone().unwrap_or_else(|| default_runs().join("bisect"));
+    let keeps_runs = arguments.runs.is_some() || arguments.result.results.is_some();
+    let kept_dir = keeps_runs.then_some(reporter.create_output_dir(&runs)?);
     let test_build = |index: usize| {
         let scratch = tempfile::TempDir::with_prefix("schism-bisect-").map_err(Failure::harness)?;
-        let dir = kept_run_count
-            .as_deref()
-            .unwrap_or(scratch.path())
-            .join(format!("build-{}", index + 1));
+        let dir =
+            kept_dir.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
         let build =
             subject.with_build(builds[index], dir.join("build.yaml")).map_err(Failure::usage)?;
         let result =
@@ -112,22 +109,20 @@ fn search(
     };
     for (index, expected) in [(0, Verdict::Valid), (last, Verdict::Invalid)] {
         let (result, build) = (test_build(index)?, builds[index].display());
-        return Err(match result.verdict() {
-            verdict if verdict == expected => continue,
-            Verdict::Invalid => {
-                Failure::usage(anyhow!("{build} is not good: it shows a violation"))
+        match result.verdict() {
+            verdict if verdict == expected => {}
+            Verdict::Invalid => bail_usage!("{build} is not good: it shows a violation"),
+            Verdict::Valid => bail_usage!("{build} is not bad in these runs; raise --times"),
+            Verdict::Unknown if result.errors.is_empty() => {
+                let error =
+                    anyhow!("{build} is neither good nor bad; --runs DIR keeps its reports");
+                return Err(Failure { code: exit_code(Verdict::Unknown), error });
             }
-            Verdict::Valid => {
-                Failure::usage(anyhow!("{build} is not bad in these runs; raise --times"))
-            }
-            Verdict::Unknown if result.errors.is_empty() => Failure {
-                code: exit_code(Verdict::Unknown),
-                error: anyhow!("{build} is neither good nor bad; --runs DIR keeps its reports"),
-            },
             Verdict::Unknown => {
-                Failure::harness(anyhow!("{build} cannot be run; --runs DIR keeps its logs"))
+                let error = anyhow!("{build} cannot be run; --runs DIR keeps its logs");
+                return Err(Failure::harness(error));
             }
-        });
+        }
     }
     let candidates =
         &builds[first_bad(last, |index| test_build(index).map(|result| result.verdict()))?];
@@ -144,6 +139,6 @@ fn search(
     print_error(scope.text(style()).trim_end());
     let case = reporter.case(&arguments.what, "first bad build", verdict);
     let (message, details) = (answer.clone(), answer.clone());
-    reporter.add(Run { message, details, directory: kept_run_count, scope, ..case });
+    reporter.add(Run { message, details, directory: kept_dir, scope, ..case });
     print_text(&answer).map(|()| exit_code(verdict))
 }

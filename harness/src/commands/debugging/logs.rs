@@ -135,12 +135,8 @@ impl LogsArguments {
         if let Some(number) = self.counterexample {
             let findings: Vec<Finding> = batch::read(&run.findings())?;
             let counterexamples = events.counterexamples(&findings);
-            let missing = || {
-                format!(
-                    "there is no counterexample {number}: the run has {}",
-                    counterexamples.len()
-                )
-            };
+            let count = counterexamples.len();
+            let missing = || format!("there is no counterexample {number}: the run has {count}");
             let anomaly = *counterexamples.get(number.get() - 1).with_context(missing)?;
             filter.counterexample = Some(anomaly.clone());
         }

@@ -67,20 +67,17 @@ fn report_history(
         );
     }
     let plan = reproduction.load_plan_for_check()?;
-    if let Some(command) =
-        reproduction.required_checker_command(&plan).filter(|_| !arguments.run_checkers)
-    {
+    let checker_command = reproduction.required_checker_command(&plan);
+    if let Some(command) = checker_command.filter(|_| !arguments.run_checkers) {
         let command = one_line(&command.to_string(), 2_000);
         bail_usage!(
             "this run is checked by the command {command}; add --run-checkers if you trust it"
         );
     }
     let source = arguments.directory.to_string_lossy();
-    let mut info = results::load_info(&directory)
-        .with_context(|| {
-            format!("this run never completed; `schism check {source}` checks what it recorded")
-        })
-        .map_err(Failure::usage)?;
+    let hint =
+        || format!("this run never completed; `schism check {source}` checks what it recorded");
+    let mut info = results::load_info(&directory).with_context(hint).map_err(Failure::usage)?;
     if reproduction.is_from_bundle() {
         info.repeat = reproduction.replay_command();
     }

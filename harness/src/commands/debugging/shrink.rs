@@ -67,10 +67,9 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let out = reproduction.resolve(&out)?;
     if arguments.out.is_some() {
         let guard = OutputGuard::new([&arguments.directory, &reproduction.plan_file()]);
-        let is_shrunk_plan = || search::shrink::is_shrunk_plan(&out);
-        guard
-            .allow_only("--out", &out, "an earlier result of shrink", is_shrunk_plan)
-            .map_err(Failure::usage)?;
+        let is_shrunk = || search::shrink::is_shrunk_plan(&out);
+        let allowed = guard.allow_only("--out", &out, "an earlier result of shrink", is_shrunk);
+        allowed.map_err(Failure::usage)?;
     }
     let _entered = reproduction.enter()?;
     let plan = reproduction.plan()?;
@@ -89,9 +88,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let SmallestPlan { plan, kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
-    // `told` briefly describes the clients' operations.
-    let size = told(&plan);
-    let faults = describe_faults(&plan);
+    let (size, faults) = (told(&plan), describe_faults(&plan));
     print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
     print_text(&format!("Fails   in {rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;

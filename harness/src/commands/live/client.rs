@@ -28,17 +28,13 @@ impl ClusterOption {
         let sockets = SocketDirectory::open()?;
         let running = sockets.running()?;
         let wanted = self.cluster.clone().or_else(|| std::env::var(CLUSTER_ENV_VAR).ok());
+        let names = running.join(", ");
         let name = match (wanted, &running[..]) {
             (_, []) => bail!("no cluster is running; start one with `schism up`"),
             (Some(name), _) if running.contains(&name) => name,
-            (Some(name), _) => {
-                bail!("no cluster named {name} is running, only {}", running.join(", "))
-            }
+            (Some(name), _) => bail!("no cluster named {name} is running, only {names}"),
             (None, [only]) => only.clone(),
-            (None, _) => bail!(
-                "several clusters are running; choose one with --cluster: {}",
-                running.join(", ")
-            ),
+            (None, _) => bail!("several clusters are running; choose one with --cluster: {names}"),
         };
         Ok(ControlClient { sockets, name })
     }
@@ -76,10 +72,7 @@ impl ControlClient {
     }
 
     /// Receives the reply to [`ControlRequest::Attach`]: the addresses and network with which to reach the nodes.
-    pub(super) fn receive_attachment(
-        &self,
-        connection: &UnixStream,
-    ) -> Result<Attachment, Failure> {
-        serde_json::from_value(self.receive(connection)?.json).map_err(Failure::harness)
+    pub(super) fn receive_attachment(&self, stream: &UnixStream) -> Result<Attachment, Failure> {
+        serde_json::from_value(self.receive(stream)?.json).map_err(Failure::harness)
     }
 }

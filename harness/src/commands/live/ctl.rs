@@ -3,6 +3,7 @@
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
+use batch::executor::LOG_INTERVAL;
 use clap::Args;
 use plan::words::duration_or_seconds;
 use run::nemesis::control::{ControlAnswer, ControlRequest, StepRequest};
@@ -59,7 +60,7 @@ pub(crate) struct CtlArguments {
 }
 
 pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
-    let result = with_progress(&|| call(arguments));
+    let result = with_progress(|| call(arguments));
     let is_json = arguments.json || arguments.output.unwrap_or_default() != ResultFormat::Text;
     match &result {
         Ok(answer) if is_json => print_stdout(&answer.json.to_string())?,
@@ -94,19 +95,14 @@ fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {
 }
 
 /// Runs `work`, while another thread shows the elapsed time. Dropping `_running` stops that thread.
-fn with_progress(
-    work: &dyn Fn() -> Result<ControlAnswer, Failure>,
-) -> Result<ControlAnswer, Failure> {
-    const LOG_INTERVAL: Duration = Duration::from_secs(15);
+fn with_progress<T>(work: impl FnOnce() -> T) -> T {
     let start = Instant::now();
     std::thread::scope(|scope| {
         let (_running, finished) = channel::<()>();
         scope.spawn(move || {
             while finished.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
-                let seconds = start.elapsed().as_secs();
-                status_line::update(LOG_INTERVAL, || {
-                    format!("waiting for the cluster: {seconds} s")
-                });
+                let status = || format!("waiting for the cluster: {} s", start.elapsed().as_secs());
+                status_line::update(LOG_INTERVAL, status);
             }
             status_line::clear();
         });

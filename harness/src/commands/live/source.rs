@@ -53,9 +53,8 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
     let keys = yaml::parse::<Value>(text).unwrap_or_default();
     let mut text = text.to_owned();
     // The defaults are added to the text, not to the parsed value, so that errors keep their line numbers.
-    for (key, value) in
-        DEFAULTS.iter().filter(|(key, _)| keys.is_object() && keys.get(*key).is_none())
-    {
+    let is_missing = |key: &str| keys.is_object() && keys.get(key).is_none();
+    for (key, value) in DEFAULTS.into_iter().filter(|(key, _)| is_missing(key)) {
         text = if text.trim_start().starts_with('{') {
             text.replacen('{', &format!("{{ {key}: {value}, "), 1)
         } else {
@@ -102,10 +101,10 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
         };
         roles.push(json!({ "name": role, "nodes": nodes, "like": name, "depends-on": {} }));
     }
+    let count = suite.cluster.nodes;
     ensure!(
-        suite.cluster.nodes <= NODES_MAX,
-        "these targets have {} nodes, and a cluster has at most {NODES_MAX}",
-        suite.cluster.nodes
+        count <= NODES_MAX,
+        "these targets have {count} nodes, and a cluster has at most {NODES_MAX}"
     );
     suite.suite = names.join("-");
     suite.cluster.target = Some(serde_json::from_value(json!({ "roles": roles }))?);
@@ -145,7 +144,6 @@ pub(super) fn prefix_keyspaces(suite: &mut Suite) -> Result<()> {
     ) {
         return Ok(());
     }
-    // A `load` is one workload with its clients and rate.
     for load in &mut suite.workloads {
         let old = load.workload.keyspace().to_owned();
         let is_custom = !load.workload.checker_commands().is_empty()

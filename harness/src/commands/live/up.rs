@@ -135,13 +135,9 @@ impl UpArguments {
     fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
         let mut suite = source::load(&self.sources, &self.variables.values())?;
         suite.waive.extend_from_slice(&self.waive.waivers);
-        ensure!(
-            !self.workload || !suite.workloads.is_empty(),
-            "{} has no workload",
-            self.sources[0]
-        );
-        let wants_workload =
-            self.workload || !(self.no_workload || source::is_target(&self.sources[0]));
+        let source = &self.sources[0];
+        ensure!(!self.workload || !suite.workloads.is_empty(), "{source} has no workload");
+        let wants_workload = self.workload || !(self.no_workload || source::is_target(source));
         let running_suite = if wants_workload && !suite.workloads.is_empty() {
             source::prefix_keyspaces(&mut suite)?;
             suite.clone()
@@ -152,10 +148,9 @@ impl UpArguments {
             idle.phases.recovery = Duration::ZERO;
             idle
         };
+        let has_test = !self.command.is_empty() || !running_suite.workloads.is_empty();
         ensure!(
-            self.result.results.is_none()
-                || !self.command.is_empty()
-                || !running_suite.workloads.is_empty(),
+            self.result.results.is_none() || has_test,
             "--results needs a test: give a command after `--`, or run a workload"
         );
         Ok((suite, Plan::live(&running_suite, seed, self.fault_tags(&running_suite))))
@@ -197,20 +192,17 @@ impl PendingSession<'_> {
             return;
         }
         let exit_code = result.as_ref().map_or(HARNESS_FAILED, |it| it.code);
-        if let (Ok(_), Err(failure)) = (client.send(&ControlRequest::Finish { exit_code }), result)
-        {
+        let sent = client.send(&ControlRequest::Finish { exit_code });
+        if let (Ok(_), Err(failure)) = (sent, result) {
             print_error(&failure_text(&failure));
         }
     }
 
     fn announce(&self, name: &str, attachment: &Attachment) {
         let has_names = attachment.network.as_ref().is_some_and(NetworkAccess::guarantees_names);
-        let mut nodes = attachment.nodes.iter().map(|(node, address)| {
-            if has_names {
-                format!("{node}:{}", address.port())
-            } else {
-                format!("{node}={address}")
-            }
+        let mut nodes = attachment.nodes.iter().map(|(node, address)| match address.port() {
+            port if has_names => format!("{node}:{port}"),
+            _ => format!("{node}={address}"),
         });
         print_error(&format!("cluster {name} is up: {}", nodes.join(" ")));
         print_error(&format!("files   {}", self.directory.path().display()));
@@ -277,9 +269,8 @@ impl PendingSession<'_> {
     /// result (a suite cannot hold that command), and otherwise a run of the saved suite or plan.
     fn repro_command(&self, command_code: Option<u8>) -> String {
         let has_failed = command_code.is_some_and(|it| it != 0);
-        if !self.arguments.command.is_empty()
-            && (has_failed || self.plan.suite.workloads.is_empty())
-        {
+        let command_decides = has_failed || self.plan.suite.workloads.is_empty();
+        if !self.arguments.command.is_empty() && command_decides {
             let seed = ["--seed".to_owned(), self.plan.seed.to_string()];
             return command_line_with(if self.arguments.seed.is_some() { &[] } else { &seed });
         }

@@ -84,21 +84,13 @@ fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Resul
             let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
             report([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
         }
-        [Some((one, old)), Some((other, new))] if one.command() == other.command() => {
-            ensure_gaps_waived(
-                conditions::gaps(&[old], &[new], true),
-                &waivers(&other, arguments),
-            )?;
-            run_alternately(
-                [one, other],
-                reporter.create_output_dir(&arguments.runs)?,
-                arguments,
-                reporter,
-            )
+        [Some((before, old)), Some((after, new))] if before.command() == after.command() => {
+            let gaps = conditions::gaps(&[old], &[new], true);
+            ensure_gaps_waived(gaps, &waivers(&after, arguments))?;
+            let runs = reporter.create_output_dir(&arguments.runs)?;
+            run_alternately([before, after], runs, arguments, reporter)
         }
-        [Some(_), Some(_)] => {
-            bail_usage!("only one side is a benchmark, with the key `bench`")
-        }
+        [Some(_), Some(_)] => bail_usage!("only one side is a benchmark, with the key `bench`"),
         _ => bail_usage!(
             "one side has runs already, and the other is a suite: run the suite first, or name two suites"
         ),
@@ -134,9 +126,8 @@ fn report(
     case.scope.known = scope.known;
     let compared = comparison.figures.iter().filter(|it| it.ratio.is_some());
     case.scope.checked.push("how often properties were violated".to_owned());
-    case.scope
-        .checked
-        .extend(compared.map(|it| format!("{} {}", it.figure.of, it.figure.quantity)));
+    let metrics = compared.map(|change| format!("{} {}", change.figure.of, change.figure.quantity));
+    case.scope.checked.extend(metrics);
     reporter.add(Run { details: comparison_text(&comparison, &ruling, Style::PLAIN), ..case });
     print_text((comparison_text(&comparison, &ruling, style()) + &scope_text).trim_end())
         .map(|()| ruling.verdict())

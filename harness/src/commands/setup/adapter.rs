@@ -2,7 +2,6 @@
 //! few register operations through the client to a running server.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
@@ -10,9 +9,7 @@ use checker::{Function, Value};
 use clap::{Args, Subcommand};
 use cluster::tasks::block_on;
 use store_cli::Failure;
-use workloads::{
-    BrokenClient, Client, Completion, Connector, Invocation, Protocol, WorkloadOptions as _,
-};
+use workloads::{BrokenClient, Client, Completion, Invocation, Protocol, WorkloadOptions as _};
 
 use crate::output::print_text;
 
@@ -73,7 +70,10 @@ async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
         })
     };
     let key = format!("register:check-{}", std::process::id());
-    let connector = connector(arguments);
+    let register = workloads::RegisterOptions::default().build();
+    let protocol = Protocol::Command(arguments.command.clone());
+    let connector = workloads::connector(&*register, &protocol, &[]);
+    let connector = connector.expect("a subprocess client supports registers");
     let mut client = match connector.connect(arguments.node, TIMEOUT).await {
         Ok(client) => client,
         Err(error) if BrokenClient::of(&error).is_some() => {
@@ -89,10 +89,8 @@ async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
     let (read, write) = (Function::Read, Function::Write);
     let unwritten = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Nil).await;
     report("reads null where nothing was written", unwritten)?;
-    report(
-        "writes",
-        expect_reply(&mut *client, &write, &key, Value::Int(7), &Value::Int(7)).await,
-    )?;
+    let written = expect_reply(&mut *client, &write, &key, Value::Int(7), &Value::Int(7)).await;
+    report("writes", written)?;
     let read_back = expect_reply(&mut *client, &read, &key, Value::Nil, &Value::Int(7)).await;
     report("reads what it wrote, as a number", read_back)?;
     let other = async {
@@ -100,18 +98,9 @@ async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
         expect_reply(&mut *other, &read, &key, Value::Nil, &Value::Int(7)).await
     };
     report("reads it through a second client", other.await)?;
-    report(
-        "rejects an unsupported operation, and keeps running",
-        expect_rejection(&mut *client, &key).await,
-    )?;
+    let rejected = expect_rejection(&mut *client, &key).await;
+    report("rejects an unsupported operation, and keeps running", rejected)?;
     Ok(failed)
-}
-
-fn connector(arguments: &AdapterCheckArguments) -> Arc<dyn Connector> {
-    let register = workloads::RegisterOptions::default().build();
-    let connector =
-        workloads::connector(&*register, &Protocol::Command(arguments.command.clone()), &[]);
-    connector.expect("a subprocess client supports registers")
 }
 
 async fn invoke(

@@ -245,10 +245,8 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
     let next = match subject {
         Subject::UnknownServers { .. } => {
             files.extend(client.files);
-            format!(
-                "No built-in client fits these images: call your driver in {}.",
-                client.files[0].0
-            )
+            let (client_file, _) = client.files[0];
+            format!("No built-in client fits these images: call your driver in {client_file}.")
         }
         Subject::Application(it) => format!(
             "It checks only that `{}` serves HTTP again after each fault. To check data, or for another protocol, \
@@ -284,12 +282,8 @@ fn relative_to(directory: &Path, file: &str) -> Result<String> {
     Ok(relative.unwrap_or(file).display().to_string())
 }
 
-fn cd_prefix(directory: &Path) -> String {
-    if directory == Path::new(".") {
-        String::new()
-    } else {
-        format!("cd {} && ", shell_word(directory))
-    }
+fn cd_prefix(dir: &Path) -> String {
+    if dir == Path::new(".") { String::new() } else { format!("cd {} && ", shell_word(dir)) }
 }
 
 /// Unlike [`Path::exists`], this counts a dangling link.

@@ -45,11 +45,8 @@ pub(crate) fn completions(
 fn keep_tables(directory: &Path) -> io::Result<()> {
     for page in fs::read_dir(directory)? {
         let path = page?.path();
-        let is_ours = path
-            .file_name()
-            .and_then(|name| name.to_str())
-            .is_some_and(|name| name.starts_with("schism") && name.ends_with(".1"));
-        if is_ours {
+        let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+        if name.starts_with("schism") && name.ends_with(".1") {
             let text = fs::read_to_string(&path)?;
             let kept = text.replace(".SH EXTRA\n", ".SH NOTES\n.nf\n");
             fs::write(&path, kept.replace(".SH VERSION\n", ".fi\n.SH VERSION\n"))?;

@@ -8,6 +8,7 @@ use plan::targets::{ResolvedTarget, TargetSpec};
 use sandbox::clock::find_program;
 use store_cli::{Failure, bail_usage};
 use targets::yaml::clients;
+use workloads::registry::Entry;
 
 use crate::output::print_text;
 
@@ -66,8 +67,7 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         if let Some(package) = clients::missing_driver(target) {
             print_text(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
-        for (suite, _) in suites.iter().filter(|(_, tested)| tested.as_deref() == Some(target.name))
-        {
+        for (suite, _) in suites.iter().filter(|(_, name)| name.as_deref() == Some(target.name)) {
             print_text(&format!("{:<14} schism run {}", "", suite.name))?;
         }
     }
@@ -81,11 +81,8 @@ fn support_table() -> String {
     let custom_target = serde_yaml::from_str(
         "{ start: [server], client: { command: [client] }, membership: { list: [ls], remove: [rm] } }",
     );
-    let specs = names
-        .iter()
-        .cloned()
-        .map(TargetSpec::Named)
-        .chain([custom_target.expect("a valid target")]);
+    let named = names.iter().cloned().map(TargetSpec::Named);
+    let specs = named.chain([custom_target.expect("a valid target")]);
     let resolve = |spec| registry::resolve_target(Some(&spec)).expect("a known target");
     let targets =
         specs.map(|it| ResolvedTarget::new(resolve(it), &["n1".to_owned()])).collect_vec();
@@ -96,11 +93,9 @@ fn support_table() -> String {
     };
     let mut rows =
         vec![[&[String::new()], &names[..]].concat(), vec!["---".to_owned(); names.len() + 1]];
-    for spec in
-        workloads::registry::all().iter().filter_map(workloads::registry::Entry::default_spec)
-    {
-        let (workload, label) =
-            (spec.build(), format!("workload `{}`", spec.build().describe().name));
+    for spec in workloads::registry::all().iter().filter_map(Entry::default_spec) {
+        let workload = spec.build();
+        let label = format!("workload `{}`", workload.describe().name);
         rows.push(row(label, &|target| {
             workloads::connector(&*workload, &*target.info.driver, &[]).is_ok()
         }));

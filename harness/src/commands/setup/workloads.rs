@@ -36,9 +36,8 @@ fn options(entry: &Entry) -> String {
     let options = schema["properties"].as_object().into_iter().flatten();
     let lines = options.map(|(name, option)| {
         let mut text = option["description"].as_str().unwrap_or_default().to_owned();
-        text.extend(
-            option.get("default").filter(|it| !it.is_null()).map(|it| format!(" [default: {it}]")),
-        );
+        let default = option.get("default").filter(|value| !value.is_null());
+        text.extend(default.map(|value| format!(" [default: {value}]")));
         style().wrap(&format!("  {name:<17} "), &text)
     });
     lines.collect()

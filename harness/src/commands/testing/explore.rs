@@ -4,7 +4,7 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::Context;
 use batch::runs::Shard;
 use bundled::explore::draw_suite;
 use clap::Args;
@@ -13,15 +13,12 @@ use cluster::network_mode::NetworkMode;
 use plan::suite::{NODES_MAX, PlantedBug};
 use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
-use store_cli::Failure;
+use store_cli::{Failure, bail_usage};
 
-use crate::options::execution::ExecutorOptions;
-use crate::options::input::{load_suite, seed};
-use crate::options::waive::WaiveOption;
-use crate::output::console::{print_error, print_text, style};
-use crate::output::failure::exit_code;
-use crate::output::invocation::program_name;
-use crate::output::result::{Reporter, ResultOptions};
+use crate::options::{ExecutorOptions, WaiveOption, load_suite, seed};
+use crate::output::{
+    Reporter, ResultOptions, exit_code, print_error, print_text, program_name, style,
+};
 
 /// The range of `--nodes`. It stays below `NODES_MAX`, because a generated cluster may get one spare node.
 const NODE_COUNTS: std::ops::RangeInclusive<u64> = 1..=NODES_MAX as u64 - 1;
@@ -95,15 +92,7 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
 
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(arguments.bug.is_some())?;
-    let (home, _lock, mut state) = match (&arguments.resume, arguments.shard) {
-        (Some(base), Some(shard)) => begin_shard(base, shard, arguments, reporter)?,
-        (Some(home), None) => {
-            let resumed = resume(home, arguments).map_err(Failure::usage)?;
-            reporter.record_in(&resumed.0)?;
-            resumed
-        }
-        (None, _) => create_exploration(arguments, reporter)?,
-    };
+    let (home, _lock, mut state) = open_exploration(arguments, reporter)?;
     let call = state.begin_invocation(arguments.execution.seeds);
     reporter.recorder.set_exploration(call).map_err(Failure::harness)?;
     let page = home.join("report.html");
@@ -138,10 +127,8 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
 
 /// Parses `--fault`. It accepts `delay` as an alias of `impair`, because `schism sweep` uses that name.
 fn fault_parser() -> impl TypedValueParser<Value = String> {
-    let values = faults::kinds()
-        .into_iter()
-        .map(PossibleValue::new)
-        .chain([PossibleValue::new("delay").hide(true)]);
+    let alias = PossibleValue::new("delay").hide(true);
+    let values = faults::kinds().into_iter().map(PossibleValue::new).chain([alias]);
     PossibleValuesParser::new(values).map(|it| if it == "delay" { "impair".to_owned() } else { it })
 }
 
@@ -149,62 +136,56 @@ fn canonical_fault_name(name: &str) -> String {
     plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
 }
 
-/// Creates the directory of a new exploration. Returns it with its lock and its state.
-fn create_exploration(
+/// Creates or resumes an exploration. Returns its directory, the lock on that, and its state.
+fn open_exploration(
     arguments: &ExploreArguments,
     reporter: &mut Reporter,
 ) -> Result<(PathBuf, File, ExplorationState), Failure> {
-    if arguments.shard.is_some() && arguments.seed.is_none() {
-        let why =
-            "--shard needs --seed or --resume, because each shard would generate a different seed";
-        return Err(Failure::usage(anyhow!(why)));
+    let lock = |dir: &Path| lock(dir).map_err(Failure::usage);
+    match (&arguments.resume, arguments.shard) {
+        (Some(_), None) if arguments.runs != Path::new(DEFAULT_RUNS) => {
+            bail_usage!("--resume goes on in its directory, so --runs needs --shard")
+        }
+        (Some(path), None) => {
+            let dir = locate(path).map_err(Failure::usage)?;
+            let (lock, state) = (lock(&dir)?, load_state(&dir)?);
+            reporter.record_in(&dir).map(|()| (dir, lock, state))
+        }
+        // A shard continues the exploration in `base`, but in a new directory.
+        (Some(base), Some(shard)) => {
+            let base = locate(base).map_err(Failure::usage)?;
+            let (state, dir) = (load_state(&base)?, reporter.create_output_dir(&arguments.runs)?);
+            let lock = lock(&dir)?;
+            let state = state.into_shard(shard, &base, &dir).map_err(Failure::usage)?;
+            Ok((dir, lock, state))
+        }
+        (None, Some(_)) if arguments.seed.is_none() => bail_usage!(
+            "--shard needs --seed or --resume, because each shard would generate a different seed"
+        ),
+        (None, shard) => {
+            let space = search_space(arguments)?;
+            let dir = reporter.create_output_dir(&arguments.runs)?;
+            let lock = lock(&dir)?;
+            Ok((dir, lock, ExplorationState::new(space, seed(arguments.seed)?, shard)))
+        }
     }
+}
+
+fn search_space(arguments: &ExploreArguments) -> Result<SearchSpace, Failure> {
     let space = SearchSpace {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
-        faults: arguments.fault.iter().map(|it| canonical_fault_name(it)).collect(),
+        faults: arguments.fault.iter().map(|name| canonical_fault_name(name)).collect(),
         bug: arguments.bug,
         lacks_fuse: !sandbox::disk::has_fuse(),
     };
     space.validate(draw_suite).map_err(Failure::usage)?;
-    let home = reporter.create_output_dir(&arguments.runs)?;
-    let lock = lock(&home).map_err(Failure::usage)?;
-    Ok((home, lock, ExplorationState::new(space, seed(arguments.seed)?, arguments.shard)))
+    Ok(space)
 }
 
-/// Creates the directory of a shard that continues the exploration in `base`.
-fn begin_shard(
-    base: &Path,
-    shard: Shard,
-    arguments: &ExploreArguments,
-    reporter: &mut Reporter,
-) -> Result<(PathBuf, File, ExplorationState), Failure> {
-    let (base, state) = load(base).map_err(Failure::usage)?;
-    let home = reporter.create_output_dir(&arguments.runs)?;
-    let lock = lock(&home).map_err(Failure::usage)?;
-    let state = state.into_shard(shard, &base, &home).map_err(Failure::usage)?;
-    Ok((home, lock, state))
-}
-
-fn resume(
-    home: &Path,
-    arguments: &ExploreArguments,
-) -> anyhow::Result<(PathBuf, File, ExplorationState)> {
-    ensure!(
-        arguments.runs == Path::new(DEFAULT_RUNS),
-        "--resume goes on in its directory, so --runs needs --shard"
-    );
-    let home = locate(home)?;
-    let lock = lock(&home)?;
-    let (home, state) = load(&home)?;
-    Ok((home, lock, state))
-}
-
-fn load(home: &Path) -> anyhow::Result<(PathBuf, ExplorationState)> {
-    let home = locate(home)?;
-    let state =
-        ExplorationState::load(&home, draw_suite).context("there is no exploration to resume")?;
-    Ok((home, state))
+fn load_state(dir: &Path) -> Result<ExplorationState, Failure> {
+    let state = ExplorationState::load(dir, draw_suite);
+    state.context("there is no exploration to resume").map_err(Failure::usage)
 }
 
 /// Returns the exploration's directory: `path`, or `path/explore` if `path` is a `--results` directory.

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow};
 use batch::home;
 use batch::runs::{BatchRecord, claim, records};
 use clap::Args;
@@ -46,10 +46,8 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let mut merged = BatchRecord { merged: true, ..BatchRecord::default() };
     let mut explorations = ExplorationShards::default();
     for file in arguments.directories.iter().flat_map(|directory| record_files(directory)) {
-        let shard_errors = file
-            .iter()
-            .filter_map(|it| it.parent())
-            .flat_map(|it| explorations.add(&Path::new(".").join(it)));
+        let dir = file.iter().filter_map(|file| file.parent());
+        let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
         for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
             merged.join(part.unwrap_or_else(|error| {
@@ -66,9 +64,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let _lock = claim(&directory).map_err(Failure::usage)?;
     match explorations.unite(&directory, &program_name()) {
         Ok(explorations) => explorations.into_iter().for_each(|it| merged.add_exploration(it)),
-        Err(error) => {
-            merged.unread.push(format!("Not united: {}.", format_error_chain(&error)));
-        }
+        Err(error) => merged.unread.push(format!("Not united: {}.", format_error_chain(&error))),
     }
     for directory in merged.explorations.iter().map(|it| &it.home) {
         withhold_secrets(directory, &default_runs(), options.include_secrets)?;
@@ -89,15 +85,14 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
 
 /// Returns the record files in and below `directory`, or a single error if there are none.
 fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
-    let found = records(directory).and_then(|files| {
-        let (shown, name) = (directory.display(), BatchRecord::FILE);
-        ensure!(
-            !files.is_empty(),
-            "{shown} has no {name}, which the option `--results DIR` writes"
-        );
-        Ok(files)
-    });
-    found.map_or_else(|error| vec![Err(error)], |files| files.into_iter().map(Ok).collect())
+    let (shown, name) = (directory.display(), BatchRecord::FILE);
+    match records(directory) {
+        Ok(files) if files.is_empty() => {
+            vec![Err(anyhow!("{shown} has no {name}, which the option `--results DIR` writes"))]
+        }
+        Ok(files) => files.into_iter().map(Ok).collect(),
+        Err(error) => vec![Err(error)],
+    }
 }
 
 fn read(file: &Path) -> Result<BatchRecord> {

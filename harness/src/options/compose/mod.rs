@@ -19,12 +19,8 @@ use crate::output::print_error;
 /// Whether `text` is a Compose file.
 pub(crate) fn is_in(text: &str) -> bool {
     // This scans lines instead of parsing YAML, because Compose files may have custom tags such as `!reset`.
-    let has_key = |key: &str| {
-        text.lines().any(|line| {
-            line.split_once(':')
-                .is_some_and(|(head, _)| head.trim_end().trim_matches(['"', '\'']) == key)
-        })
-    };
+    let keys = || text.lines().filter_map(|line| Some(line.split_once(':')?.0.trim_end()));
+    let has_key = |name: &str| keys().any(|key| key.trim_matches(['"', '\'']) == name);
     let is_json_config =
         || serde_json::from_str::<Value>(text).is_ok_and(|it| it["services"].is_object());
     !has_key("suite") && (has_key("services") || has_key("include") || is_json_config())

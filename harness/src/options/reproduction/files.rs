@@ -48,9 +48,8 @@ impl RecordedRun {
             }
         };
         if with_recording {
-            Recording::open(&self.path)
-                .and_then(|it| it.add_to(&mut bundle))
-                .map_err(Failure::usage)?;
+            let recording = Recording::open(&self.path).map_err(Failure::usage)?;
+            recording.add_to(&mut bundle).map_err(Failure::usage)?;
         } else if let RecordedRunKind::Recording = self.kind {
             bundle.warnings.push("the recording is left out; --recording adds it".to_owned());
         }

@@ -102,9 +102,7 @@ impl RecordedRun {
         let argument = match (&self.bundle, &self.kind) {
             (Some(bundle), _) => shell_word(bundle),
             (None, RecordedRunKind::CrashState(_)) => shell_word(&self.path),
-            (None, RecordedRunKind::Plan | RecordedRunKind::Recording) => {
-                shell_word(self.plan_file())
-            }
+            (None, _) => shell_word(self.plan_file()),
         };
         format!("{} replay {argument}", program_name())
     }
@@ -137,11 +135,9 @@ impl RecordedRun {
                 }
             });
         }
-        let info = results::load_info(&self.directory()?)
-            .with_context(|| {
-                format!("{} is not the directory of a finished run", self.path.display())
-            })
-            .map_err(Failure::usage)?;
+        let hint = || format!("{} is not the directory of a finished run", self.path.display());
+        let info =
+            results::load_info(&self.directory()?).with_context(hint).map_err(Failure::usage)?;
         Ok((info.suite, info.seed))
     }
 

@@ -111,9 +111,6 @@ fn ensure_single_run(run: &RunDirectory) -> Result<()> {
     };
     let mut below = list(run.path()).chain(list(run.path()).flat_map(|it| list(&it)));
     let Some(example) = below.find(|it| RecordedRun::is_at(it)) else { return Ok(()) };
-    bail!(
-        "{} is no run directory; name a result in it, such as {}",
-        run.path().display(),
-        example.display()
-    )
+    let (path, example) = (run.path().display(), example.display());
+    bail!("{path} is no run directory; name a result in it, such as {example}")
 }

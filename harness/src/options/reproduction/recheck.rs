@@ -49,10 +49,8 @@ impl RecordedRun {
 
     /// Returns the plan's first checker command, unless saved findings can replace its result.
     pub(crate) fn required_checker_command(&self, plan: &Plan) -> Option<CheckerCommand> {
-        checking::commands(plan)
-            .into_iter()
-            .next()
-            .filter(|_| matches!(self.kind, RecordedRunKind::Plan))
+        let needs_command = matches!(self.kind, RecordedRunKind::Plan);
+        checking::commands(plan).into_iter().next().filter(|_| needs_command)
     }
 
     /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.

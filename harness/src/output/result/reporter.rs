@@ -50,7 +50,7 @@ impl Reporter {
         if output != ResultFormat::Text {
             console::reserve_stdout_for_json();
         }
-        let mut recorder = BatchRecorder::new(&invocation::arguments());
+        let mut recorder = BatchRecorder::new(&invocation::quote(std::env::args_os().skip(1)));
         if let Some(directory) = &options.results {
             recorder.claim(directory).map_err(Failure::usage)?;
         }
@@ -69,10 +69,8 @@ impl Reporter {
     /// Creates the directory for the command's files: in `--results`, or else below `runs` and linked as `latest`.
     pub(crate) fn create_output_dir(&mut self, runs: &Path) -> Result<PathBuf, Failure> {
         let create = |dir: &Path| {
-            let created = fs::create_dir_all(dir);
-            created
-                .with_context(|| format!("failed to create {}", dir.display()))
-                .map_err(Failure::usage)
+            let message = || format!("failed to create {}", dir.display());
+            fs::create_dir_all(dir).with_context(message).map_err(Failure::usage)
         };
         if let Some(results) = self.recorder.claimed() {
             ensure_unused(results, &self.command).map_err(Failure::usage)?;
@@ -111,10 +109,8 @@ impl Reporter {
 
     /// Returns a new case whose repro command is this command line. The caller fills it in and calls [`Reporter::add`].
     pub(crate) fn case(&self, suite: &str, name: &str, verdict: Verdict) -> Run {
-        Run {
-            case: Some(name.to_owned()),
-            ..Run::new(suite, 0, verdict.into(), &self.command_line)
-        }
+        let run = Run::new(suite, 0, verdict.into(), &self.command_line);
+        Run { case: Some(name.to_owned()), ..run }
     }
 
     /// Adds a summary case with the table `text` and the `scope` of all runs, unless there are no other cases.
@@ -126,11 +122,8 @@ impl Reporter {
 
     /// Returns a summary case. It is always valid, because the other cases carry the failures.
     pub(crate) fn table(&self, suite: &str, text: &str, scope: Scope) -> Run {
-        Run {
-            details: text.to_owned(),
-            scope,
-            ..self.case(suite, "coverage", Verdict::of(false, &[]))
-        }
+        let case = self.case(suite, "coverage", Verdict::of(false, &[]));
+        Run { details: text.to_owned(), scope, ..case }
     }
 
     /// Keeps findings for `--snapshot`.

@@ -170,9 +170,8 @@ impl SnapshotDirectory<'_> {
         if !directory.is_dir() || signal_count() > 0 {
             return Ok(leftovers);
         }
-        for file in
-            files_below(directory, &|it: &Path| !it.is_dir() || it != directory && it.is_symlink())?
-        {
+        let is_leaf = |path: &Path| !path.is_dir() || path != directory && path.is_symlink();
+        for file in files_below(directory, &is_leaf)? {
             // The crate `insta` also writes `.snap` files, so the content is checked too.
             let is_snapshot = || SnapshotFile::open(&file).is_ok();
             if !is_unused(&file) || !has_extension(&file, &[EXTENSION]) || !is_snapshot() {

@@ -151,15 +151,14 @@ impl SnapshotOptions {
         };
         // Only a mismatch fails. Undecided checks do not make this unknown, because the snapshot expects them.
         let verdict = Verdict::of(diff.is_some() && !self.update_snapshot, &[]);
+        let is_match = diff.is_none();
+        let lists_waivers = is_match && origin == FindingsOrigin::Recorded;
+        let waivers = || results::gaps::waived(&Ruling::of_findings(&collected.findings).waived);
         Ok(SnapshotComparison {
             verdict,
             message: format!("The snapshot {} {outcome}.", file.name),
-            waived: if diff.is_none() && origin == FindingsOrigin::Recorded {
-                results::gaps::waived(&Ruling::of_findings(&collected.findings).waived)
-            } else {
-                Vec::new()
-            },
-            is_match: diff.is_none(),
+            waived: if lists_waivers { waivers() } else { Vec::new() },
+            is_match,
             details: diff.unwrap_or_default(),
             not_checked: if verdict == Verdict::Valid {
                 collected.not_checked()

@@ -29,7 +29,6 @@ pub(super) struct Adoption {
 }
 
 impl Adoption {
-    /// Begins to ask `nodes` whether they have the configuration `next`.
     pub(super) fn watch(next: Configuration, nodes: BTreeMap<String, SocketAddr>) -> Adoption {
         let mut tasks = JoinSet::default();
         for (node, address) in nodes.clone() {
@@ -49,18 +48,15 @@ impl Adoption {
         let Adoption { next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let polls = nodes.iter().map(|(node, address)| async {
-            let reported = if adopted.contains(node) {
-                NEW_CONFIGURATION
-            } else {
-                poll(next, node, *address).await
-            };
-            (node.clone(), reported)
+            if adopted.contains(node) {
+                return (node.clone(), NEW_CONFIGURATION);
+            }
+            (node.clone(), poll(next, node, *address).await)
         });
         join_all(polls).await.into_iter().collect()
     }
 }
 
-/// Asks `node` whether it has the configuration `next`.
 async fn poll(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
     match has_adopted(next, node, address).await {
         Ok(true) => NEW_CONFIGURATION,

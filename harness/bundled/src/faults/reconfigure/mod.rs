@@ -126,24 +126,20 @@ impl Fault for Reconfigure {
 
     /// Plans no change if another fault holds a node, or if it would invalidate a change that is already planned.
     fn draw(spec: &ReconfigureSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        if (CommonOptions { at_once: AtOnce::All, ..spec.common() })
-            .choose_nodes(cx, rng)
-            .is_empty()
-        {
+        let all_nodes = CommonOptions { at_once: AtOnce::All, ..spec.common() };
+        if all_nodes.choose_nodes(cx, rng).is_empty() {
             return Vec::new();
         }
         let timed = cx.for_whole_period(spec.change(cx.suite));
-        let (at, act) = (cx.window.at, Act::new::<Self>(timed.act.clone()));
-        let lasting = timed.lasting;
         let planned_change = PlannedFault {
             fault: 0,
             spec: 0,
-            at,
+            at: cx.window.at,
             after_operations: None,
-            lasting,
+            lasting: timed.lasting,
             leader: None,
             role: None,
-            act,
+            act: Act::new::<Self>(timed.act.clone()),
         };
         let planned = [cx.planned, &[planned_change]].concat();
         let is_possible = configuration::sequence(cx.suite, &planned).is_ok();
@@ -157,8 +153,7 @@ impl Fault for Reconfigure {
     ) -> ValidationResult {
         let below = |name: &str| [path, &[name.into()]].concat();
         if suite.node_names().iter().any(|node| !act.nodes.contains(node)) {
-            let message = "must name every node of the cluster";
-            return Err(ValidationError::at(&below("nodes"), message));
+            return Err(invalid_key(path, "nodes", "must name every node of the cluster"));
         }
         for name in act.keyspaces.keys() {
             require_keyspace(suite, name, &below("keyspaces"))?;
@@ -208,7 +203,6 @@ impl Nemesis for Reconfigure {
         let healed = Healed::restart(&self.stopped, cx.cluster).await?;
         let mut members = cx.cluster.addresses();
         members.retain(|node, _| self.members.contains(node));
-
         self.adoption = self.next.take().map(|next| Adoption::watch(next, members));
         Ok(healed)
     }

@@ -43,9 +43,8 @@ pub(crate) fn replay_crash_state(
         let Some(mut symptom) = state.check(&reproduction.path, &executor).map_err(failure)? else {
             continue;
         };
-        print_text(
-            format!("{}\n{}", symptom.detail, style().wrap("Result  ", &symptom.summary)).trim(),
-        )?;
+        let result = style().wrap("Result  ", &symptom.summary);
+        print_text(format!("{}\n{result}", symptom.detail).trim())?;
         if symptom.kind != SymptomKind::Detected {
             compare_with_saved(&mut symptom, &cause)?;
             return Ok(cause.finding(&Some(symptom)));

@@ -131,11 +131,8 @@ fn replay_plan(
     if *record {
         preflight::check_recordable(&plan.suite)?;
     }
-    if arguments.times > 1
-        || arguments.rate.is_some()
-        || execution.seeds.is_some()
-        || execution.time_limit.is_some()
-    {
+    let has_batch_option = execution.seeds.is_some() || execution.time_limit.is_some();
+    if arguments.times > 1 || arguments.rate.is_some() || has_batch_option {
         let original_anomalies = batch::kinds(&reproduction.saved_findings());
         return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
@@ -219,17 +216,16 @@ fn replay_many(
 fn format_counts(outcomes: &[RunOutcome], original_anomalies: &[Signature]) -> String {
     let times = outcomes.len();
     let verdicts = [Verdict::Invalid, Verdict::Unknown, Verdict::Valid].map(|verdict| {
-        (verdict, outcomes.iter().filter(|outcome| outcome.verdict == verdict).count())
+        let count = outcomes.iter().filter(|outcome| outcome.verdict == verdict).count();
+        (count > 0).then(|| format!("{count} {verdict}"))
     });
-    let verdicts = verdicts.iter().filter(|(_, count)| *count > 0);
-    let verdicts: Vec<String> =
-        verdicts.map(|(verdict, count)| format!("{count} {verdict}")).collect();
     let mut counts: BTreeMap<Signature, usize> =
         original_anomalies.iter().map(|kind| (kind.clone(), 0)).collect();
     for kind in outcomes.iter().flat_map(|outcome| batch::kinds(&outcome.findings)) {
         *counts.entry(kind).or_default() += 1;
     }
-    let mut lines = vec![format!("{times} runs: {}", verdicts.join(", "))];
+    let mut lines =
+        vec![format!("{times} runs: {}", itertools::join(verdicts.iter().flatten(), ", "))];
     lines.extend(counts.iter().map(|(kind, count)| {
         let comparison = match (original_anomalies.contains(kind), count) {
             (false, _) => "",

@@ -94,8 +94,8 @@ async fn handle_request(
 fn check_request(request: &Request<Incoming>) -> Result<(), HttpError> {
     let host = request.headers().get(header::HOST);
     let host = host.and_then(|host| Authority::try_from(host.as_bytes()).ok());
-    if !host.is_some_and(|it| LOCAL_HOSTS.iter().any(|local| it.host().eq_ignore_ascii_case(local)))
-    {
+    let host = host.as_ref().map_or("", Authority::host);
+    if !LOCAL_HOSTS.iter().any(|local| host.eq_ignore_ascii_case(local)) {
         let message = "This server answers only as 127.0.0.1 or localhost.".to_owned();
         return Err(HttpError { status: StatusCode::FORBIDDEN, message });
     }

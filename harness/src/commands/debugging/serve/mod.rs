@@ -66,10 +66,8 @@ async fn listen(site: Site, arguments: &ServeArguments) -> Result<u8, Failure> {
         || format!("failed to listen on 127.0.0.1:{port} (choose another one with --port)");
     let listener = listener.with_context(advice).map_err(Failure::usage)?;
     let address = listener.local_addr().map_err(Failure::harness)?;
-    print_text(&format!(
-        "The runs in {} are at http://{address}/ until Ctrl-C.",
-        directory.display()
-    ))?;
+    let directory = directory.display();
+    print_text(&format!("The runs in {directory} are at http://{address}/ until Ctrl-C."))?;
     spawn(http::serve(listener, site, print_error));
     match interrupted().await {
         signal if signal.is::<Interrupted>() => Ok(0),

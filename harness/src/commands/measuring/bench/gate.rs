@@ -144,9 +144,8 @@ fn execute(schedule: &AlternatingRuns, suite: &str) -> Result<()> {
 /// Updates `planned` with the configuration that a `round` really used, which differs with `--candidate`.
 fn measured_info(planned: RunInfo, round: &RunInfo, options: &GateArguments) -> RunInfo {
     let mut configuration = round.configuration.clone();
-    configuration.extend(
-        options.candidate.iter().map(|it| ("candidate".to_owned(), it.display().to_string())),
-    );
+    let candidate = options.candidate.as_ref().map(|path| path.display().to_string());
+    configuration.extend(candidate.map(|path| ("candidate".to_owned(), path)));
     RunInfo { network_mode: round.network_mode.clone(), configuration, ..planned }
 }
 
@@ -194,10 +193,8 @@ fn forwarded_options() -> Result<Vec<OsString>> {
     let bench = BenchArguments::augment_args(clap::Command::new("bench"));
     let command = clap::Command::new("schism").subcommand(bench);
     let matches = command.clone().try_get_matches()?;
-    let (bench, matches) = command
-        .find_subcommand("bench")
-        .zip(matches.subcommand_matches("bench"))
-        .context("the command is not `bench`")?;
+    let found = command.find_subcommand("bench").zip(matches.subcommand_matches("bench"));
+    let (bench, matches) = found.context("the command is not `bench`")?;
     let excluded =
         ResultOptions::augment_args(GateArguments::augment_args(clap::Command::new("own")));
     let mut flags = Vec::new();
@@ -206,11 +203,9 @@ fn forwarded_options() -> Result<Vec<OsString>> {
         let is_excluded =
             NOT_FORWARDED.contains(&id) || excluded.get_arguments().any(|it| it.get_id() == id);
         let is_given = !is_excluded && matches.value_source(id) == Some(ValueSource::CommandLine);
-        let name = argument
-            .get_long()
-            .map(|it| format!("--{it}"))
-            .or(argument.get_short().map(|it| format!("-{it}")));
-        let Some(name) = name.filter(|_| is_given) else { continue };
+        let long = argument.get_long().map(|long| format!("--{long}"));
+        let short = argument.get_short().map(|short| format!("-{short}"));
+        let Some(name) = long.or(short).filter(|_| is_given) else { continue };
         if !argument.get_action().takes_values() {
             flags.push(name.into());
             continue;

@@ -80,10 +80,8 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let gaps = tradeoffs.gaps();
     let reasons = gaps.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
     let completeness = Verdict::of(false, &reasons);
-    reporter.add(Run {
-        message: gaps.join(" "),
-        ..reporter.case(SUITE, "recommendations", completeness)
-    });
+    let case = reporter.case(SUITE, "recommendations", completeness);
+    reporter.add(Run { message: gaps.join(" "), ..case });
     let scope = deduplicate(runner.executor.scope());
     reporter.add_summary_case(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
@@ -104,11 +102,8 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     if let Some(file) = file.filter(is_user_suite) {
         return Ok(SweepSubject::suite(&name, &read_file(file)?));
     }
-    ensure!(
-        is_target,
-        "there is no file or target `{name}`; the targets are {}",
-        targets.join(", ")
-    );
+    let known = targets.join(", ");
+    ensure!(is_target, "there is no file or target `{name}`; the targets are {known}");
     Ok(SweepSubject::target(&name))
 }
 

@@ -155,11 +155,8 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Pa
     for cell in &sweep.cells {
         let title = format!("{}, {}", sweep.row_name(cell), cell.fault);
         let (directory, verdict) = (output_dir.join(&cell.worst_run), verdict(cell));
-        let gaps = if verdict == Verdict::Unknown {
-            undecided_reasons(cell, output_dir)
-        } else {
-            Vec::new()
-        };
+        let is_unknown = verdict == Verdict::Unknown;
+        let gaps = if is_unknown { undecided_reasons(cell, output_dir) } else { Vec::new() };
         let lines = gaps.iter().map(ToString::to_string);
         let details = lines.chain(remedies(&gaps, WaiverSyntax::Option)).unique().join("\n");
         reporter.add(Run {

@@ -246,10 +246,9 @@ impl CheckArguments {
             );
         }
         // An option that would have no effect is rejected, so that users do not rely on it.
-        let is_requested =
-            |property: Property| self.named_properties.iter().any(|it| it.property == property);
-        let is_order_checked =
-            is_requested(Property::Linearizability) || self.named_properties.is_empty();
+        let properties = self.properties();
+        let is_requested = |property: Property| properties.contains(&property);
+        let is_order_checked = is_requested(Property::Linearizability) || properties.is_empty();
         for (option, is_given) in
             [("--model", self.model.is_some()), ("--failed-cas-observes", self.failed_cas_observes)]
         {
@@ -258,19 +257,14 @@ impl CheckArguments {
                 "{option} only affects linearizability: it needs -p linearizability"
             );
         }
+        let uses_conflicts =
+            is_requested(Property::LostWrites) || is_requested(Property::Resurrection);
         ensure!(
-            self.conflicts.is_none()
-                || is_requested(Property::LostWrites)
-                || is_requested(Property::Resurrection),
+            self.conflicts.is_none() || uses_conflicts,
             "--conflicts needs -p lost-writes or -p resurrection"
         );
-        ensure!(
-            self.bank().is_unknown()
-                || is_requested(Property::Bank)
-                || is_requested(Property::ConstantSum)
-                || self.named_properties.is_empty(),
-            BANK_OPTIONS_ERROR
-        );
+        let uses_bank = is_requested(Property::Bank) || is_requested(Property::ConstantSum);
+        ensure!(self.bank().is_unknown() || uses_bank || properties.is_empty(), BANK_OPTIONS_ERROR);
         if self.certificate.is_some() {
             self.certified_property()?;
         }

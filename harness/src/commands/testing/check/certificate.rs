@@ -52,14 +52,10 @@ pub(super) fn issue(
         !matches!(certificate::verify(history, &certificate), Ok(Verdict::Valid | Verdict::Invalid))
     };
     let undecided = unproven_reason(&certificate).filter(|_| is_undecided());
-    match Ruling::of_findings(findings).verdict() {
-        Verdict::Valid => return Ok(undecided.map(|it| Finding::unknown("certificate", &it))),
-        Verdict::Invalid => {
-            if let Some(undecided) = undecided {
-                print_error(&format!("warning: {}", undecided.detail));
-            }
-        }
-        Verdict::Unknown => {}
+    match (Ruling::of_findings(findings).verdict(), undecided) {
+        (Verdict::Valid, Some(gap)) => return Ok(Some(Finding::unknown("certificate", &gap))),
+        (Verdict::Invalid, Some(gap)) => print_error(&format!("warning: {}", gap.detail)),
+        _ => {}
     }
     Ok(None)
 }
@@ -77,12 +73,12 @@ pub(super) fn verify(
     let verdict = certificate::verify(history, &certificate)
         .with_context(|| format!("{name} proves nothing about this history"))?;
     let property = certificate.property;
-    let saved = run.map_or_default(RecordedRun::saved_findings);
+    let mut saved = run.map_or_default(RecordedRun::saved_findings);
+    saved.retain(|finding| {
+        checks_property(finding, property) && finding.verdict() == Verdict::Invalid
+    });
     ensure!(
-        verdict != Verdict::Valid
-            || !saved
-                .iter()
-                .any(|it| checks_property(it, property) && it.verdict() == Verdict::Invalid),
+        verdict != Verdict::Valid || saved.is_empty(),
         "{name} proves nothing about this run, whose workload found a violation of {property} that no certificate covers"
     );
     let undecided = (verdict == Verdict::Unknown).then(|| {

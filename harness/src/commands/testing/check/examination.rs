@@ -6,7 +6,9 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Instant;
 
-use checker::{Finding, Format, Function, History, Property, Reason, Ruling, Terms, Undecided};
+use checker::{
+    Finding, Format, Function, History, Order, Property, Reason, Ruling, Terms, Undecided,
+};
 use itertools::Itertools as _;
 use results::known::KnownOutcome;
 use results::printable::one_line;
@@ -76,11 +78,12 @@ pub(super) fn check_history<'a>(
     let plan = run.and_then(|run| run.load_plan_for_check().ok());
     let planned = plan.iter().flat_map(|it| &it.suite.waive);
     let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
+    let known_failures = plan.as_ref().map(|plan| &plan.suite.known_failures);
     Ok(HistoryResult {
         symptoms: Some(results::Symptom::all(&result.findings, Some(&history), None)),
         faults: history.faults(),
-        known: plan
-            .and_then(|it| KnownOutcome::of_run(&it.suite.known_failures, &result.findings, false)),
+        known: known_failures
+            .and_then(|known| KnownOutcome::of_run(known, &result.findings, false)),
         warnings: check.warnings,
         ..result
     })
@@ -91,7 +94,7 @@ impl HistoryCheck<'_> {
         if let Some(path) = &self.arguments.certificate {
             certificate::ensure_safe_to_write(&self.guard, path).map_err(Failure::usage)?;
         }
-        let mut reading = self.read(reading::read).map_err(Failure::usage)?;
+        let mut reading = self.read(Order::Recorded).map_err(Failure::usage)?;
         self.record_input_problems(&reading.history);
         let mut selected = if let Some(path) = &self.arguments.verify {
             certificate::verify(&reading.history, path, self.run).map_err(Failure::usage)?
@@ -99,18 +102,18 @@ impl HistoryCheck<'_> {
             self.check(&mut reading)?
         };
         if let Some(first) = self.gaps.first() {
-            selected
-                .findings
-                .push(Finding::unknown(INPUT_FINDING, first).with_undecided(self.gaps.clone()));
+            let finding = Finding::unknown(INPUT_FINDING, first);
+            selected.findings.push(finding.with_undecided(self.gaps.clone()));
         }
         selected.not_checked.append(&mut self.not_checked);
         selected.not_checked.extend(results::batch::Scope::gaps_in(&reading.history));
         Ok((reading.history, selected))
     }
 
-    fn read(&self, read: reading::Reader) -> anyhow::Result<TimedHistory> {
+    fn read(&self, order: Order) -> anyhow::Result<TimedHistory> {
         let CheckArguments { format, tuples, .. } = *self.arguments;
-        let reading = read(&self.source.files, format.map(Format::from), tuples.into())?;
+        let reading =
+            reading::read(order, &self.source.files, format.map(Format::from), tuples.into())?;
         let history = self.arguments.prepare(reading.history, self.run.is_some());
         Ok(TimedHistory { history, ..reading })
     }
@@ -175,7 +178,7 @@ impl HistoryCheck<'_> {
             self.not_checked.push(not_checked.to_owned());
             return Ok(());
         }
-        let sorted = match self.read(reading::sorted) {
+        let sorted = match self.read(Order::Times) {
             Ok(sorted) => sorted,
             Err(error) if is_violated(selected) => {
                 return Err(Failure::usage(error.context(
@@ -239,18 +242,15 @@ impl HistoryCheck<'_> {
     /// Returns a "not checked" note if the linearizability check has ignored failed compare-and-sets.
     fn unchecked_cas_note(&self, history: &History, selected: &SelectedFindings) -> Option<String> {
         let ledger = history.ledger();
+        let is_failed_cas = |op| *ledger.function(op) == Function::Cas && ledger.was_declined(op);
         let is_skipped = self.run.is_none()
             && !self.arguments.failed_cas_observes
             && selected.findings.iter().any(|it| it.checker == Property::Linearizability.name())
             && ledger.functions().contains(&Function::Cas)
-            && ledger
-                .entries()
-                .iter()
-                .any(|it| *ledger.function(it) == Function::Cas && ledger.was_declined(it));
-        is_skipped.then(|| {
-            "whether each failed compare-and-set found another value (--failed-cas-observes)"
-                .to_owned()
-        })
+            && ledger.entries().iter().any(is_failed_cas);
+        let note =
+            "whether each failed compare-and-set found another value (--failed-cas-observes)";
+        is_skipped.then(|| note.to_owned())
     }
 
     /// Writes the files of `--export`, `--certificate` and `--pictures`.

@@ -29,9 +29,8 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     };
     // An export looks like any other history, so an existing file is overwritten only if its content is identical.
     for (key, file) in &files {
-        guard.allow_only("--export", file, "an export of this history", || {
-            is_export(history, key, file)
-        })?;
+        let is_identical = || is_export(history, key, file);
+        guard.allow_only("--export", file, "an export of this history", is_identical)?;
     }
     if is_directory {
         fs::create_dir_all(path).with_context(|| format!("failed to create {name}"))?;
@@ -63,7 +62,6 @@ fn write(history: &History, key: &str, path: &Path) -> Result<()> {
     let file = File::create(path).with_context(|| format!("failed to create {name}"))?;
     let mut out = BufWriter::new(file);
     let key = Some(key).filter(|key| !key.is_empty());
-    write_subhistory(history, key, &mut out)
-        .and_then(|()| out.flush())
-        .with_context(|| format!("failed to write {name}"))
+    let written = write_subhistory(history, key, &mut out).and_then(|()| out.flush());
+    written.with_context(|| format!("failed to write {name}"))
 }

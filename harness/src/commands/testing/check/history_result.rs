@@ -81,12 +81,10 @@ impl HistoryResult<'_> {
 
     /// Renders the result of `--verify`, whose first finding is named after the certificate's property.
     pub(super) fn verification_text(&self) -> String {
-        let (path, verdict, property) =
-            (self.history.display(), self.verdict, &self.findings[0].checker);
-        let text = format!(
-            "The certificate is verified: {path} is {verdict} ({property}).\n{}",
-            self.gaps_text()
-        );
+        let (path, property) = (self.history.display(), &self.findings[0].checker);
+        let (verdict, gaps) = (self.verdict, self.gaps_text());
+        let text =
+            format!("The certificate is verified: {path} is {verdict} ({property}).\n{gaps}");
         text.trim_end().to_owned()
     }
 

@@ -99,8 +99,6 @@ fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a>
         print_error(&message);
     }
     let error = message.strip_prefix("error: ").unwrap_or(&message).to_owned();
-    HistoryResult {
-        error: Some(error),
-        ..HistoryResult::of(path, SelectedFindings::default(), &[])
-    }
+    let empty = HistoryResult::of(path, SelectedFindings::default(), &[]);
+    HistoryResult { error: Some(error), ..empty }
 }

@@ -35,8 +35,7 @@ impl TimedHistory {
         let operations = self.history.ledger().entries().len();
         let megabytes = self.bytes / 1_000_000;
         let (read, checked) = (self.took.as_secs_f64(), checked.as_secs_f64());
-        let peak = peak_memory().map(|peak| format!("; at most {peak} MB of memory"));
-        let peak = peak.unwrap_or_default();
+        let peak = peak_memory().map_or_default(|peak| format!("; at most {peak} MB of memory"));
         format!(
             "{operations} operations ({megabytes} MB) read in {read:.3} s, checked in {checked:.3} s{peak}"
         )
@@ -49,35 +48,26 @@ fn peak_memory() -> Option<u64> {
     Some(kilobytes * 1024 / 1_000_000)
 }
 
-/// [`read`] or [`sorted`].
-pub(super) type Reader = fn(&[PathBuf], Option<Format>, Independent) -> Result<TimedHistory>;
-
-/// Reads one history from the concatenated `files`. If `format` is `None`, it is detected.
+/// Reads one history from the concatenated `files`, with its events in `order`. If `format` is `None`, it is detected.
+/// `independent` says whether values are `[key value]` tuples, as `jepsen.independent` writes them.
 pub(super) fn read(
+    order: Order,
     files: &[PathBuf],
     format: Option<Format>,
     independent: Independent,
 ) -> Result<TimedHistory> {
     let read = |order| read_with_order(order, files, format, independent);
-    let is_unsorted = |error: &anyhow::Error| {
-        matches!(error.downcast_ref::<HistoryError>(), Some(HistoryError::Order { .. }))
-    };
-    read(Order::Recorded).or_else(|error| {
+    if matches!(order, Order::Times) {
+        ensure!(can_reread(files), "pass it as a file to check it in timestamp order as well");
+        return read(order);
+    }
+    read(order).or_else(|error| {
+        let is_unsorted = matches!(error.downcast_ref(), Some(HistoryError::Order { .. }));
         let in_line_order =
-            if is_unsorted(&error) && can_reread(files) { read(Order::Lines).ok() } else { None };
+            if is_unsorted && can_reread(files) { read(Order::Lines).ok() } else { None };
         // The fallback to line order is accepted only if out-of-order timestamps were the problem.
-        in_line_order.filter(|reading| reading.history.times_go_back()).ok_or(error)
+        in_line_order.filter(|timed| timed.history.times_go_back()).ok_or(error)
     })
-}
-
-/// Reads a history again, with its events in the order of their times.
-pub(super) fn sorted(
-    files: &[PathBuf],
-    format: Option<Format>,
-    independent: Independent,
-) -> Result<TimedHistory> {
-    ensure!(can_reread(files), "pass it as a file to check it in timestamp order as well");
-    read_with_order(Order::Times, files, format, independent)
 }
 
 /// Whether the files can be read more than once, unlike standard input.

@@ -57,9 +57,7 @@ impl HistorySource {
 
     /// Whether `file` is named like the operations or watches of an etcd client, perhaps compressed.
     pub(super) fn has_events(file: &Path) -> bool {
-        [file, &file.with_extension("")]
-            .iter()
-            .any(|it| is_operations_file(it) || is_watch_file(it))
+        is_event_file(file) || is_event_file(&file.with_extension(""))
     }
 
     fn file(path: PathBuf) -> HistorySource {
@@ -84,9 +82,8 @@ impl HistorySource {
         if let Some(history) = jepsen_history(path) {
             return Ok(Some(HistorySource::file(history)));
         }
-        if let Some(binary) =
-            ["test.jepsen", "test.fressian"].iter().find(|name| path.join(name).exists())
-        {
+        let binary_files = ["test.jepsen", "test.fressian"];
+        if let Some(binary) = binary_files.iter().find(|name| path.join(name).exists()) {
             let path = path.display();
             bail!(
                 "{path} holds a Jepsen run only as {binary}, which is binary. In a REPL \
@@ -94,9 +91,8 @@ impl HistorySource {
                     \"{path}\")) writes history.edn beside it"
             );
         }
-        let (mut files, mut unread): (Vec<_>, _) = client_files(path)
-            .into_iter()
-            .partition(|file| is_operations_file(file) || is_watch_file(file));
+        let (mut files, mut unread): (Vec<_>, _) =
+            client_files(path).into_iter().partition(|file| is_event_file(file));
         // etcd writes `watch.json` only for a client that has watched, so an empty one has lost its events.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watch_file(file) && is_empty(file)));
@@ -169,6 +165,10 @@ fn is_operations_file(file: &Path) -> bool {
     file.ends_with("operations.json")
 }
 
+fn is_event_file(file: &Path) -> bool {
+    is_operations_file(file) || is_watch_file(file)
+}
+
 fn is_watch_file(file: &Path) -> bool {
     file.ends_with("watch.json")
 }
@@ -182,8 +182,7 @@ fn is_client(path: &Path) -> bool {
 fn other_client_files(path: &Path) -> Result<Vec<PathBuf>> {
     let absolute = std::path::absolute(path)?;
     let client = absolute.parent().filter(|client| is_client(client));
-    let report =
-        client.and_then(Path::parent).filter(|_| is_operations_file(path) || is_watch_file(path));
+    let report = client.and_then(Path::parent).filter(|_| is_event_file(path));
     let Some(report) = report else { return Ok(Vec::new()) };
     let mut rest = client_files(report);
     rest.retain(|file| *file != absolute);

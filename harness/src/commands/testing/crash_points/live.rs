@@ -39,11 +39,10 @@ pub(super) fn enumerate(
         let mut scope = enumeration.executor.scope();
         // The executor also lists what retried attempts left unchecked, so the tally's list replaces that.
         scope.not_checked = tally.not_checked().into_iter().cloned().collect();
-        if suite.faults[0].options::<CrashPoint>().is_some_and(|it| it.by == Some(CrashKind::Kill))
-        {
-            scope.not_checked.push(
-                "missing fsyncs, because a kill loses no write; use --by power-loss".to_owned(),
-            );
+        let method = suite.faults[0].options::<CrashPoint>().and_then(|spec| spec.by);
+        if method == Some(CrashKind::Kill) {
+            let note = "missing fsyncs, because a kill loses no write; use --by power-loss";
+            scope.not_checked.push(note.to_owned());
         }
         add_cases(&tally, &suite.suite, scope.clone(), reporter);
         print_text(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
@@ -80,11 +79,8 @@ fn add_cases(tally: &LiveCrashResults, suite: &str, mut scope: Scope, reporter: 
         if outcome.conclusion() != Verdict::Valid {
             let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
             case.explain_symptoms(&outcome.unlisted(), &outcome.symptoms);
-            reporter.add(Run {
-                directory: Some(outcome.directory.clone()),
-                repeat: replay_command(outcome),
-                ..case
-            });
+            let directory = Some(outcome.directory.clone());
+            reporter.add(Run { directory, repeat: replay_command(outcome), ..case });
         }
     }
     let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());

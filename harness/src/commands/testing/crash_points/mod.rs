@@ -137,9 +137,8 @@ pub(crate) struct CrashPointsArguments {
 impl CrashPointsArguments {
     /// Returns the settings of a search over a recording. `home` is its output directory.
     fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
-        let depth =
-            self.depth.unwrap_or(if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH })
-                as usize;
+        let default_depth = if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH };
+        let depth = self.depth.unwrap_or(default_depth) as usize;
         Options {
             suite: name.to_owned(),
             fault: match (self.by, spec.by) {
@@ -180,11 +179,11 @@ impl CrashPointsArguments {
         if self.recovery || !self.command.is_empty() {
             (spec.recovery, spec.run) = (self.recovery, self.command.clone());
         }
-        spec.by = self
-            .by
-            .map(|it| if it == CrashMethod::Kill { CrashKind::Kill } else { CrashKind::PowerLoss })
-            .or(spec.by)
-            .or(Some(CrashKind::PowerLoss));
+        spec.by = match self.by {
+            Some(CrashMethod::Kill) => Some(CrashKind::Kill),
+            Some(_) => Some(CrashKind::PowerLoss),
+            None => spec.by.or(Some(CrashKind::PowerLoss)),
+        };
         spec.lasting = self.window.unwrap_or(spec.lasting);
         (spec.every, spec.after_operations, spec.at_once) = (None, None, AtOnce::One);
         suite.phases.faults = spec.at.get_or_insert_default().saturating_add(spec.lasting);

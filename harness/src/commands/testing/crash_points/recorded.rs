@@ -45,10 +45,8 @@ pub(super) fn search(
     };
     reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
-    print_with_report_path(
-        &format!("\n{}", report.text(style())),
-        &output_dir.join("report.html"),
-    )?;
+    let page = output_dir.join("report.html");
+    print_with_report_path(&format!("\n{}", report.text(style())), &page)?;
     match (report.conclusion(), executor.stopped()) {
         (Verdict::Valid | Verdict::Unknown, Some((Cancelled::Signal, _))) => {
             Err(Failure::harness(Cancelled::Signal))

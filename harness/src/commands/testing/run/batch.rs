@@ -15,7 +15,7 @@ use run::pipeline::setup;
 use store_cli::{Failure, bail_usage};
 
 use super::options::RunOptions;
-use crate::options::{ExecutorOptions, preflight, seed};
+use crate::options::{ExecutorOptions, seed};
 use crate::output::{
     Reporter, ResultFormat, SnapshotDirectory, Terminal, failure_text, github, print_error,
     program_name,
@@ -59,8 +59,8 @@ pub(super) fn run(
     let mut executor =
         options.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
     executor.options.extend(arguments.record.then(|| "--record".to_owned()));
-    for BatchSuite { suite, .. } in suites.values().filter(|it| !it.suite.cluster.hosts.is_empty())
-    {
+    let all_suites = suites.values().map(|entry| &entry.suite);
+    for suite in all_suites.filter(|suite| !suite.cluster.hosts.is_empty()) {
         setup::announce(suite, suite.may_cut_links(), &Terminal);
         // Runs on remote hosts cannot overlap, because each host runs only one node at a time.
         executor.jobs = Some(1);
@@ -77,14 +77,12 @@ pub(super) fn run(
     });
     result.map_err(Failure::harness)?;
     let Selection { suites, seeds, shard, .. } = &batch.selection;
-    if let Some(snapshots) =
-        snapshots.filter(|_| options.execution.seeds.is_some() && shard.has_run(0))
-    {
-        for suite in suites {
-            for run in snapshots.unused_snapshot_cases(suite, seeds.iter())? {
-                reporter.add(run);
-            }
-        }
+    // Only the first shard reports the snapshots that no seed uses.
+    let reports_unused = options.execution.seeds.is_some() && shard.has_run(0);
+    let Some(snapshots) = snapshots.filter(|_| reports_unused) else { return Ok(()) };
+    for suite in suites {
+        let cases = snapshots.unused_snapshot_cases(suite, seeds.iter())?;
+        cases.into_iter().for_each(|case| reporter.add(case));
     }
     Ok(())
 }
@@ -178,7 +176,6 @@ fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, F
 
 fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
     let suite = arguments.load(source)?;
-    preflight::check(&suite, arguments.network_mode)?;
     let quoted = results::shell_word(source) + &arguments.variables.flags();
     let control = if arguments.is_control { " --control" } else { "" };
     let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());

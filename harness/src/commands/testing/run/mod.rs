@@ -17,15 +17,15 @@ use store_cli::{Failure, bail_usage};
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
+use crate::options::seed;
 use crate::options::single_run::{adjust_exit_code, create_directory, execute, plan_yaml};
-use crate::options::{preflight, seed};
 use crate::output::{
     FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, Terminal, buffer_stdout, github,
     help, print_text, print_verbatim, program_name, runs_flag,
 };
 
 /// Arguments of `schism run`
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Args)]
 #[command(after_help = help::fault_summary())]
 pub(crate) struct RunArguments {
     #[command(flatten)]
@@ -54,51 +54,41 @@ pub(crate) struct DemoArguments {
     result: ResultOptions,
 }
 
-pub(crate) fn run(
-    RunArguments { options, batch, result, snapshot }: &RunArguments,
-) -> Result<u8, Failure> {
+pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
+    let RunArguments { options, batch, result, snapshot } = arguments;
     let is_single = *batch == BatchArguments::default() && *result == ResultOptions::default();
     match &options.suites[..] {
-        _ if let Some(snapshots) = snapshot.directory() => result.report("run", |reporter| {
-            batch::run(options, batch, Some(snapshots), result.output(), reporter).map(|()| 0)
-        }),
-        suites if snapshot.is_given() => result.report(
-            "run",
-            snapshot.with_comparison(FindingsOrigin::Live, |reporter| match suites {
+        suites if snapshot.is_given() && snapshot.directory().is_none() => {
+            let work = |reporter: &mut Reporter| match suites {
                 [source] if *batch == BatchArguments::default() && !options.plan_only => {
                     buffer_stdout();
                     run_one(source, options, reporter)
                 }
                 _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
-            }),
-        ),
-        [source] if is_single && options.plan_only => {
+            };
+            result.report("run", snapshot.with_comparison(FindingsOrigin::Live, work))
+        }
+        [source] if is_single && !snapshot.is_given() && options.plan_only => {
             print_plan(source, options).inspect_err(github::publish_failure)
         }
-        [source] if is_single => {
+        [source] if is_single && !snapshot.is_given() => {
             result.report("run", |reporter| run_one(source, options, reporter))
         }
         _ => result.report("run", |reporter| {
-            batch::run(options, batch, None, result.output(), reporter).map(|()| 0)
+            batch::run(options, batch, snapshot.directory(), result.output(), reporter).map(|()| 0)
         }),
     }
 }
 
-fn resolve(source: &str, arguments: &RunOptions) -> Result<Plan, Failure> {
-    let suite = arguments.load(source)?;
-    preflight::check(&suite, arguments.network_mode)?;
-    Ok(Plan::resolve(suite, seed(arguments.seed)?))
-}
-
 fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
-    let plan = resolve(source, arguments)?;
+    let plan = Plan::resolve(arguments.load(source)?, seed(arguments.seed)?);
     setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
     print_verbatim(plan_yaml(&plan)?.trim_end()).map(|()| 0)
 }
 
 /// Runs a suite in this process.
 fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let plan = resolve(source, arguments)?;
+    let plan = Plan::resolve(arguments.load(source)?, seed(arguments.seed)?);
     let seed = plan.seed;
     let (command, runs) = (program_name(), runs_flag(&arguments.runs));
     let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());

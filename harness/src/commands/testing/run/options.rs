@@ -8,9 +8,8 @@ use plan::suite::Suite;
 use store_cli::{Failure, bail_usage};
 
 use crate::options::{CheckerOptions, VariableOptions, WaiveOption, load_suite_with, preflight};
-use crate::output::default_runs;
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub(crate) struct RunOptions {
     /// Suite files, or names of embedded suites
@@ -46,7 +45,7 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
-    /// Loads the suite `source`, and applies the options. `--control` disables the suite's deliberate store bug.
+    /// Loads the suite `source`, applies the options, and checks that it can run. `--control` disables the suite's deliberate store bug.
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
@@ -57,25 +56,8 @@ impl RunOptions {
         if self.is_control && suite.bug.is_none() {
             bail_usage!("--control disables a planted bug, but {} has none", suite.suite);
         }
-        Ok(if self.is_control { suite.healthy() } else { suite })
-    }
-}
-
-impl Default for RunOptions {
-    fn default() -> RunOptions {
-        RunOptions {
-            suites: vec!["smoke".to_owned()],
-            seed: None,
-            runs: default_runs(),
-            is_control: false,
-            variables: VariableOptions::default(),
-            plan_only: false,
-            pcap: false,
-            record: false,
-            network_mode: NetworkMode::default(),
-            checkers: CheckerOptions::default(),
-            waive: WaiveOption::default(),
-        }
+        let suite = if self.is_control { suite.healthy() } else { suite };
+        preflight::check(&suite, self.network_mode).map(|()| suite)
     }
 }
 
