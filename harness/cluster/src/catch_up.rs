@@ -40,7 +40,7 @@ pub fn behind(node: &str, replicas: u64) -> String {
 /// Queries the catch-up status of all `nodes` concurrently.
 pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
     let queries = nodes.iter().map(|(name, node)| async move {
-        let pending = node.status(REPLY_TIMEOUT).await.map(|it| it.catching_up);
+        let pending = node.status(REPLY_TIMEOUT).await.map(|status| status.catching_up);
         (name.clone(), pending.map_err(|error| format!("{error:#}")))
     });
     join_all(queries).await.into_iter().collect()
@@ -118,7 +118,7 @@ impl RestartWatch {
                             sleep(POLL_INTERVAL).await;
                         }
                     }
-                    poller.poll_until(node, start, |behind| behind == 0).await;
+                    poller.poll_until(node, start, |backlog| backlog == 0).await;
                     await_replication(name, node, &nodes).await;
                 }))
                 .await;
@@ -190,13 +190,14 @@ pub async fn await_healthy(
 }
 
 /// Waits until the server `name` reaches the highest replication position that its peers reported when it first
-/// answered. Returns at once if its client cannot report positions (`has_standing`), or if it has no peers.
+/// answered. Returns at once if its client cannot report positions, or if it has no peers.
 async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
     let mut nodes = nodes.clone();
     let group = server.node.group();
-    nodes.retain(|node, it| match group.ready_made {
+    // A `ready_made` group runs a built-in target as a cluster of its own.
+    nodes.retain(|node, probe| match group.ready_made {
         Some(_) => group.contains(node),
-        None => it.node.group().serves_clients,
+        None => probe.node.group().serves_clients,
     });
     if nodes.len() == 1
         || !group.ready_made.map_or(group.serves_clients, |it| it.has_standing)

@@ -18,7 +18,9 @@ use crate::tasks::{JoinHandle, spawn};
 const READ_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// The wall clock of one node.
-pub struct Clock<'a>(pub(crate) &'a mut Node);
+pub struct Clock<'a> {
+    pub(crate) node: &'a mut Node,
+}
 
 /// Identifies one active skew of a clock.
 #[derive(Clone, Copy)]
@@ -52,7 +54,7 @@ impl Clock<'_> {
         let period = true_micros.saturating_sub(period.as_micros() as u64)..=true_micros;
         let others = slots.iter().enumerate().filter(|(index, _)| *index != slot.0);
         let ahead =
-            others.map(|(_, it)| u64::try_from(*it.ahead_during(&period).end()).unwrap_or(0));
+            others.map(|(_, skew)| u64::try_from(*skew.ahead_during(&period).end()).unwrap_or(0));
         Ok(ahead.fold(0, u64::saturating_add))
     }
 
@@ -60,8 +62,8 @@ impl Clock<'_> {
     pub fn read(mut self) -> Result<JoinHandle<Result<TimedReading>>> {
         let start = Instant::now();
         let before = self.request(ClockRequest::State)?;
-        let machine = self.0.runner.machine();
-        let client = self.0.probe.node.address;
+        let machine = self.node.runner.machine();
+        let client = self.node.probe.node.address;
         Ok(spawn(async move {
             let reading = machine.read_clock(client, READ_TIMEOUT).await?;
             Ok(TimedReading { reading, before, elapsed: start.elapsed() })
@@ -74,17 +76,17 @@ impl Clock<'_> {
         let start = timed.before.true_micros;
         let period = start..=start + timed.elapsed.as_micros() as u64 + 1;
         let mut reading = timed.reading;
-        for other in (0..after.slots.len()).filter(|it| *it != slot.0) {
+        for other in (0..after.slots.len()).filter(|index| *index != slot.0) {
             // The other fault may have begun or ended during the reading.
             let [old, new] =
-                [&timed.before, &after].map(|it| it.slots[other].ahead_during(&period));
+                [&timed.before, &after].map(|state| state.slots[other].ahead_during(&period));
             reading = reading.without(&(*old.start().min(new.start())..=*old.end().max(new.end())));
         }
         Ok(reading)
     }
 
     fn request<T: DeserializeOwned>(&mut self, request: ClockRequest) -> Result<T> {
-        self.0.runner.request(MachineRequest::Clock(request))
+        self.node.runner.request(MachineRequest::Clock(request))
     }
 }
 
@@ -109,7 +111,7 @@ async fn parse_time(reply: impl AsyncBufReadExt + Unpin) -> Result<u64> {
     let (mut lines, mut numbers) = (reply.lines(), Vec::<u64>::new());
     for prefix in ["*", "$", "", "$", ""] {
         let line = lines.next_line().await?.unwrap_or_default();
-        let number = line.strip_prefix(prefix).and_then(|it| it.parse().ok());
+        let number = line.strip_prefix(prefix).and_then(|text| text.parse().ok());
         numbers.push(number.with_context(|| format!("TIME returned {line:?}"))?);
     }
     let [2, _, seconds, _, micros] = numbers[..] else { bail!("TIME did not return two values") };

@@ -13,7 +13,6 @@ use crate::tasks::try_join_all;
 /// The longest delays that the test machines have caused. A field is `None` if it was not measured.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MachineDelays {
-    /// The slowest fsync on the disk of any node.
     pub(crate) sync: Option<Duration>,
     /// The longest delay of a remote host's reply to a heartbeat. Client requests use the same network path.
     pub(crate) link: Option<Duration>,

@@ -1,7 +1,7 @@
 //! Injects faults into the data directory of a node: erasure, rollback, corruption, power loss and I/O errors.
 //!
-//! `Orders` configure which file operations fail, and `Hits` count those that did. A *crash point* is a step of the
-//! server's work at which it kills itself, and a *breakpoint* is a file operation at which the harness kills it.
+//! A *crash point* is a step of the server's work at which it kills itself, and a *breakpoint* is a file operation at
+//! which the harness kills it. The parameter `fault` is always the number of a fault in the plan.
 
 use std::sync::Arc;
 
@@ -108,10 +108,10 @@ impl Disk<'_> {
     }
 
     /// Sets which file operations fail from now on; `fault` seeds the random choice. When this returns, the previous
-    /// `Orders` have no further effect, and `hits` includes all operations that they affected.
-    pub fn set_faults(&mut self, fault: u64, orders: &Orders) -> Result<()> {
+    /// settings have no further effect, and `fault_counts` includes all operations that they affected.
+    pub fn set_faults(&mut self, fault: u64, config: &Orders) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
-        self.node.runner.request(MachineRequest::OrderDisk(Orders { seed, ..*orders }))
+        self.node.runner.request(MachineRequest::OrderDisk(Orders { seed, ..*config }))
     }
 
     /// Makes the node pause at its crash point for a power loss, instead of killing itself. Returns whether it will.

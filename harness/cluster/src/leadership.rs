@@ -83,14 +83,14 @@ impl LeaderQuery {
 const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader; the target's `leader` check may be \
                          slow, or a `client-partition` blocks the query";
 
-/// Polls a node's role forever; `Probe::role` records each reply in the journal. Slow queries are repeated less often.
-async fn watch_role(probe: Probe, nodes: u32) {
+/// Polls a node's role forever; the probe records each reply in the journal. Slow queries are repeated less often.
+async fn watch_role(probe: Probe, node_count: u32) {
     const TICK: Duration = Duration::from_millis(100);
     /// The pauses are long enough that the queries of all nodes together take at most `1 / COST_FACTOR` of the time.
     const COST_FACTOR: u32 = 40;
     /// After an election or a pause, which change the journal's epoch, a leader is polled at this many further ticks.
     const QUICK_POLLS: u8 = 6;
-    let (mut cost, mut next_poll, mut epoch) =
+    let (mut fastest_query, mut next_poll, mut epoch) =
         (Duration::MAX, Instant::now(), probe.journal.epoch());
     let mut quick_polls = 0_u8;
     loop {
@@ -98,12 +98,12 @@ async fn watch_role(probe: Probe, nodes: u32) {
         if epoch != probe.journal.epoch() {
             (epoch, quick_polls) = (probe.journal.epoch(), QUICK_POLLS);
         }
-        let may_be_deposed = quick_polls > 0 && cost < TICK && probe.journal.leads(name);
+        let may_be_deposed = quick_polls > 0 && fastest_query < TICK && probe.journal.leads(name);
         if (sent_at >= next_poll || may_be_deposed) && probe.journal.running_since(name).is_some() {
             quick_polls = quick_polls.saturating_sub(1);
             if probe.role(probe.request_timeout()).await.is_ok() {
-                cost = cost.min(sent_at.elapsed());
-                next_poll = sent_at + cost * nodes * COST_FACTOR;
+                fastest_query = fastest_query.min(sent_at.elapsed());
+                next_poll = sent_at + fastest_query * node_count * COST_FACTOR;
             }
         }
         sleep(TICK).await;
@@ -114,7 +114,8 @@ impl Cluster {
     /// Whether this run polls roles to record leader changes.
     pub fn watches_leaders(&self) -> bool {
         // A partition of clients would drop these queries too, and count them as proof that it hit the workload.
-        let blocks_clients = self.plan.faults.iter().any(|it| it.act.has(FaultTag::BlocksClients));
+        let blocks_clients =
+            self.plan.faults.iter().any(|fault| fault.act.has(FaultTag::BlocksClients));
         self.tested_nodes().count() > 1
             && !blocks_clients
             && self.plan.suite.cluster.supports(Capability::Leader)
@@ -139,14 +140,14 @@ impl Cluster {
     /// may have been deposed. Ties are broken by their group's order in `nodes`, then by replication position.
     fn leaders(&self, roles: &ReportedRoles, nodes: &[String]) -> Vec<String> {
         let reachable_count = |name: &str| {
-            self.tested_nodes().filter(|(it, _)| self.links.connects(name, it)).count()
+            self.tested_nodes().filter(|(peer, _)| self.links.connects(name, peer)).count()
         };
         let rank = |name: &str| {
-            nodes.iter().position(|it| self.nodes[name].probe.node.group().contains(it))
+            nodes.iter().position(|node| self.nodes[name].probe.node.group().contains(node))
         };
-        let mut leaders: Vec<_> = roles.keys().filter(|it| roles[*it].leads).cloned().collect();
-        leaders.sort_by_key(|it| {
-            (Reverse(reachable_count(it)), rank(it), Reverse(roles[it].received))
+        let mut leaders: Vec<_> = roles.keys().filter(|name| roles[*name].leads).cloned().collect();
+        leaders.sort_by_key(|name| {
+            (Reverse(reachable_count(name)), rank(name), Reverse(roles[name].received))
         });
         leaders
     }

@@ -118,12 +118,12 @@ impl Cluster {
 
     /// Returns the wall clock of a node.
     pub fn clock(&mut self, name: &str) -> Result<Clock<'_>> {
-        self.node(name).map(Clock)
+        Ok(Clock { node: self.node(name)? })
     }
 
     /// Returns the handle for membership changes.
     pub fn members(&mut self) -> Members<'_> {
-        Members(self)
+        Members { cluster: self }
     }
 
     /// Returns the nodes that get faults.
@@ -165,11 +165,11 @@ impl Cluster {
         self.kill_by(ProcessOrder::PowerOff, names).await
     }
 
-    async fn kill_by(&mut self, order: ProcessOrder, names: &[String]) -> Result<Exits> {
+    async fn kill_by(&mut self, command: ProcessOrder, names: &[String]) -> Result<Exits> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let kills = selected.map(|(name, node)| async {
-            node.kill_by(order.clone()).await.map(|exit| (name.clone(), exit))
+            node.kill_by(command.clone()).await.map(|exit| (name.clone(), exit))
         });
         join_all(kills).await.into_iter().collect()
     }
@@ -211,16 +211,17 @@ impl Cluster {
         self.signal(name, ProcessOrder::Resume).await
     }
 
-    async fn signal(&mut self, name: &str, order: ProcessOrder) -> Result<Option<StateEvidence>> {
+    async fn signal(&mut self, name: &str, command: ProcessOrder) -> Result<Option<StateEvidence>> {
         self.finish_restarts(&[name.to_owned()]).await?;
         let node = self.node(name)?;
-        if node.is_started { node.runner.control(order).await } else { Ok(None) }
+        if node.is_started { node.runner.control(command).await } else { Ok(None) }
     }
 
     /// Returns how long each running node has waited for a CPU since it was started.
     pub fn waits(&self) -> CpuWaitSample {
-        let waited = |(name, node): (&String, &Node)| Some((name.clone(), node.runner.cpu_wait()?));
-        self.tested_nodes().filter_map(waited).collect()
+        let cpu_wait =
+            |(name, node): (&String, &Node)| Some((name.clone(), node.runner.cpu_wait()?));
+        self.tested_nodes().filter_map(cpu_wait).collect()
     }
 
     /// Returns the agents, the processes that run nodes on remote hosts.

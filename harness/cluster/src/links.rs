@@ -1,6 +1,7 @@
 //! Applies network faults to the links between nodes: partitions, impairments (such as delay or loss), blocked ports,
 //! and *holds*, which queue packets until the fault heals. A `Grudge` is a set of directed links. The network consists
 //! of namespaces, remote hosts, or *relays*: TCP proxies on loopback, which hold data back instead of dropping it.
+//! The parameter `fault` is always the number of a fault in the plan.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -97,7 +98,7 @@ impl Links {
                 }
                 _ => self
                     .firewall(node)
-                    .and_then(|it| Ok(it.block_port(fault, port, &peers, false)?)),
+                    .and_then(|firewall| Ok(firewall.block_port(fault, port, &peers, false)?)),
             };
             result.with_context(|| format!("failed to block port {port} of {node}"))?;
         }
@@ -149,7 +150,7 @@ impl Links {
     pub fn fence(&mut self, fenced: &BTreeSet<String>, all: &[String]) -> Result<()> {
         let mut grudge = Grudge::isolate_each(fenced, all);
         for (from, to) in self.faults.partitions.get(&FENCE).into_iter().flat_map(Grudge::pairs) {
-            if !all.iter().any(|it| it == from) {
+            if !all.iter().any(|node| node == from) {
                 grudge = grudge.union(&Grudge::one_way(&[from.to_owned()], &[to.to_owned()]));
             }
         }
@@ -165,13 +166,13 @@ impl Links {
     }
 
     /// Whether packets pass between two nodes in both directions.
-    pub fn connects(&self, one: &str, other: &str) -> bool {
-        self.faults.connects(one, other, None)
+    pub fn connects(&self, a: &str, b: &str) -> bool {
+        self.faults.connects(a, b, None)
     }
 
     /// Whether packets would pass between two nodes if neither was fenced.
-    pub fn would_connect(&self, one: &str, other: &str) -> bool {
-        self.faults.connects(one, other, Some(FENCE))
+    pub fn would_connect(&self, a: &str, b: &str) -> bool {
+        self.faults.connects(a, b, Some(FENCE))
     }
 
     /// Returns the packets that partitions have dropped so far, or the chunks that relays held back, by `(from, to)`.

@@ -21,14 +21,14 @@ pub(crate) enum Machine {
 }
 
 impl Shell for Machine {
-    fn run<'a>(&'a self, words: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<String>> {
+    fn run<'a>(&'a self, argv: &'a [String], timeout: Duration) -> BoxFuture<'a, Result<String>> {
         let environment = workloads::exported::environment();
         match self {
             Machine::Local => {
-                Box::pin(async move { command::run_with(words, &environment, timeout).await })
+                Box::pin(async move { command::run_with(argv, &environment, timeout).await })
             }
             Machine::Host(agent) => {
-                Box::pin(agent.ask(NodeCall::Run { environment, words: words.to_vec(), timeout }))
+                Box::pin(agent.ask(NodeCall::Run { environment, words: argv.to_vec(), timeout }))
             }
         }
     }

@@ -63,8 +63,8 @@ impl Cluster {
     }
 
     /// Gives each of two stopped nodes the data directory of the other.
-    pub fn swap_disks(&mut self, one: &str, other: &str) -> Result<()> {
-        for name in [one, other] {
+    pub fn swap_disks(&mut self, a: &str, b: &str) -> Result<()> {
+        for name in [a, b] {
             assert!(
                 !self.node(name)?.is_running(),
                 "{name} must be stopped before its disk is moved"
@@ -73,7 +73,7 @@ impl Cluster {
         let disk_of = |name: &str| {
             self.nodes[name].runner.local_disk().context("disks cannot be moved between hosts")
         };
-        disk_of(one)?.swap(disk_of(other)?)
+        disk_of(a)?.swap(disk_of(b)?)
     }
 
     /// Starts stopped nodes, and waits until each has accepted or refused its disk.

@@ -29,9 +29,9 @@ pub(super) const FILE: &str = "marks";
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(1);
 const METRICS_BYTES_MAX: u64 = 16 << 20;
 
-/// Returns the environment in which a node of the bundled store records marks in its directory `home`.
-pub fn environment(home: &Path) -> BTreeMap<String, String> {
-    BTreeMap::from([(VARIABLE.to_owned(), home.join(FILE).display().to_string())])
+/// Returns the environment in which a node of the bundled store records marks in its directory `node_dir`.
+pub fn environment(node_dir: &Path) -> BTreeMap<String, String> {
+    BTreeMap::from([(VARIABLE.to_owned(), node_dir.join(FILE).display().to_string())])
 }
 
 /// Scrapes the metrics of all nodes in the background.
@@ -101,7 +101,7 @@ impl Counter {
     /// Adds the counter's increase since the last scrape to the total. A lower value means that the node has restarted.
     fn observe(&mut self, metrics: &str) {
         let samples = metrics.lines().filter_map(|line| {
-            let rest = line.strip_prefix(&self.name).filter(|it| it.starts_with([' ', '{']))?;
+            let rest = line.strip_prefix(&self.name).filter(|rest| rest.starts_with([' ', '{']))?;
             rest.rsplit('}').next()?.split_whitespace().next()?.parse::<f64>().ok()
         });
         let Some(now) = samples.sum1::<f64>().map(|sum| sum.ceil() as u64) else { return };
@@ -113,7 +113,7 @@ impl Counter {
 /// Returns the hit count of every mark, including those that were never hit. *Requires* that the nodes have stopped.
 pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Result<Marks> {
     let target = suite.cluster.target();
-    let homes: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
+    let node_dirs: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
     let mut marks = Marks::new();
     let (mut names, mut patterns) = (Vec::new(), Vec::new());
     for (name, source) in target.info.marks.clone() {
@@ -124,21 +124,21 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
                 0
             }
             MarkSource::Metric(name) => {
-                counters.iter().filter(|it| it.name == *name).map(|it| it.total).sum()
+                counters.iter().filter(|c| c.name == *name).map(|c| c.total).sum()
             }
         };
         marks.insert(name, Hits { about: source.to_string(), hits });
     }
     // A spare node that never ran has no files.
-    for home in &homes {
-        let Some(search) = Search::run(&home.join(LOG), &patterns, 0)? else { continue };
+    for node_dir in &node_dirs {
+        let Some(search) = Search::run(&node_dir.join(LOG), &patterns, 0)? else { continue };
         for (name, matches) in names.iter().zip(search.matches) {
-            marks.entry(name.clone()).and_modify(|it| it.hits += matches.count);
+            marks.entry(name.clone()).and_modify(|mark| mark.hits += matches.count);
         }
     }
-    let recorded =
-        homes.iter().filter_map(|it| std::fs::read_to_string(it.join(FILE)).ok()).join("\n");
-    marks.extend(target.inspector().map_or_default(|it| it.recorded_marks(&recorded)));
+    let files = node_dirs.iter().map(|node_dir| node_dir.join(FILE));
+    let text = files.filter_map(|file| std::fs::read_to_string(file).ok()).join("\n");
+    marks.extend(target.inspector().map_or_default(|inspector| inspector.recorded_marks(&text)));
     Ok(marks)
 }
 

@@ -2,8 +2,8 @@
 //! reports, and an *epoch* is the version of that list. A node whose join is refused exits with an error code.
 //!
 //! ```text
-//! Spare -admit-> Joining -settled-> Member -mark_leaving-> Leaving -ended-> Spare
-//!   ^--- refused ---'                  '------ lose (killed, disk erased) ------^
+//! Spare -start_joining-> Joining -record_members-> Member -mark_leaving-> Leaving -exit-> Spare
+//!   ^------ refused -------'                         '------ destroy (kill, erase) -------^
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,6 @@ use super::node::Node;
 use crate::probe::Probe;
 use crate::tasks::join_all;
 
-/// How long a node may take for one answer.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The membership state of a node.
@@ -53,52 +52,56 @@ pub struct MembershipViews {
 }
 
 /// Tracks which nodes of a cluster are members, and starts and stops those that join and leave.
-pub struct Members<'a>(pub(super) &'a mut Cluster);
+pub struct Members<'a> {
+    pub(super) cluster: &'a mut Cluster,
+}
 
 impl Members<'_> {
     /// Returns the nodes in the group of `subject`, spare ones included.
     pub fn peers_of(&self, subject: &str) -> NodeProbes {
         let peers =
-            self.0.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(subject));
+            self.cluster.nodes.iter().filter(|(_, node)| node.probe.node.group().contains(subject));
         peers.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
 
     /// Returns the configuration that the members have now, or will have after their next start.
     pub fn configuration(&self) -> Result<Configuration> {
-        let (_, member) = self.0.probes().pop_first().context("the cluster has no members")?;
-        self.0.target.require_keyspaces()?.configuration(&member.node)
+        let (_, member) =
+            self.cluster.probes().pop_first().context("the cluster has no members")?;
+        self.cluster.target.require_keyspaces()?.configuration(&member.node)
     }
 
     /// Edits a node's configuration file. Does nothing unless the target has keyspaces, as the bundled store does.
     pub fn edit_config(&mut self, name: &str, edit: ConfigEdit<'_>) -> Result<()> {
-        let target = self.0.target.clone();
+        let target = self.cluster.target.clone();
         let Some(api) = target.keyspaces() else { return Ok(()) };
-        let node = self.0.node(name)?;
+        let node = self.cluster.node(name)?;
         node.write(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
     }
 
-    /// Returns the members and spares of `group`, to choose the next change. `held` nodes are in use by other faults.
+    /// Returns the members and spares of `group`, to choose the next change. `busy` nodes are in use by other faults.
     pub fn snapshot(
         &mut self,
         group: &NodeGroup,
-        held: BTreeSet<String>,
+        busy: BTreeSet<String>,
     ) -> Result<MembershipSnapshot> {
-        let (sites, target) = (self.0.plan.suite.sites(), self.0.target.clone());
-        let datacentres = sites.into_iter().map(|(node, it)| (node, it.datacentre)).collect();
+        let (sites, target) = (self.cluster.plan.suite.sites(), self.cluster.target.clone());
+        let datacentres = sites.into_iter().map(|(node, site)| (node, site.datacentre)).collect();
         let mut snapshot = MembershipSnapshot {
             datacentres,
-            busy: held,
+            busy,
             replicas: group.min_members,
             ..MembershipSnapshot::default()
         };
         for name in &group.nodes {
-            let (node, mut weight) = (self.0.node(name)?, 1);
+            let (node, mut weight) = (self.cluster.node(name)?, 1);
             node.update_member_state()?;
             if let Some(api) = target.keyspaces() {
                 let Configuration { keyspaces, weights, .. } =
                     api.configuration(&node.probe.node)?;
                 weight = weights.get(name).copied().unwrap_or(1);
-                snapshot.replicas = keyspaces.values().map(|it| it.n).max().unwrap_or(1);
+                snapshot.replicas =
+                    keyspaces.values().map(|keyspace| keyspace.n).max().unwrap_or(1);
             }
             if let MemberState::Spare(_) = node.state {
                 snapshot.spares.insert(name.clone(), weight);
@@ -114,21 +117,21 @@ impl Members<'_> {
 
     /// Returns the membership state of a node.
     pub fn state(&mut self, name: &str) -> Result<MemberState> {
-        let node = self.0.node(name)?;
+        let node = self.cluster.node(name)?;
         node.update_member_state()?;
         Ok(node.state.clone())
     }
 
     /// Starts a spare on an empty directory, so that it joins. With `replaces`, it takes that dead member's place.
     pub async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
-        self.0.disk(name)?.erase()?;
+        self.cluster.disk(name)?.erase()?;
         self.edit_config(name, ConfigEdit::Join { replaces })?;
         self.join_again(name).await
     }
 
     /// Retries a refused join. The node keeps its data, because the join may have succeeded before a member refused it.
     pub async fn join_again(&mut self, name: &str) -> Result<()> {
-        let node = self.0.node(name)?;
+        let node = self.cluster.node(name)?;
         node.state = MemberState::Joining(None);
         node.start().await
     }
@@ -136,7 +139,7 @@ impl Members<'_> {
     /// Turns refused nodes outside `view` back into spares. Fails if a node outside it is still joining or leaving.
     pub fn reset_failed_joins(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
         let is_absent = |name: &str| group.contains(name) && !view.has_member(name);
-        for (name, node) in self.0.nodes.iter_mut().filter(|(name, _)| is_absent(name)) {
+        for (name, node) in self.cluster.nodes.iter_mut().filter(|(name, _)| is_absent(name)) {
             match node.state {
                 MemberState::Joining(Some(_)) => node.state = MemberState::Spare(None),
                 MemberState::Joining(None) => return Err(format!("{name} has yet to join")),
@@ -151,13 +154,13 @@ impl Members<'_> {
 
     /// Records that a member is leaving or being removed, so that its exit is not a crash.
     pub fn mark_leaving(&mut self, name: &str) -> Result<()> {
-        self.0.node(name)?.state = MemberState::Leaving;
+        self.cluster.node(name)?.state = MemberState::Leaving;
         Ok(())
     }
 
     /// Undoes [`Members::mark_leaving`] for a node that remains a member.
     pub fn cancel_leave(&mut self, name: &str) -> Result<()> {
-        let node = self.0.node(name)?;
+        let node = self.cluster.node(name)?;
         if node.state == MemberState::Leaving {
             node.state = MemberState::Member;
         }
@@ -166,7 +169,7 @@ impl Members<'_> {
 
     /// Kills a former member, unless the target's nodes exit by themselves when they are removed.
     pub async fn retire(&mut self, name: &str) -> Result<()> {
-        let node = self.0.node(name)?;
+        let node = self.cluster.node(name)?;
         if !node.probe.membership().exits_when_removed()
             && let Some(exit) = node.kill().await?
         {
@@ -185,11 +188,11 @@ impl Members<'_> {
         &mut self,
         names: &[String],
     ) -> Result<BTreeMap<String, ExitEvidence>> {
-        let killed = self.0.kill(names).await?.into_iter();
+        let killed = self.cluster.kill(names).await?.into_iter();
         let exits: BTreeMap<_, _> = killed.filter_map(|(name, exit)| Some((name, exit?))).collect();
         for name in exits.keys() {
-            self.0.disk(name)?.erase()?;
-            self.0.node(name)?.state = MemberState::Spare(None);
+            self.cluster.disk(name)?.erase()?;
+            self.cluster.node(name)?.state = MemberState::Spare(None);
         }
         Ok(exits)
     }
@@ -197,12 +200,12 @@ impl Members<'_> {
     /// Records a completed change in the nodes' states and files. *Requires* that all members have seen `view`.
     pub fn record_members(&mut self, view: &View) -> Result<()> {
         for name in view.members.keys() {
-            let node = self.0.node(name)?;
+            let node = self.cluster.node(name)?;
             if node.state == MemberState::Joining(None) {
                 node.state = MemberState::Member;
-                self.0.disk(name)?.mark_ready()?;
+                self.cluster.disk(name)?.mark_ready()?;
             }
-            self.edit_config(name, ConfigEdit::Members(view, &self.0.plan.clone().suite))?;
+            self.edit_config(name, ConfigEdit::Members(view, &self.cluster.plan.clone().suite))?;
         }
         Ok(())
     }

@@ -62,9 +62,9 @@ impl NetworkMode {
             isolation::stay_outside()?;
             return Ok(EnteredNetwork { network_mode: ON_RELAYS.to_owned(), fallback_reason });
         }
-        let inside = isolation::enter()
-            .map_err(|refused| anyhow!("{refused}\n  `schism doctor` tests each requirement"))?;
-        Ok(EnteredNetwork { network_mode: inside.network_mode, fallback_reason })
+        let sandboxed = isolation::enter()
+            .map_err(|error| anyhow!("{error}\n  `schism doctor` tests each requirement"))?;
+        Ok(EnteredNetwork { network_mode: sandboxed.network_mode, fallback_reason })
     }
 
     /// Returns the argument that selects this mode in a repro command, with a leading space, or "" for the default.

@@ -1,5 +1,5 @@
 //! The harness's own requests to a node: readiness, replication state, leadership and membership. The *target*, the
-//! adapter for the system under test, implements them. A [`Probe`] adds timeouts, and background tasks can clone it.
+//! adapter for the system under test, implements them. A [`NodeProbe`] adds timeouts, and tasks can clone it.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -92,7 +92,7 @@ impl Probe {
         let mut view =
             self.with_timeout(timeout, self.membership().view(&self.node, timeout)).await?;
         // Each group has its own members, even if the server lists those of all groups.
-        for other in self.node.groups.iter().filter(|it| !it.contains(&self.node.name)) {
+        for other in self.node.groups.iter().filter(|group| !group.contains(&self.node.name)) {
             view.members.retain(|name, _| !other.contains(name));
         }
         Ok(view)
@@ -100,16 +100,16 @@ impl Probe {
 
     /// Requests a membership change through this node. A timeout is indeterminate.
     pub async fn request(&self, change: &Change, timeout: Duration) -> Result<(), ChangeError> {
-        let call = async { Ok(self.membership().request(&self.node, change, timeout).await) };
-        let result = self.with_timeout(timeout, Box::pin(call)).await;
+        let query = async { Ok(self.membership().request(&self.node, change, timeout).await) };
+        let result = self.with_timeout(timeout, Box::pin(query)).await;
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
     }
 
-    /// Fails with the reason unless the node has caught up, and is connected to `others` peers.
-    pub async fn check_health(&self, others: usize, timeout: Duration) -> Result<()> {
+    /// Fails with the reason unless the node has caught up, and is connected to `peer_count` peers.
+    pub async fn check_health(&self, peer_count: usize, timeout: Duration) -> Result<()> {
         let Status { catching_up, peers, degraded, .. } = self.status(timeout).await?;
-        let peers = peers.unwrap_or(others);
-        ensure!(peers == others, "it is connected to {peers} of {others} nodes");
+        let peers = peers.unwrap_or(peer_count);
+        ensure!(peers == peer_count, "it is connected to {peers} of {peer_count} nodes");
         if let Some(reason) = degraded {
             bail!("it {reason}");
         }
@@ -126,11 +126,11 @@ impl Probe {
     async fn with_timeout<T>(
         &self,
         timeout: Duration,
-        call: BoxFuture<'_, Result<T>>,
+        query: BoxFuture<'_, Result<T>>,
     ) -> Result<T> {
         let command_timeout = self.node.timeouts.command().max(self.health_timeout);
         let limit = command_timeout + timeout.max(self.request_timeout()) * 4;
-        let result = tokio::time::timeout(limit, call).await;
+        let result = tokio::time::timeout(limit, query).await;
         result.with_context(|| format!("no answer within {limit:?} (`timeouts.command`)"))?
     }
 

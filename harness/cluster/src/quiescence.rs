@@ -47,10 +47,12 @@ pub async fn quiesce(
     let mut quiescent_since: Option<Instant> = None;
     loop {
         let mut replies = BTreeMap::new();
-        for (name, node) in nodes {
-            let mut reply = query_replica(node).await;
+        for (name, probe) in nodes {
+            let mut reply = query_replica(probe).await;
             // A dependency is a database behind the service under test, which may never stop writing to it.
-            if let (Ok(state), true) = (&mut reply, node.node.group().is_dependency()) {
+            if probe.node.group().is_dependency()
+                && let Ok(state) = &mut reply
+            {
                 state.digests.clear();
             }
             replies.insert(name.clone(), reply);
@@ -70,17 +72,17 @@ pub async fn quiesce(
 /// Fails unless the replicas of each database behind the service under test agree. [`quiesce`] skips that comparison.
 pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
     let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
-    for (name, node) in nodes.iter().filter(|(_, it)| it.node.group().is_dependency()) {
-        let reply = query_replica(node).await;
-        roles.entry(&node.node.group().name).or_default().insert(name.clone(), reply);
+    for (name, probe) in nodes.iter().filter(|(_, probe)| probe.node.group().is_dependency()) {
+        let reply = query_replica(probe).await;
+        roles.entry(&probe.node.group().name).or_default().insert(name.clone(), reply);
     }
     roles.iter().try_for_each(|(role, replies)| {
         find_divergence(replies).map_or(Ok(()), |why| Err(format!("role {role}: {why}")))
     })
 }
 
-async fn query_replica(node: &Probe) -> ReplicaReply {
-    node.replica_state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
+async fn query_replica(probe: &Probe) -> ReplicaReply {
+    probe.replica_state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// A restart whose node is shutting down.
 pub(super) struct PendingRestart {
+    /// The number of the fault that restarts the node.
     fault: u64,
     began: Instant,
     /// The length of the node's log when the shutdown began.
@@ -71,7 +72,7 @@ impl Cluster {
 
     /// Polls a pending shutdown until it has lasted `wait`. Restarts the node once it exits or has to be killed.
     async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
-        let stops_by_kill = self.local_instance(name).is_ok_and(|it| it.stops_by_kill());
+        let stops_by_kill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
         let Some(PendingRestart { fault, began, log_length, .. }) = node.restart else {
             return Ok(());
@@ -95,7 +96,7 @@ impl Cluster {
         }
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
-        let program = node.restart.take().and_then(|it| it.program);
+        let program = node.restart.take().and_then(|restart| restart.program);
         let plan = self.plan.clone();
         self.node(name)?.set_program(&plan, program)?;
         self.restart(&[name.to_owned()]).await

@@ -34,7 +34,7 @@ pub struct DiskFull {
 impl DiskFull {
     /// Returns a `DiskFull` if the cause of `error` is a failed write to a full disk. It keeps the error's text.
     pub fn behind(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
-        let mut causes = error.chain().filter_map(|it| it.downcast_ref::<io::Error>());
+        let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
         let evidence = error.to_string();
         causes.any(is_out_of_space).then(|| DiskFull { directory: directory.to_owned(), evidence })
     }
@@ -73,7 +73,7 @@ impl DiskSpaceWatch {
 
     /// Returns the free bytes. `None` if the file system does not count them.
     fn free_bytes(&self) -> Option<u64> {
-        let disk = statvfs(&self.directory).ok().filter(|it| it.blocks() > 0)?;
+        let disk = statvfs(&self.directory).ok().filter(|disk| disk.blocks() > 0)?;
         let lacks_inodes = disk.files() > 0 && disk.files_available() == 0;
         let bytes = disk.blocks_available().saturating_mul(disk.fragment_size());
         Some(if lacks_inodes { 0 } else { bytes })
@@ -82,8 +82,8 @@ impl DiskSpaceWatch {
     /// Whether a test write fails for lack of space. The free count cannot tell, because root can use reserved blocks.
     fn refuses_write(&self) -> bool {
         let file = tempfile::tempfile_in(&self.directory);
-        file.and_then(|mut it| it.write_all(&vec![1; PROBE_BYTES]))
-            .is_err_and(|it| is_out_of_space(&it))
+        file.and_then(|mut file| file.write_all(&vec![1; PROBE_BYTES]))
+            .is_err_and(|error| is_out_of_space(&error))
     }
 }
 
@@ -91,7 +91,7 @@ impl Cluster {
     /// Fails if the disk is full, or was at an earlier call. Checks at most every `POLL_INTERVAL`, unless `is_urgent`.
     pub(super) fn check_space(&mut self, is_urgent: bool) -> Result<(), DiskFull> {
         let is_due =
-            is_urgent || self.space.checked_at.is_none_or(|it| it.elapsed() >= POLL_INTERVAL);
+            is_urgent || self.space.checked_at.is_none_or(|last| last.elapsed() >= POLL_INTERVAL);
         if is_due && self.space.full.is_none() {
             self.space.checked_at = Some(Instant::now());
             let directory = self.space.directory.clone();
@@ -102,24 +102,24 @@ impl Cluster {
     }
 
     fn detect_full_disk(&mut self) -> Option<String> {
-        let free_bytes = self.space.free_bytes().filter(|it| *it < LOW_BYTES)?;
+        let free_bytes = self.space.free_bytes().filter(|free| *free < LOW_BYTES)?;
         if free_bytes < PROBE_BYTES as u64 && self.space.refuses_write() {
             return Some("it has no free space".to_owned());
         }
         let mut reporter = None;
-        for (name, node) in self.nodes.iter().filter(|(_, it)| !it.runner.is_remote()) {
+        for (name, node) in self.nodes.iter().filter(|(_, node)| !node.runner.is_remote()) {
             let length = node.log_length();
             let start = self.space.log_lengths.insert(name.clone(), length).unwrap_or_default();
             if length != start {
                 let text = node.log_since(start).to_ascii_lowercase();
-                reporter =
-                    reporter.or(MESSAGES.iter().any(|it| text.contains(it)).then(|| name.clone()));
+                let reports_full = MESSAGES.iter().any(|message| text.contains(message));
+                reporter = reporter.or(reports_full.then(|| name.clone()));
             }
         }
         let reporter = reporter?;
         // A node may log the error that a fault has injected into its peer.
         let is_injected =
-            self.nodes.values_mut().any(|it| it.hits().is_ok_and(|hits| hits.full > 0));
+            self.nodes.values_mut().any(|node| node.hits().is_ok_and(|hits| hits.full > 0));
         let free_mib = free_bytes >> 20;
         (!is_injected).then(|| {
             format!("{reporter} has logged that it has no space, and {free_mib} MiB are free")

@@ -1,6 +1,6 @@
 //! Builds a cluster from a plan: creates the network, asks the target for each node's `Launch` (command, environment
 //! and files), writes those files, and mounts container images. `life_cycle` then starts the processes. *Support* nodes
-//! receive no faults, *spares* join later, and a node's `Probe` holds its addresses and queries its state.
+//! receive no faults, *spares* join later, and a `NodeProbe` holds a node's addresses and queries its state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -37,14 +37,14 @@ impl Cluster {
     /// Builds and starts the cluster for a benchmark, and waits until all nodes answer. The nodes record no events or
     /// request traces, which would slow them down.
     pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
-        let mut cluster = Cluster::build(plan, directory, false).await?;
+        let mut cluster = Cluster::build(plan, directory, /* records_events */ false).await?;
         cluster.launch().await?;
         Ok(cluster)
     }
 
     /// Builds the network and writes the files of every node, without starting any.
     pub async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
-        Cluster::build(plan, directory, true).await
+        Cluster::build(plan, directory, /* records_events */ true).await
     }
 
     async fn build(plan: &Plan, directory: &RunDirectory, records_events: bool) -> Result<Cluster> {
@@ -76,7 +76,8 @@ impl Cluster {
             if records_events && let Some(inspector) = probe.target.inspector() {
                 launch.environment.extend(inspector.recording_environment(&probe.node, is_local));
             }
-            if let Some(check) = launch.container.as_ref().and_then(|it| it.health_check.as_ref()) {
+            let container = launch.container.as_ref();
+            if let Some(check) = container.and_then(|options| options.health_check.as_ref()) {
                 probe.health_timeout = check.timeout();
             }
             let name = probe.node.name.clone();
@@ -94,7 +95,7 @@ impl Cluster {
         for (Probe { node, .. }, launch) in launches {
             for name in &launch.host_names {
                 let is_valid =
-                    !name.is_empty() && !name.contains(|it: char| it.is_whitespace() || it == '#');
+                    !name.is_empty() && !name.contains(|c: char| c.is_whitespace() || c == '#');
                 ensure!(is_valid, "{name:?} cannot be a host name of {}", node.name);
             }
             let names = launch.host_names.iter().chain([&node.name]).unique().join(" ");
@@ -141,13 +142,13 @@ impl Cluster {
     pub fn driver(&self) -> Arc<dyn Driver> {
         let Probe { target, node, .. } =
             &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
-        let own = target.info.environment.as_ref().and_then(|it| it.driver(node));
+        let own = target.info.environment.as_ref().and_then(|hooks| hooks.driver(node));
         own.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }
 
     /// Returns the addresses and directories of these nodes. *Panics* if a name is unknown.
     pub fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
-        names.iter().map(|it| (*self.nodes[it].probe.node).clone()).collect()
+        names.iter().map(|name| (*self.nodes[name].probe.node).clone()).collect()
     }
 
     /// Waits until all nodes have caught up with each other. Before that they refuse reads.
@@ -155,7 +156,7 @@ impl Cluster {
         self.caught_up().await
     }
 
-    /// Waits as [`Cluster::ready`] does, but the future does not borrow the cluster.
+    /// Waits as [`Cluster::await_caught_up`] does, but the future does not borrow the cluster.
     pub fn caught_up(&self) -> impl Future<Output = Result<()>> + use<> {
         let probes = self.probes();
         let pairs = self.nodes.len() * self.nodes.len() / 2;
@@ -209,7 +210,6 @@ impl Cluster {
         Ok(node)
     }
 
-    /// Mounts the node's image, if it has one.
     fn mount_image(&self, node: &NodeContext, launch: &Launch) -> Result<Option<Rootfs>> {
         let NodeGroup { image: Some(image), volume, .. } = node.group() else { return Ok(None) };
         let network = self.links.network.namespace(&node.name);

@@ -1,7 +1,7 @@
 //! Measures CPU starvation of the nodes, so that timeouts on an overloaded machine are not blamed on the servers.
 //!
 //! `/proc/<pid>/schedstat` reports how long a thread was runnable but waited for a CPU (see Linux's
-//! `Documentation/scheduler/sched-stats.rst`). Samples of it give each node's total wait, and its longest *stretch*: a
+//! `Documentation/scheduler/sched-stats.rst`). Samples of it give each node's total wait, and its longest *streak*: a
 //! run of consecutive sampling intervals in which it did almost nothing but wait. A restart resets the counter.
 
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use super::Cluster;
 use super::delays::MachineDelays;
 use super::stall_watch::StallWatch;
 
-/// The share of a sampling interval that a node must have waited for its stretch to continue.
+/// The share of a sampling interval that a node must have waited for its streak to continue.
 const STRETCH_SHARE_MIN: f64 = 0.8;
 
 /// A sample of all running nodes: process id, and how long that process has waited so far.
@@ -58,9 +58,9 @@ struct CpuWaits {
 impl CpuWaits {
     /// Adds a sample, and returns the highest total of any node. The result does not depend on the sampling rate.
     fn add(&mut self, sample: CpuWaitSample) -> Duration {
-        for (node, (process, waited)) in sample {
-            let before = self.last.insert(node.clone(), (process, waited));
-            let before = before.filter(|(earlier, _)| *earlier == process).unwrap_or_default().1;
+        for (node, (pid, waited)) in sample {
+            let before = self.last.insert(node.clone(), (pid, waited));
+            let (_, before) = before.filter(|(old_pid, _)| *old_pid == pid).unwrap_or_default();
             *self.totals.entry(node).or_default() += waited.saturating_sub(before);
         }
         self.totals.values().max().copied().unwrap_or_default()
@@ -95,8 +95,8 @@ impl Starvation {
         if let Some((last_time, before)) = &self.last {
             let interval = now.saturating_sub(*last_time);
             self.sampled += interval;
-            for (node, (process, waited)) in &sample {
-                let Some((_, waited_before)) = before.get(node).filter(|(same, _)| same == process)
+            for (node, (pid, waited)) in &sample {
+                let Some((_, waited_before)) = before.get(node).filter(|(same, _)| same == pid)
                 else {
                     continue;
                 };
@@ -110,11 +110,13 @@ impl Starvation {
     /// Returns the totals in the format of the history.
     pub fn note(&self) -> Starved {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
-        let wait =
-            |it: &NodeWait| CpuWait { total_ms: millis(it.sum), longest_ms: millis(it.longest) };
+        let wait = |node: &NodeWait| CpuWait {
+            total_ms: millis(node.sum),
+            longest_ms: millis(node.longest),
+        };
         Starved {
             sampled_ms: millis(self.sampled),
-            nodes: self.nodes.iter().map(|(node, it)| (node.clone(), wait(it))).collect(),
+            nodes: self.nodes.iter().map(|(node, waits)| (node.clone(), wait(waits))).collect(),
             slowest_sync_ms: self.delays.sync.map(millis),
             latest_host_ms: self.delays.link.map(millis),
             harness_stall_ms: self.stall.map(millis),

@@ -24,7 +24,6 @@ pub struct FsyncWatch {
 }
 
 impl FsyncWatch {
-    /// Begins to measure the disk of `directory`.
     pub(super) fn start(directory: &Path) -> FsyncWatch {
         let (directory, (running, stopped)) = (directory.to_owned(), watch::channel(false));
         FsyncWatch { running, thread: spawn_blocking(move || slowest_sync(&directory, &stopped)) }

@@ -90,7 +90,7 @@ impl<T: Any + Send> JoinSet<T> {
     }
 
     pub(crate) async fn join_all(self) -> Vec<T> {
-        self.0.join_all().await.into_iter().flat_map(|it| restore(Ok(it))).collect()
+        self.0.join_all().await.into_iter().flat_map(|output| restore(Ok(output))).collect()
     }
 
     /// Aborts all tasks, and waits until they have ended.

@@ -60,7 +60,7 @@ impl BuildResult {
     }
 
     fn count(&self, verdict: Verdict) -> usize {
-        self.verdicts.iter().filter(|it| **it == verdict).count()
+        self.verdicts.iter().filter(|found| **found == verdict).count()
     }
 }
 
@@ -74,7 +74,7 @@ impl fmt::Display for BuildResult {
         if let Some(error) = self.errors.first() {
             write!(f, ", no verdict in {}\n  {error:#}", self.errors.len())?;
         }
-        self.anomalies.iter().try_for_each(|kind| write!(f, "\n  {kind}"))
+        self.anomalies.iter().try_for_each(|anomaly| write!(f, "\n  {anomaly}"))
     }
 }
 

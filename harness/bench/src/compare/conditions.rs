@@ -60,10 +60,11 @@ impl Conditions {
 
     pub(super) fn from_bench(bench: &Bench) -> Conditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
-        let failed = bench.checks.iter().find(|it| !it.is_met);
-        let failed = failed.map_or("", |it| it.summary.trim_end_matches('.'));
-        let error_rates = |it: &Step| {
-            (it.name(), (it.troubles.failed + it.troubles.shed) as f64 / it.due.max(1) as f64)
+        let failed = bench.checks.iter().find(|check| !check.is_met);
+        let failed = failed.map_or("", |check| check.summary.trim_end_matches('.'));
+        let error_rates = |step: &Step| {
+            let errors = step.troubles.failed + step.troubles.shed;
+            (step.name(), errors as f64 / step.due.max(1) as f64)
         };
         Conditions {
             network_mode: Some(network_mode(&bench.run)),
@@ -83,7 +84,7 @@ impl Conditions {
         findings: &[Finding],
     ) -> Conditions {
         let unlisted = summary.unlisted(findings);
-        let violated = unlisted.iter().find(|it| it.verdict() == Verdict::Invalid);
+        let violated = unlisted.iter().find(|finding| finding.verdict() == Verdict::Invalid);
         let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unlisted);
         // Keep the gaps only of an unknown run. An invalid run has gaps too, but its violation is compared instead.
         undecided.retain(|_| summary.conclusion() == Verdict::Unknown);
@@ -93,7 +94,7 @@ impl Conditions {
         }));
         Conditions {
             network_mode: Some(network_mode(&summary.run)),
-            failure: violated.map(|it| format!("a run violated {}", it.checker)),
+            failure: violated.map(|finding| format!("a run violated {}", finding.checker)),
             undecided,
             waived,
             ..suite.map_or_default(Conditions::of_suite)
@@ -110,11 +111,11 @@ impl Conditions {
 
 /// Returns the gaps of a comparison. If the sides ran alternately (`are_paired`), their machines are not compared.
 pub fn gaps(before: &[Conditions], after: &[Conditions], are_paired: bool) -> Vec<Undecided> {
-    let failure = before.iter().find_map(|it| it.failure.as_ref());
+    let failure = before.iter().find_map(|run| run.failure.as_ref());
     let between_sides = [
         load_mismatch(before, after),
         machine_mismatch(before, after).filter(|_| !are_paired),
-        failure.map(|it| Reason::FailedBaseline.because(format!("in the baseline, {it}"))),
+        failure.map(|why| Reason::FailedBaseline.because(format!("in the baseline, {why}"))),
     ];
     let within_sides = [gaps_of_side(before, "baseline"), gaps_of_side(after, "new")];
     between_sides.into_iter().flatten().chain(within_sides.into_iter().flatten()).collect()
@@ -127,16 +128,17 @@ pub(super) fn check_error_rates(
 ) -> Vec<Result<Check, Undecided>> {
     let compare = |name: &String| {
         let [old, new] = [before, after].map(|side| {
-            let steps = side.iter().flat_map(|it| &it.error_rates);
-            steps.filter(|it| it.0 == *name).map(|it| it.1).collect_vec()
+            let steps = side.iter().flat_map(|run| &run.error_rates);
+            steps.filter(|(step, _)| step == name).map(|(_, rate)| *rate).collect_vec()
         });
         let highest_old = old.iter().copied().reduce(f64::max)?;
-        let [mean_old, mean_new] = [&old, &new].map(|it| it.iter().sum::<f64>() / it.len() as f64);
-        let [old_percent, new_percent] = [mean_old, mean_new].map(|it| it * 100.0);
+        let [mean_old, mean_new] =
+            [&old, &new].map(|rates| rates.iter().sum::<f64>() / rates.len() as f64);
+        let [old_percent, new_percent] = [mean_old, mean_new].map(|mean| mean * 100.0);
         let detail = format!(
             "{name}: {new_percent:.2}% of the operations failed or were shed, and {old_percent:.2}% in the baseline"
         );
-        if new.iter().all(|it| *it > highest_old + ERROR_RISE_INVALID) {
+        if new.iter().all(|rate| *rate > highest_old + ERROR_RISE_INVALID) {
             return Some(Ok(Check::failed(format!("At {detail}."))));
         }
         (mean_new > highest_old + ERROR_RISE_UNKNOWN)
@@ -148,8 +150,8 @@ pub(super) fn check_error_rates(
 
 /// Returns the gaps that the waivers of these runs have accepted.
 pub(super) fn waived(before: &[Conditions], after: &[Conditions]) -> Vec<Waived> {
-    let all = before.iter().chain(after).flat_map(|it| &it.waived);
-    all.unique_by(|it| (it.gap.reason, &it.gap.node, &it.waiver)).cloned().collect()
+    let all = before.iter().chain(after).flat_map(|run| &run.waived);
+    all.unique_by(|waived| (waived.gap.reason, &waived.gap.node, &waived.waiver)).cloned().collect()
 }
 
 /// Whether a difference in speed may have another cause than the server, given these unwaived gaps.

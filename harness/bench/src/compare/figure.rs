@@ -65,19 +65,21 @@ pub(super) fn run_metrics(
 ) -> BTreeMap<ComparedMetric, f64> {
     let mut metrics = BTreeMap::new();
     let seconds = working_seconds(summary);
-    for (workload, it) in &summary.workloads {
-        let functions = || it.functions.iter().filter(|(name, _)| *name != FINAL_READ);
+    for (workload, results) in &summary.workloads {
+        let functions = || results.functions.iter().filter(|(name, _)| *name != FINAL_READ);
         let mut counts = Counts::default();
         functions().for_each(|(_, function)| counts += function.operations);
-        let all = (counts.total() + it.load.map_or(0, |load| load.due - load.sent)).max(1);
+        // In an open loop, `load.due` operations were scheduled, and `load.late` of them were sent late.
+        let attempted =
+            (counts.total() + results.load.map_or(0, |load| load.due - load.sent)).max(1);
         let ok = (counts.ok as f64).max(COUNT_FLOOR);
-        let mut add = |of: &str, quantity, value: f64| {
-            metrics.insert(ComparedMetric { of: of.to_owned(), quantity }, value);
+        let mut add = |subject: &str, quantity, value: f64| {
+            metrics.insert(ComparedMetric { of: subject.to_owned(), quantity }, value);
         };
         add(workload, Statistic::Throughput, ok / seconds);
-        add(workload, Statistic::SuccessRate, ok * 100.0 / all as f64);
-        let is_late =
-            delays == GeneratorDelay::Removed && it.load.is_some_and(|it| it.late * 100 > it.due);
+        add(workload, Statistic::SuccessRate, ok * 100.0 / attempted as f64);
+        let is_late = delays == GeneratorDelay::Removed
+            && results.load.is_some_and(|load| load.late * 100 > load.due);
         for (name, function) in functions() {
             let latency = function.service_us.filter(|_| is_late).or(function.latency_us);
             for (quantity, value) in percentiles(latency) {
@@ -135,7 +137,7 @@ fn percentiles(latency: Option<Quantiles>) -> Vec<(Statistic, u64)> {
         (Statistic::Median, latency.p50, Percentile::P50),
         (Statistic::P99, latency.p99, Percentile::P99),
     ];
-    let known = percentiles.into_iter().filter(|(.., it)| latency.count >= it.samples_needed());
+    let known = percentiles.into_iter().filter(|(.., p)| latency.count >= p.samples_needed());
     known.map(|(quantity, value, _)| (quantity, value.max(1))).collect()
 }
 

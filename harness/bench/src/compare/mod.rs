@@ -2,7 +2,7 @@
 //!
 //! Only statistically significant differences are reported. The confidence intervals of all metrics together hold with
 //! 95 % confidence, so each of ten metrics gets 99.5 % (Bonferroni). Violation counts are compared with Fisher's exact
-//! test, with the same correction. In field names, `promise` means a checked property, and `figure` a metric.
+//! test, with the same correction.
 
 mod alternating;
 pub mod conditions;
@@ -124,51 +124,55 @@ impl Comparison {
         let runs = [before.runs.len(), after.runs.len()];
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let all_runs = || before.runs.iter().chain(&after.runs);
-        let violated: BTreeSet<_> = all_runs().flat_map(|it| it.violated.clone()).collect();
+        let violated: BTreeSet<_> = all_runs().flat_map(|run| run.violated.clone()).collect();
         let level = alpha / violated.len().max(1) as f64;
-        let promises = violated.into_iter().map(|promise| {
-            let broken = [before.violation_count(&promise), after.violation_count(&promise)];
-            let is_violated = |run: &&ComparedRun| run.violated.contains(&promise);
+        let properties = violated.into_iter().map(|name| {
+            let counts = [before.violation_count(&name), after.violation_count(&name)];
+            let is_violated = |run: &&ComparedRun| run.violated.contains(&name);
             let example = after.runs.iter().chain(&before.runs).find(is_violated);
             let example = example.map_or_default(|run| run.directory.clone());
             // An improvement must hold even if every unknown run hides a violation.
-            let at_worst = [broken[0], runs[1].min(broken[1] + unknown_runs)];
-            let mut change = compare_violations(broken, runs, level);
+            let at_worst = [counts[0], runs[1].min(counts[1] + unknown_runs)];
+            let mut change = compare_violations(counts, runs, level);
             let is_robust = compare_violations(at_worst, runs, level) == Difference::Better;
             if change == Difference::Better && !is_robust {
                 change = Difference::None;
             }
-            PropertyChange { promise, broken, runs, example, change }
+            PropertyChange { promise: name, broken: counts, runs, example, change }
         });
         let workloads_of =
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
         let lacks_latencies = all[0] != all[1];
         let mut missing_metrics: BTreeSet<_> = all_runs().flat_map(expected_metrics).collect();
-        missing_metrics.retain(|it| !(lacks_latencies && it.quantity.is_latency()));
+        missing_metrics.retain(|metric| !(lacks_latencies && metric.quantity.is_latency()));
         let mut common = Vec::new();
-        missing_metrics.retain(|it| {
-            let values = before.values(it).zip(after.values(it));
-            values.map(|(before, after)| common.push((it.clone(), before, after))).is_none()
+        missing_metrics.retain(|metric| {
+            let values = before.values(metric).zip(after.values(metric));
+            values.map(|(before, after)| common.push((metric.clone(), before, after))).is_none()
         });
         let confidence = 1.0 - alpha / common.len().max(1) as f64;
-        let figures = common.iter().map(|(figure, before, after)| {
+        let changes = common.iter().map(|(metric, before, after)| {
             let compare = if are_paired { Ratio::from_paired } else { Ratio::from_unpaired };
             let ratio = compare(before, after, confidence);
-            let change = ratio.map_or(Difference::None, |ratio| compare_metric(figure, ratio));
+            let change = ratio.map_or(Difference::None, |ratio| compare_metric(metric, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
-            MetricChange { figure: figure.clone(), medians, ratio, change }
+            MetricChange { figure: metric.clone(), medians, ratio, change }
         });
-        let (promises, figures) = (promises.collect(), figures.collect());
-        let empty = Comparison::default();
-        Comparison { runs, lacks_latencies, promises, figures, missing_metrics, ..empty }
+        Comparison {
+            runs,
+            lacks_latencies,
+            promises: properties.collect(),
+            figures: changes.collect(),
+            missing_metrics,
+            ..Comparison::default()
+        }
     }
 
-    /// Returns the most severe change.
     pub(crate) fn worst(&self) -> Difference {
-        let promises = self.promises.iter().map(|it| it.change);
-        let figures = self.figures.iter().map(|it| it.change);
-        promises.chain(figures).fold(Difference::None, Difference::max)
+        let properties = self.promises.iter().map(|it| it.change);
+        let metrics = self.figures.iter().map(|it| it.change);
+        properties.chain(metrics).fold(Difference::None, Difference::max)
     }
 }
 
@@ -197,8 +201,8 @@ fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -
     !both.is_empty()
 }
 
-fn compare_metric(figure: &ComparedMetric, ratio: Ratio) -> Difference {
-    match (ratio.is_significant_rise(), ratio.is_significant_drop(), figure.quantity.is_latency()) {
+fn compare_metric(metric: &ComparedMetric, ratio: Ratio) -> Difference {
+    match (ratio.is_significant_rise(), ratio.is_significant_drop(), metric.quantity.is_latency()) {
         (false, false, _) => Difference::None,
         (true, _, true) | (false, true, false) => Difference::Worse,
         _ => Difference::Better,

@@ -50,10 +50,10 @@ impl Ratio {
         let (before, after) = (Moments::of(&logarithms(before))?, Moments::of(&logarithms(after))?);
         let variance = before.variance + after.variance;
         let part = |side: &Moments| side.variance.powi(2) / (side.count - 1.0);
-        let dof = variance.powi(2) / (part(&before) + part(&after));
+        let degrees = variance.powi(2) / (part(&before) + part(&after));
         // Without any spread, the interval is a point, whatever the degrees of freedom.
-        let dof = if dof.is_finite() { dof } else { 1.0 };
-        Some(Ratio::around(after.mean - before.mean, variance.sqrt(), dof, confidence))
+        let degrees = if degrees.is_finite() { degrees } else { 1.0 };
+        Some(Ratio::around(after.mean - before.mean, variance.sqrt(), degrees, confidence))
     }
 
     /// Whether all of the interval is above one, by more than a negligible difference.
@@ -66,15 +66,15 @@ impl Ratio {
         self.high < 1.0 && self.value < 1.0 - NEGLIGIBLE
     }
 
-    fn around(mean: f64, error: f64, dof: f64, confidence: f64) -> Ratio {
-        let half_width = quantile(dof, confidence) * error.max(STANDARD_ERROR_MIN);
+    fn around(mean: f64, error: f64, degrees: f64, confidence: f64) -> Ratio {
+        let half_width = quantile(degrees, confidence) * error.max(STANDARD_ERROR_MIN);
         Ratio { value: mean.exp(), low: (mean - half_width).exp(), high: (mean + half_width).exp() }
     }
 }
 
-/// Returns the half-width of a two-sided interval in standard errors, for `dof` degrees of freedom.
-pub(super) fn quantile(dof: f64, confidence: f64) -> f64 {
-    let student = StudentsT::new(0.0, 1.0, dof).expect("there is a degree of freedom");
+/// Returns the half-width of a two-sided interval in standard errors, for `degrees` of freedom.
+pub(super) fn quantile(degrees: f64, confidence: f64) -> f64 {
+    let student = StudentsT::new(0.0, 1.0, degrees).expect("there is a degree of freedom");
     student.inverse_cdf(f64::midpoint(1.0, confidence))
 }
 

@@ -1,5 +1,5 @@
 //! Derives the verdict of `schism compare` for two sets of runs (*sides*). It is invalid if the second side is worse. A
-//! *gap* is a reason for an unknown verdict, which a *waiver* can accept. `promises` are properties, `figures` metrics.
+//! *gap* is a reason for an unknown verdict, which a *waiver* can accept.
 
 use checker::{Gap, Reason, Ruling, Undecided, Waiver};
 use itertools::Itertools as _;
@@ -18,8 +18,8 @@ impl MetricChange {
     /// Whether the estimated ratio is so bad that it must not be reported as "no difference", however uncertain it is.
     fn may_be_much_worse(&self) -> bool {
         let is_latency = self.figure.quantity.is_latency();
-        self.ratio.is_some_and(|it| {
-            if is_latency { it.value > LATENCY_RATIO_MAX } else { it.value < RATE_RATIO_MIN }
+        self.ratio.is_some_and(|ratio| {
+            if is_latency { ratio.value > LATENCY_RATIO_MAX } else { ratio.value < RATE_RATIO_MIN }
         })
     }
 }
@@ -34,7 +34,8 @@ impl Comparison {
         let mut comparison = Comparison::with_alpha(before, after, are_paired, ALPHA);
         let [old, new] = [before, after].map(ComparisonSide::conditions);
         let mut gaps = conditions::gaps(&old, &new, are_paired);
-        gaps.extend(conditions::check_error_rates(&old, &new).into_iter().map(|it| match it {
+        let error_checks = conditions::check_error_rates(&old, &new);
+        gaps.extend(error_checks.into_iter().map(|result| match result {
             Ok(check) => Reason::FailedOperations.because(check.summary.trim_end_matches('.')),
             Err(gap) => gap,
         }));
@@ -42,14 +43,15 @@ impl Comparison {
             Comparison::with_alpha(&before.undelayed(), &after.undelayed(), are_paired, ALPHA);
         if comparison.is_slower() != undelayed.is_slower() {
             let both = [&comparison, &undelayed].into_iter();
-            let worse = names(both.flat_map(|it| it.metrics_with_change(Difference::Worse)));
+            let worse = names(both.flat_map(|side| side.metrics_with_change(Difference::Worse)));
             let detail = format!("the generator's delays decide whether these are worse: {worse}");
             gaps.push(Reason::LateGenerator.because(detail));
         }
         if comparison.lacks_runs() {
             gaps.push(Reason::TooFewRuns.because("speed needs at least three runs on each side"));
         }
-        let has_latency = comparison.figures.iter().any(|it| it.figure.quantity.is_latency());
+        let has_latency =
+            comparison.figures.iter().any(|metric| metric.figure.quantity.is_latency());
         if !comparison.lacks_latencies && !has_latency {
             gaps.push(Reason::TooFewOperations.because(
                 "no latency was compared, because a median needs 20 operations in each run",
@@ -70,14 +72,14 @@ impl Comparison {
         let is_slower = self.is_slower()
             && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
         let is_violated =
-            is_slower || self.promises.iter().any(|it| it.change == Difference::Worse);
+            is_slower || self.promises.iter().any(|property| property.change == Difference::Worse);
         let mut ruling = Ruling::of(is_violated, gaps, waivers);
         ruling.waived.extend(self.waived.iter().cloned());
         ruling
     }
 
     fn metrics_with_change(&self, change: Difference) -> impl Iterator<Item = &ComparedMetric> {
-        self.figures.iter().filter(move |it| it.change == change).map(|it| &it.figure)
+        self.figures.iter().filter(move |entry| entry.change == change).map(|entry| &entry.figure)
     }
 
     fn is_slower(&self) -> bool {
@@ -85,25 +87,25 @@ impl Comparison {
     }
 
     fn lacks_runs(&self) -> bool {
-        self.figures.iter().any(|it| it.ratio.is_none())
+        self.figures.iter().any(|metric| metric.ratio.is_none())
     }
 
     /// Returns one gap for the properties and one for the metrics that look worse, but not significantly so.
     fn unclear(&self) -> impl Iterator<Item = Undecided> {
-        let properties = self.promises.iter().filter(|it| it.change == Difference::Unclear);
-        let properties = properties.map(|it| &it.promise).join(", ");
+        let properties =
+            self.promises.iter().filter(|property| property.change == Difference::Unclear);
+        let properties = properties.map(|property| &property.promise).join(", ");
         let metrics = names(self.metrics_with_change(Difference::Unclear));
         let details = [
             ("violated more often, which may be chance", properties),
             ("much worse, but the runs vary too much", metrics),
         ];
         let details = details.into_iter().filter(|(_, names)| !names.is_empty());
-        details.map(|(how, names)| Reason::Inconclusive.because(format!("{names}: {how}")))
+        details.map(|(problem, names)| Reason::Inconclusive.because(format!("{names}: {problem}")))
     }
 
-    /// Returns what was left out of the comparison.
     fn omissions(&self) -> impl Iterator<Item = String> {
-        let has_gap = self.gaps.iter().any(|it| it.reason == Reason::TooFewRuns);
+        let has_gap = self.gaps.iter().any(|gap| gap.reason == Reason::TooFewRuns);
         let (cells, missing) = (self.unmatched_cells, names(self.missing_metrics.iter()));
         let omissions = [
             (self.lacks_runs() && !has_gap).then(|| "speed, which needs at least three runs on each side".to_owned()),
@@ -116,7 +118,7 @@ impl Comparison {
 }
 
 fn names<'f>(metrics: impl Iterator<Item = &'f ComparedMetric>) -> String {
-    let mut names = metrics.map(|it| format!("{} {}", it.of, it.quantity));
+    let mut names = metrics.map(|metric| format!("{} {}", metric.of, metric.quantity));
     let shown = names.by_ref().take(NAMES_MAX).join(", ");
     match names.count() {
         0 => shown,

@@ -56,9 +56,10 @@ impl BenchRound {
     fn read(directory: PathBuf) -> Result<BenchRound> {
         let bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
         let file = AlternatingRuns::comparison_directory(&directory)
-            .map(|it| it.join(Gate::FILE))
-            .filter(|it| it.is_file());
-        let gate: Option<Gate> = file.map(|it| read_versioned(&it, Gate::FORMAT)).transpose()?;
+            .map(|parent| parent.join(Gate::FILE))
+            .filter(|path| path.is_file());
+        let gate: Option<Gate> =
+            file.map(|path| read_versioned(&path, Gate::FORMAT)).transpose()?;
         let failed_gate = gate.and_then(|gate| {
             let outcome = match gate.ruling.verdict() {
                 Verdict::Valid => return None,
@@ -79,8 +80,9 @@ impl BenchRound {
 
     /// Returns the load, machine and result of each of `rounds`, from which a gate decides whether they are comparable.
     pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<Conditions> {
-        let conditions =
-            |it: &BenchRound| it.conditions().with_rates(it.bench.steps.iter().map(Step::name));
+        let conditions = |round: &BenchRound| {
+            round.conditions().with_rates(round.bench.steps.iter().map(Step::name))
+        };
         rounds.iter().map(conditions).collect()
     }
 }
@@ -111,7 +113,6 @@ impl ComparisonSide {
         self.runs.iter().map(|run| run.conditions.clone()).collect()
     }
 
-    /// Returns a copy of this side that uses the `undelayed` metrics.
     pub(super) fn undelayed(&self) -> ComparisonSide {
         let undelayed =
             |run: &ComparedRun| ComparedRun { metrics: run.undelayed.clone(), ..run.clone() };
@@ -135,9 +136,9 @@ impl ComparisonSide {
 /// Reads the finished benchmarks at `path` and below it, in the order of their directories.
 pub fn read_rounds(path: &Path) -> Result<Vec<BenchRound>> {
     let directories =
-        run_directories(path)?.into_iter().filter(|it| it.join(Bench::FILE).is_file());
+        run_directories(path)?.into_iter().filter(|run| run.join(Bench::FILE).is_file());
     let mut rounds = directories.map(BenchRound::read).collect::<Result<Vec<_>>>()?;
-    rounds.retain(|it| !it.bench.run.interrupted);
+    rounds.retain(|round| !round.bench.run.interrupted);
     Ok(rounds)
 }
 
@@ -146,7 +147,7 @@ fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
     let root = path.canonicalize().with_context(|| format!("failed to open {}", path.display()))?;
     // Links such as `latest` are not followed.
     let walk = WalkDir::new(&root).max_depth(DEPTH).sort_by_file_name();
-    let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
+    let mut walk = walk.into_iter().filter_entry(|entry| entry.file_type().is_dir());
     let mut directories = Vec::new();
     while let Some(entry) = walk.next() {
         if let Ok(path) = entry.map(DirEntry::into_path)

@@ -1,6 +1,6 @@
 //! Compares two sweeps. A sweep is a grid of *cells*, each with the runs of one configuration under one fault.
 //!
-//! Cells are matched by name. A sweep has hundreds of metrics (`figures`) with few runs each, so only large differences
+//! Cells are matched by name. A sweep has hundreds of metrics with few runs each, so only large differences
 //! in a cell are significant. Smaller ones show in the geometric mean over all cells, with one sample per seed.
 
 use std::collections::BTreeMap;
@@ -16,7 +16,6 @@ use super::{
     compare_violations, conditions,
 };
 
-/// Whether `directory` is that of a sweep.
 pub(super) fn is_sweep(directory: &Path) -> bool {
     directory.join(Sweep::FILE).is_file()
 }
@@ -24,9 +23,9 @@ pub(super) fn is_sweep(directory: &Path) -> bool {
 /// Compares the sweeps in two directories. A single cell's metrics and properties are listed only if they differ.
 pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     let [before, after] =
-        roots.map(|it| read_versioned::<Sweep>(&it.join(Sweep::FILE), Sweep::FORMAT));
+        roots.map(|root| read_versioned::<Sweep>(&root.join(Sweep::FILE), Sweep::FORMAT));
     let (before, after) = (before?, after?);
-    let key = |it: &Cell| (it.configuration.clone(), it.fault.clone(), it.keyspace.clone());
+    let key = |cell: &Cell| (cell.configuration.clone(), cell.fault.clone(), cell.keyspace.clone());
     let pairs = after.cells.iter().filter_map(|new| {
         let old = before.cells.iter().find(|old| key(old) == key(new))?;
         Some((format!("{}, {}", after.row_name(new), new.fault), [old, new]))
@@ -38,22 +37,22 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
         sides.push([read_cell(roots[0], old)?, read_cell(roots[1], new)?]);
     }
     let [old, new] = [0, 1].map(|sweep| geometric_means(&sides, sweep));
-    let mut all = Comparison::with_alpha(&old, &new, false, ALPHA / 2.0);
-    all.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
-    all.gaps = gaps([&before, &after], &pairs, &sides);
-    let [old, new] =
-        [0, 1].map(|side| sides.iter().flat_map(|it| it[side].conditions()).collect::<Vec<_>>());
-    all.waived = conditions::waived(&old, &new);
+    let mut comparison = Comparison::with_alpha(&old, &new, false, ALPHA / 2.0);
+    comparison.unmatched_cells = before.cells.len() + after.cells.len() - 2 * pairs.len();
+    comparison.gaps = gaps([&before, &after], &pairs, &sides);
+    let [old, new] = [0, 1]
+        .map(|side| sides.iter().flat_map(|pair| pair[side].conditions()).collect::<Vec<_>>());
+    comparison.waived = conditions::waived(&old, &new);
     let alpha = ALPHA / 2.0 / pairs.len() as f64;
     for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
-        all.promises.extend(property_changes(name, *cells, roots, alpha));
-        let figures = Comparison::with_alpha(old, new, false, alpha).figures.into_iter();
-        all.figures.extend(figures.filter(|it| it.change != Difference::None).map(|mut it| {
-            it.figure.of = format!("{name}: {}", it.figure.of);
-            it
-        }));
+        comparison.promises.extend(property_changes(name, *cells, roots, alpha));
+        let metrics = Comparison::with_alpha(old, new, false, alpha).figures.into_iter();
+        for mut metric in metrics.filter(|metric| metric.change != Difference::None) {
+            metric.figure.of = format!("{name}: {}", metric.figure.of);
+            comparison.figures.push(metric);
+        }
     }
-    Ok(all)
+    Ok(comparison)
 }
 
 /// Returns the first gap of each kind: different loads, missing runs, or a property that is unknown in only one sweep.
@@ -66,15 +65,15 @@ fn gaps(
         let gap = conditions::load_mismatch(&old.conditions(), &new.conditions())?;
         Some(gap.preceded_by(&format!("{name}: ")))
     });
-    let unfinished = sweeps.into_iter().find(|it| it.missing_runs > 0);
-    let unfinished = unfinished.map(|it| {
-        Reason::TooFewRuns.because(format!("a sweep lacks {} of its runs", it.missing_runs))
+    let unfinished = sweeps.into_iter().find(|sweep| sweep.missing_runs > 0);
+    let unfinished = unfinished.map(|sweep| {
+        Reason::TooFewRuns.because(format!("a sweep lacks {} of its runs", sweep.missing_runs))
     });
-    let is_unknown = |it: &PropertyVerdict| it.verdict == Verdict::Unknown;
+    let is_unknown = |property: &PropertyVerdict| property.verdict == Verdict::Unknown;
     let one_sided = pairs.iter().find_map(|(name, [old, new])| {
-        let differs = |it: &&PropertyVerdict| {
-            let mut same_name = old.properties.iter().filter(|old| old.name == it.name);
-            same_name.any(|old| is_unknown(old) != is_unknown(it))
+        let differs = |property: &&PropertyVerdict| {
+            let mut same_name = old.properties.iter().filter(|old| old.name == property.name);
+            same_name.any(|old| is_unknown(old) != is_unknown(property))
         };
         let property = &new.properties.iter().find(differs)?.name;
         let detail = format!("{name}: {property} is unknown in only one sweep");
@@ -91,7 +90,8 @@ fn read_cell(root: &Path, cell: &Cell) -> Result<ComparisonSide> {
     }
     let prefix = format!("{}.", cell.keyspace);
     for run in &mut runs {
-        run.metrics.retain(|it, _| it.of == cell.keyspace || it.of.starts_with(&prefix));
+        run.metrics
+            .retain(|metric, _| metric.of == cell.keyspace || metric.of.starts_with(&prefix));
     }
     Ok(ComparisonSide { runs })
 }
@@ -103,14 +103,14 @@ fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSid
         let mut logarithms = BTreeMap::<&ComparedMetric, Vec<f64>>::new();
         for sides in cells {
             let metrics = sides[sweep].runs[seed].metrics.iter();
-            let is_common = |figure| sides.iter().all(|side| side.values(figure).is_some());
-            for (figure, value) in metrics.filter(|it| is_common(it.0)) {
-                logarithms.entry(figure).or_default().push(value.ln());
+            let is_common = |metric| sides.iter().all(|side| side.values(metric).is_some());
+            for (metric, value) in metrics.filter(|entry| is_common(entry.0)) {
+                logarithms.entry(metric).or_default().push(value.ln());
             }
         }
         let means = logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
-            let figure = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
-            (figure, (all.iter().sum::<f64>() / all.len() as f64).exp())
+            let metric = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
+            (metric, (all.iter().sum::<f64>() / all.len() as f64).exp())
         });
         ComparedRun { metrics: means.collect(), ..ComparedRun::default() }
     });
@@ -126,12 +126,14 @@ fn property_changes(
 ) -> Vec<PropertyChange> {
     let mut both = BTreeMap::<&str, [Option<&PropertyVerdict>; 2]>::new();
     for (side, cell) in cells.iter().enumerate() {
-        cell.properties.iter().for_each(|it| both.entry(&it.name).or_default()[side] = Some(it));
+        for property in &cell.properties {
+            both.entry(&property.name).or_default()[side] = Some(property);
+        }
     }
     let (runs, alpha) = (cells.map(|cell| cell.runs.len()), alpha / both.len() as f64);
     let changes = both.into_iter().filter_map(|(checker, verdicts)| {
-        let broken = verdicts.map(|it| it.map_or(0, |it| it.broken_runs));
-        let is_guaranteed = verdicts.map(|it| it.is_some_and(PropertyVerdict::is_guaranteed));
+        let broken = verdicts.map(|side| side.map_or(0, |verdict| verdict.broken_runs));
+        let is_guaranteed = verdicts.map(|side| side.is_some_and(PropertyVerdict::is_guaranteed));
         let side = usize::from(broken[1] > 0);
         Some(PropertyChange {
             change: change(broken, runs, is_guaranteed.contains(&true), alpha)?,

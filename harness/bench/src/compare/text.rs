@@ -1,7 +1,7 @@
 //! Formats a comparison of two sets of runs, before and after, for `schism compare` and `schism serve`.
 //!
-//! The text has a table of violated properties (`Comparison::promises`), a table of metrics (`Comparison::figures`),
-//! and the *gaps*: the reasons why the verdict (`Ruling`) is unknown.
+//! The text has a table of violated properties, a table of metrics, and the *gaps*: the reasons why the verdict
+//! (`Ruling`) is unknown.
 
 use checker::{Ruling, Verdict, WaiverSyntax};
 use itertools::Itertools as _;
@@ -16,8 +16,8 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
         let header = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
             [header].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
-        let examples =
-            comparison.promises.iter().map(|it| format!("  such as {}\n", it.example.display()));
+        let examples = comparison.promises.iter().map(|property| property.example.display());
+        let examples = examples.map(|path| format!("  such as {path}\n"));
         text.push('\n');
         let examples = [String::new()].into_iter().chain(examples);
         for (line, example) in align_columns("", &rows, 1..3).lines().zip(examples) {
@@ -39,7 +39,7 @@ pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
     let result = match ruling.verdict() {
         Verdict::Invalid => "Worse".to_owned(),
         Verdict::Unknown => {
-            let reasons = ruling.undecided.iter().map(|it| it.reason.name().replace('-', " "));
+            let reasons = ruling.undecided.iter().map(|gap| gap.reason.name().replace('-', " "));
             format!("Unknown: {}", reasons.unique().join(", "))
         }
         Verdict::Valid if comparison.worst() == Difference::Better => "Better".to_owned(),
@@ -52,22 +52,22 @@ pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
 /// Formats the headline, followed by a line for each gap and for each thing that was not checked.
 pub fn summary(comparison: &Comparison) -> String {
     let ruling = comparison.ruling(&[]);
-    let gaps = ruling.undecided.iter().map(|it| format!("Unknown: {}.", it.detail));
-    let omissions = ruling.not_checked.iter().map(|it| format!("Not checked: {it}."));
+    let gaps = ruling.undecided.iter().map(|gap| format!("Unknown: {}.", gap.detail));
+    let omissions = ruling.not_checked.iter().map(|scope| format!("Not checked: {scope}."));
     [headline(comparison, &ruling)].into_iter().chain(gaps).chain(omissions).join("\n")
 }
 
-/// Formats a property's name (`promise`), the number of runs that violated it on each side (`broken`), and the change.
+/// Formats a property's name, the number of runs that violated it on each side, and the change.
 fn property_row(property: &PropertyChange) -> [String; 4] {
-    let PropertyChange { promise, broken, runs, change, .. } = property;
-    let [before, after] = [0, 1].map(|side| format!("{} of {}", broken[side], runs[side]));
+    let PropertyChange { runs, change, .. } = property;
+    let [before, after] = [0, 1].map(|side| format!("{} of {}", property.broken[side], runs[side]));
     let change = match change {
         Difference::None => "",
         Difference::Better => "violated less often",
         Difference::Unclear => "not significant",
         Difference::Worse => "violated more often",
     };
-    [promise.replace('\n', " "), before, after, change.to_owned()]
+    [property.promise.replace('\n', " "), before, after, change.to_owned()]
 }
 
 /// Formats a metric's name, such as `register.read p99`, and its medians before and after.

@@ -34,10 +34,11 @@ impl Benchmark {
             ("steps", steps),
             ("timeout", format!("{:?}", self.timeout)),
         ];
-        let spike = self.spike.map(|it| {
-            ("spike", format!("{}/s from {:?} to {:?}", it.rate, it.span().start, it.span().end))
+        let spike = self.spike.map(|spike| {
+            let span = spike.span();
+            ("spike", format!("{}/s from {:?} to {:?}", spike.rate, span.start, span.end))
         });
-        let all = parts.into_iter().chain(spike).chain(faults(self).map(|it| ("faults", it)));
+        let all = parts.into_iter().chain(spike).chain(faults(self).map(|text| ("faults", text)));
         all.map(|(name, text)| (name.to_owned(), text)).collect()
     }
 }

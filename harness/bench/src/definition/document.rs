@@ -54,7 +54,7 @@ impl Document {
         let is_used =
             |key: &&str| USED_KEYS.contains(key) || with_faults && FAULT_KEYS.contains(key);
         let file = yaml::parse::<serde_yaml::Mapping>(text).unwrap_or_default();
-        let unused = file.keys().filter_map(|it| it.as_str()).filter(|it| !is_used(it));
+        let unused = file.keys().filter_map(|key| key.as_str()).filter(|key| !is_used(key));
         Document {
             suite: suite.suite,
             about: suite.about,
@@ -90,7 +90,8 @@ impl Document {
         let client_protocol = suite.cluster.target().info.protocol.clone();
         let client_protocol = client_protocol
             .ok_or_else(|| unsupported("a benchmark needs a built-in or subprocess client"))?;
-        let default_keyspace = self.cluster.keyspaces.iter().min_by_key(|(_, it)| has_siblings(it));
+        let default_keyspace =
+            self.cluster.keyspaces.iter().min_by_key(|(_, keyspace)| has_siblings(keyspace));
         let file = self.bench.clone();
         let mix = options.mix.or(file.mix).unwrap_or_default();
         let spike = options.spike.or(file.spike);
@@ -104,9 +105,10 @@ impl Document {
         let distribution = options.distribution.or(file.distribution);
         let is_overridden =
             |old: &Threshold| options.thresholds.iter().any(|new| new.replaces(old));
-        let kept = file.thresholds.iter().filter(|it| !is_overridden(it));
+        let kept = file.thresholds.iter().filter(|old| !is_overridden(old));
         let mut benchmark = Benchmark {
-            keyspace: keyspace.unwrap_or(default_keyspace.map_or("bench", |it| it.0).to_owned()),
+            keyspace: keyspace
+                .unwrap_or(default_keyspace.map_or("bench", |entry| entry.0).to_owned()),
             distribution: distribution.unwrap_or(mix.usual_distribution()),
             records: options.records.or(file.records).unwrap_or(10_000),
             value_bytes: options.value_bytes.or(file.value_bytes).unwrap_or_default(),
@@ -132,7 +134,7 @@ impl Document {
         if let Some(spike) = spike {
             let recovery =
                 Threshold::recovery(benchmark.duration.saturating_sub(spike.span().end) / 2);
-            if !benchmark.thresholds.iter().any(|it| it.replaces(&recovery)) {
+            if !benchmark.thresholds.iter().any(|threshold| threshold.replaces(&recovery)) {
                 benchmark.thresholds.push(recovery);
             }
         }
@@ -145,7 +147,7 @@ impl Document {
         let for_faults = self.phases.as_ref().map_or(faults::DURATION, faults::working_time);
         let for_faults = (!self.faults.is_empty()).then_some(for_faults);
         let for_spike =
-            spike.map(|it| it.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));
+            spike.map(|spike| spike.span().end.saturating_add(Spike::AFTER).min(DURATION_MAX));
         for_faults.max(for_spike).unwrap_or(Duration::from_secs(3))
     }
 

@@ -20,19 +20,20 @@ pub(super) fn working_time(phases: &Phases) -> Duration {
     phases.warm_up.saturating_add(phases.faults).saturating_add(phases.recovery)
 }
 
-/// Returns the phases of a step that is measured for `duration` after `warm_up`. `given` are those of the file.
+/// Returns the phases of a step that is measured for `duration` after `warm_up`. The file may give its own.
 pub(super) fn phases_of_step(
-    given: Option<&Phases>,
+    file_phases: Option<&Phases>,
     warm_up: Duration,
     duration: Duration,
 ) -> Result<Phases, ValidationError> {
-    let (before, faults) = given.map_or((Duration::ZERO, duration), |it| (it.warm_up, it.faults));
+    let (before, faults) =
+        file_phases.map_or((Duration::ZERO, duration), |phases| (phases.warm_up, phases.faults));
     let end = before.saturating_add(faults);
     let Some(recovery) = duration.checked_sub(end) else {
         let message = format!("must be at least {end:?}, when the phase `faults` ends");
         return Err(ValidationError::at(steps!["bench", "duration"], message));
     };
-    let quiesce = given.map_or(Duration::from_secs(10), |it| it.quiesce);
+    let quiesce = file_phases.map_or(Duration::from_secs(10), |phases| phases.quiesce);
     Ok(Phases { warm_up: warm_up + before, faults, recovery, quiesce })
 }
 
@@ -40,13 +41,13 @@ impl Benchmark {
     /// Resolves the random choices of the faults with `seed`. Fails if a fault does not fit or needs a test's clients.
     pub fn plan(&self, seed: u64) -> Result<Plan> {
         let plan = Plan::resolve(self.suite.clone(), seed);
-        let left_out = plan.left_out().join(", ");
+        let unscheduled = plan.left_out().join(", ");
         ensure!(
-            left_out.is_empty(),
-            "the step has no room for {left_out}: raise `duration`, or move it"
+            unscheduled.is_empty(),
+            "the step has no room for {unscheduled}: raise `duration`, or move it"
         );
         for fault in &plan.faults {
-            let steps = fault.act.scenario().map_or(&[][..], |it| &it.steps);
+            let steps = fault.act.scenario().map_or(&[][..], |scenario| &scenario.steps);
             let needed = steps.iter().find_map(|step| match step {
                 ScenarioStep::Await(Trigger::Operations { .. }) => Some("await: operations"),
                 ScenarioStep::PauseClients(_) => Some("pause-clients"),

@@ -98,7 +98,7 @@ impl Benchmark {
         }
         let mut benchmark = document.resolve(options).map_err(|error| {
             let is_in_file = has_key(text, "bench")
-                && document.resolve(&Options::default()).is_err_and(|it| it.path == error.path);
+                && document.resolve(&Options::default()).is_err_and(|own| own.path == error.path);
             match &error.path[..] {
                 [PathSegment::Key(section), PathSegment::Key(option)]
                     if section == "bench" && !is_in_file =>
@@ -127,11 +127,11 @@ impl Benchmark {
         &self,
         percentiles: impl Iterator<Item = Percentile>,
     ) -> Option<Undecided> {
-        let rate = self.rates.iter().filter_map(|it| it.rate()).min()?;
-        let spike_operations = self.spike.map_or(0.0, |it| it.extra_operations(rate));
+        let rate = self.rates.iter().filter_map(|pace| pace.rate()).min()?;
+        let spike_operations = self.spike.map_or(0.0, |spike| spike.extra_operations(rate));
         let operations =
             (f64::from(rate) * self.duration.as_secs_f64() + spike_operations).ceil() as u64;
-        let percentile = percentiles.max_by_key(|it| it.samples_needed())?;
+        let percentile = percentiles.max_by_key(|each| each.samples_needed())?;
         let needed = percentile.samples_needed();
         (operations < needed).then(|| {
             Reason::TooFewOperations.because(format!(
@@ -147,34 +147,34 @@ impl Benchmark {
     }
 
     fn validate_periods(&self, options: &Options) -> Result<(), ValidationError> {
-        let refuse = |key: &str, why: &str| Err(ValidationError::at(steps!["bench", key], why));
+        let reject = |key: &str, why: &str| Err(ValidationError::at(steps!["bench", key], why));
         let has_faults = !self.suite.faults.is_empty();
         let has_verdict = options.is_gate || self.spike.is_some() || !self.thresholds.is_empty();
         match (&self.rates[..], self.spike) {
-            _ if options.faults && !has_faults => refuse("faults", "the file has no faults"),
+            _ if options.faults && !has_faults => reject("faults", "the file has no faults"),
             _ if self.omits_faults && has_verdict && !options.no_faults && !options.is_external => {
-                refuse(
+                reject(
                     "faults",
                     "the suite has faults, on which a threshold or a gate depends: add --faults to inject them, or \
                  --no-faults to leave them out",
                 )
             }
             _ if options.is_external && has_faults => {
-                refuse("address", "faults need a cluster that the benchmark starts")
+                reject("address", "faults need a cluster that the benchmark starts")
             }
             _ if !self.has_faults_or_spike()
                 && self.thresholds.iter().any(Threshold::needs_periods) =>
             {
-                refuse("thresholds", "periods and `recovery` need faults or a spike")
+                reject("thresholds", "periods and `recovery` need faults or a spike")
             }
             (&[Pace::Rate(rate)], Some(spike))
                 if let Some(why) = spike.validation_error(rate, self.duration) =>
             {
-                refuse("spike", &why)
+                reject("spike", &why)
             }
             ([Pace::Rate(_)], _) => Ok(()),
             _ if self.has_faults_or_spike() => {
-                refuse("rates", "faults and a spike need exactly one rate, such as 1000")
+                reject("rates", "faults and a spike need exactly one rate, such as 1000")
             }
             _ => Ok(()),
         }

@@ -129,7 +129,7 @@ impl<'de> Visitor<'de> for ThresholdsVisitor {
         let mut thresholds = Vec::new();
         while let Some(key) = map.next_key::<String>()? {
             let name = format!("{}{key}", self.prefix);
-            if Period::ALL.iter().any(|it| it.to_string() == name) {
+            if Period::ALL.iter().any(|period| period.to_string() == name) {
                 thresholds.extend(map.next_value_seed(ThresholdsVisitor { prefix: name + "." })?);
             } else {
                 let limit: String = map.next_value()?;

@@ -41,7 +41,8 @@ struct Votes {
 impl Ramp {
     /// Returns the rate to try next, or `None` at the end.
     pub(crate) fn rate(&self) -> Option<u32> {
-        if let Some((&tied, _)) = self.by_rate.iter().find(|(_, it)| it.passed == it.failed) {
+        let tie = self.by_rate.iter().find(|(_, votes)| votes.passed == votes.failed);
+        if let Some((&tied, _)) = tie {
             return Some(tied);
         }
         let bounds = (self.highest_passed(), self.lowest_failed());
@@ -55,7 +56,7 @@ impl Ramp {
         untried.or_else(|| [bounds.1, bounds.0].into_iter().flatten().find(is_single))
     }
 
-    /// Records whether the step at [`Ramp::rate`] passed.
+    /// Records whether the step at [`Ramp::next_rate`] passed.
     pub(crate) fn advance(&mut self, has_passed: bool) {
         let Some(rate) = self.rate() else { return };
         let votes = self.by_rate.entry(rate).or_default();
@@ -64,12 +65,12 @@ impl Ramp {
 
     /// Returns the highest rate that passed and is below every rate that failed.
     pub(crate) fn highest_passed(&self) -> Option<u32> {
-        let passed = self.by_rate.iter().take_while(|(_, it)| it.passed > it.failed);
+        let passed = self.by_rate.iter().take_while(|(_, votes)| votes.passed > votes.failed);
         passed.last().map(|(rate, _)| *rate)
     }
 
     pub(crate) fn lowest_failed(&self) -> Option<u32> {
-        self.by_rate.iter().find(|(_, it)| it.failed > it.passed).map(|(rate, _)| *rate)
+        self.by_rate.iter().find(|(_, votes)| votes.failed > votes.passed).map(|(rate, _)| *rate)
     }
 }
 

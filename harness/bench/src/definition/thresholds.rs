@@ -39,8 +39,9 @@ type LimitResult = (Result<bool, Reason>, String);
 
 /// Splits a name such as `during.p99` into its period and its metric.
 pub(crate) fn split_period(name: &str) -> (Option<Period>, &str) {
-    let split =
-        Period::ALL.into_iter().find_map(|it| Some((it, name.strip_prefix(&format!("{it}."))?)));
+    let split = Period::ALL
+        .into_iter()
+        .find_map(|period| Some((period, name.strip_prefix(&format!("{period}."))?)));
     split.map_or((None, name), |(period, metric)| (Some(period), metric))
 }
 
@@ -52,7 +53,7 @@ impl Threshold {
     pub(super) fn new(name: &str, text: &str) -> Result<Threshold, String> {
         let (period, metric) = split_period(name);
         let time = || duration(text).map_err(|why| format!("{name}: {why}"));
-        let percentile = Percentile::ALL.into_iter().find(|it| it.to_string() == metric);
+        let percentile = Percentile::ALL.into_iter().find(|known| known.to_string() == metric);
         let percent = text.strip_suffix('%').map(|number| number.trim().parse());
         let limit = match (metric, percent, text.parse()) {
             _ if let Some(percentile) = percentile => Limit::Latency(percentile, time()?),
@@ -83,8 +84,8 @@ impl Threshold {
     /// Whether both limit the same metric in the same period.
     pub(super) fn replaces(&self, other: &Threshold) -> bool {
         let is_same = match (self.limit, other.limit) {
-            (Limit::Latency(one, _), Limit::Latency(other, _)) => one == other,
-            (one, other) => std::mem::discriminant(&one) == std::mem::discriminant(&other),
+            (Limit::Latency(a, _), Limit::Latency(b, _)) => a == b,
+            (a, b) => std::mem::discriminant(&a) == std::mem::discriminant(&b),
         };
         is_same && self.period == other.period
     }
@@ -94,13 +95,13 @@ impl Threshold {
     }
 
     pub(crate) fn limits_errors(&self, period: Period) -> bool {
-        matches!(self.limit, Limit::Errors(_)) && self.period.is_none_or(|it| it == period)
+        matches!(self.limit, Limit::Errors(_)) && self.period.is_none_or(|own| own == period)
     }
 
     /// Whether it sets a minimum throughput for the whole step, or for the period before the faults.
     pub(crate) fn is_throughput_limit(&self) -> bool {
         matches!(self.limit, Limit::Throughput(_))
-            && self.period.is_none_or(|it| it == Period::Before)
+            && self.period.is_none_or(|period| period == Period::Before)
     }
 
     pub(crate) fn is_recovery_limit(&self) -> bool {
@@ -127,7 +128,7 @@ impl Threshold {
             Limit::Throughput(minimum) => throughput(self.rate(recording), minimum),
             Limit::Recovery(limit) => recovery(&step.disturbances, limit),
         };
-        let label = step.name() + &self.period.map_or_default(|it| format!(", {it}"));
+        let label = step.name() + &self.period.map_or_default(|period| format!(", {period}"));
         match is_met {
             Ok(false) if self.may_be_missed_by_generator(recording, &step) => Reason::LateGenerator
                 .unknown(format!(

@@ -15,7 +15,8 @@ pub struct BenchChecks {
 impl BenchChecks {
     /// Returns invalid if a check failed, else unknown if an undecided gap is not accepted by `waivers`, else valid.
     pub fn ruling(&self, waivers: &[Waiver]) -> Ruling {
-        Ruling::of(self.checks.iter().any(|it| !it.is_met), self.gaps.iter().cloned(), waivers)
+        let has_failed = self.checks.iter().any(|check| !check.is_met);
+        Ruling::of(has_failed, self.gaps.iter().cloned(), waivers)
     }
 }
 

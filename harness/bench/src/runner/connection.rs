@@ -26,7 +26,6 @@ const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
 pub(super) trait OperationSource {
     /// Returns the next due operation, if any, for a connection to `node` that has had a free slot since `free_since`.
     fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight>;
-    /// Records the response to an operation.
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant);
     /// Records that an operation timed out or lost its connection.
     fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {

@@ -62,7 +62,7 @@ impl GeneratorDelays {
             return Duration::ZERO;
         };
         let (first, before_first) =
-            &self.recent[self.recent.partition_point(|(it, _)| it.end <= start)];
+            &self.recent[self.recent.partition_point(|(delay, _)| delay.end <= start)];
         (*before_last + (last.end - last.start))
             .saturating_sub(*before_first + (start - first.start))
     }

@@ -3,6 +3,7 @@
 //! Operations must succeed outside of faults, the requested load must be applied, and a load spike must overload the
 //! server. Every node must answer its share of the operations: they go to whichever connection is free, so a dead node
 //! barely shows in the percentiles. Most findings are *gaps*, which make the verdict unknown and not invalid.
+//! A `Recording` has a step's raw measurements, with its failure counts in `troubles`; `Step` is its summary.
 
 use checker::{Reason, Undecided};
 use plan::fault::FaultTag;
@@ -25,7 +26,7 @@ type Problem = Result<Check, Undecided>;
 pub(super) fn problems(benchmark: &Benchmark, recording: &Recording) -> Vec<Problem> {
     let step = Step::of(recording);
     let shares =
-        recording.nodes.iter().filter_map(|it| uneven_share(benchmark, recording, &step, it));
+        recording.nodes.iter().filter_map(|node| uneven_share(benchmark, recording, &step, node));
     let gaps = [
         unexplained_failures(benchmark, recording),
         never_successful_kind(recording),
@@ -41,7 +42,7 @@ pub(super) fn problems(benchmark: &Benchmark, recording: &Recording) -> Vec<Prob
 }
 
 fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
-    benchmark.thresholds.iter().any(|it| it.limits_errors(period))
+    benchmark.thresholds.iter().any(|threshold| threshold.limits_errors(period))
 }
 
 /// Applies the default limit for `errors`. Reports mention it only if it is not met.
@@ -52,7 +53,7 @@ fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<P
     }
     let checked = Threshold::DEFAULT_ERRORS.check(recording);
     let hint = " That is the default; `--thresholds errors=5%` sets another.";
-    checked.map(|it| (!it.is_met).then(|| Check::failed(it.summary + hint))).transpose()
+    checked.map(|check| (!check.is_met).then(|| Check::failed(check.summary + hint))).transpose()
 }
 
 /// Reports the failures that neither a fault nor a threshold accounts for.
@@ -75,13 +76,13 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
         return None;
     };
     let error =
-        recording.troubles.first_error.as_ref().map(|it| format!(" (the first error: {it})"));
+        recording.troubles.first_error.as_ref().map(|error| format!(" (the first error: {error})"));
     Some(Reason::FailedOperations.because(detail + &error.unwrap_or_default()))
 }
 
 /// Reports a kind of operation that never succeeded, however rare it is in the mix.
 fn never_successful_kind(recording: &Recording) -> Option<Undecided> {
-    let kind = recording.has_succeeded.iter().position(|it| *it == Some(false))?;
+    let kind = recording.has_succeeded.iter().position(|succeeded| *succeeded == Some(false))?;
     let error = recording.troubles.first_error.as_deref().unwrap_or("a mismatch");
     let detail = format!("no `{}` succeeded (the first error: {error})", recording.kinds[kind]);
     (recording.service_times.count() > 0).then(|| Reason::OperationUnused.because(detail))
@@ -113,7 +114,7 @@ fn missed_rate(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Opt
 }
 
 fn missing_overload(step: &Step) -> Option<Undecided> {
-    let spike = step.disturbances.iter().find(|it| it.is_spike)?;
+    let spike = step.disturbances.iter().find(|event| event.is_spike)?;
     if step.is_generator_busy() {
         return Some(Reason::LateGenerator.because("the spike overloaded the generator"));
     }
@@ -152,7 +153,7 @@ fn uneven_share(
 }
 
 fn may_lose_members(benchmark: &Benchmark) -> bool {
-    benchmark.suite.faults.iter().any(|it| it.has(FaultTag::ChangesMembers))
+    benchmark.suite.faults.iter().any(|fault| fault.has(FaultTag::ChangesMembers))
 }
 
 /// Returns what the step did not measure because of the benchmark's settings, such as nodes without a connection.

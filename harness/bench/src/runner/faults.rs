@@ -52,7 +52,8 @@ impl Observer for Forwarder {
     fn observe(&mut self, event: &Event) {
         let at = Instant::now();
         // A scenario only encloses the faults of its steps.
-        let fault = Fault::from_event(event).filter(|it| it.kind.as_deref() != Some("scenario"));
+        let fault =
+            Fault::from_event(event).filter(|fault| fault.kind.as_deref() != Some("scenario"));
         let forwarded = match fault {
             Some(fault) if event.f.name() == FaultBegin::NAME => {
                 let kind = fault.kind.as_deref().unwrap_or_default();
@@ -60,7 +61,7 @@ impl Observer for Forwarder {
                 FaultEvent::Begin { number: fault.number, name, at }
             }
             Some(fault) if event.kind == Kind::Info => FaultEvent::End { number: fault.number, at },
-            _ if Phase::from_event(event).is_some_and(|it| it.name == Phase::WARM_UP) => {
+            _ if Phase::from_event(event).is_some_and(|phase| phase.name == Phase::WARM_UP) => {
                 FaultEvent::Start
             }
             _ => return,
@@ -103,14 +104,14 @@ impl FaultRun<'_> {
         recorder.observe(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
         let progress = ProgressDisplay::new(plan.faults.len());
         progress.set_hidden(true);
-        let service = AvailabilityTracker::new(&clients.workloads);
+        let availability = AvailabilityTracker::new(&clients.workloads);
         let run = RunContext {
             plan,
             clients,
             directory,
             progress: &progress,
             recorder: &recorder,
-            service: &service,
+            service: &availability,
             session: None,
         };
         let mut conductor = Conductor::new(run, cluster, journal);
@@ -134,8 +135,9 @@ fn problems(plan: &Plan, history: &History) -> Vec<Result<Check, Undecided>> {
         if !finding.anomalies.is_empty() {
             problems.push(Ok(Check::failed(format!("{}: {}.", finding.checker, finding.summary))));
         }
-        let gaps = finding.undecided.into_iter().chain(finding.waived.into_iter().map(|it| it.gap));
-        problems.extend(gaps.filter(|it| it.reason != Reason::NoWorkload).map(Err));
+        let waived = finding.waived.into_iter().map(|waived| waived.gap);
+        let gaps = finding.undecided.into_iter().chain(waived);
+        problems.extend(gaps.filter(|gap| gap.reason != Reason::NoWorkload).map(Err));
     }
     problems
 }

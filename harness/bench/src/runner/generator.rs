@@ -90,7 +90,7 @@ impl Generator {
         }
         if now >= self.next_tick {
             self.next_tick = now + TICK;
-            self.connections.iter_mut().for_each(|it| it.tick(context, source, now));
+            self.connections.iter_mut().for_each(|each| each.tick(context, source, now));
             source.tick(now);
         }
         if source.is_over(now) && self.connections.iter().all(Connection::is_idle) {
@@ -98,7 +98,7 @@ impl Generator {
         }
         let due =
             source.next_due().filter(|_| self.connections.iter().any(Connection::has_free_slot));
-        let wake_at = due.map_or(self.next_tick, |it| it.min(self.next_tick));
+        let wake_at = due.map_or(self.next_tick, |due| due.min(self.next_tick));
         ready!(self.timer.poll_until(context, wake_at))?;
         // Returning lets the runtime see which sockets have become ready.
         context.waker().wake_by_ref();

@@ -103,7 +103,7 @@ impl BenchSession {
         let mut outcome = cluster.supervising(self.run_on_servers(servers)).await??;
         for (name, node) in cluster.nodes() {
             // No fault caused this restart, and the measurements include the outage.
-            if let Some(exit) = node.supervision.tolerated.iter().find(|it| it.is_during_test) {
+            if let Some(exit) = node.supervision.tolerated.iter().find(|exit| exit.is_during_test) {
                 let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
                 outcome.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
@@ -145,19 +145,19 @@ impl BenchSession {
         servers: &Servers,
         faults: Option<NemesisChannels>,
     ) -> Result<BenchChecks> {
-        let mut load = self.connect_and_load(servers).await?;
+        let mut state = self.connect_and_load(servers).await?;
         if let Some(NemesisChannels { loaded, mut events }) = faults {
             let has_injected = loaded.send(()).is_ok() && events.recv().await.is_some();
             ensure!(has_injected, "the benchmark was interrupted");
-            load.faults = Some(events);
+            state.faults = Some(events);
         }
         let (mut steps, mut generator_limit) = (Vec::new(), None);
         for pace in &self.benchmark.rates {
             steps.push(match pace {
-                Pace::Rate(rate) => self.step(&mut load, Some(*rate)).await?,
-                Pace::ClosedLoop => self.step(&mut load, None).await?,
+                Pace::Rate(rate) => self.step(&mut state, Some(*rate)).await?,
+                Pace::ClosedLoop => self.step(&mut state, None).await?,
                 Pace::Ramp => {
-                    let (highest, next_higher) = self.run_ramp(&mut load).await?;
+                    let (highest, next_higher) = self.run_ramp(&mut state).await?;
                     let next_higher = next_higher.filter(|it| self.is_limited_by_generator(it));
                     generator_limit = next_higher.and_then(|it| it.asked_per_second);
                     highest
@@ -183,8 +183,8 @@ impl BenchSession {
         Ok(LoadState { nodes: generator.shares(&servers), generator, operations, faults: None })
     }
 
-    async fn step(&self, load: &mut LoadState, rate: Option<u32>) -> Result<Recording> {
-        let LoadState { generator, operations, nodes, faults } = load;
+    async fn step(&self, state: &mut LoadState, rate: Option<u32>) -> Result<Recording> {
+        let LoadState { generator, operations, nodes, faults } = state;
         let mut measurement =
             Measurement::begin(self, operations, rate, nodes.clone(), faults.take());
         generator.drive(&mut measurement).await?;
@@ -213,18 +213,18 @@ impl BenchSession {
     }
 
     /// Returns the steps at the highest rate that passed (or else the lowest tried), and at the lowest that failed.
-    async fn run_ramp(&self, load: &mut LoadState) -> Result<(Recording, Option<Recording>)> {
-        let mut run_ramp = Ramp::default();
+    async fn run_ramp(&self, state: &mut LoadState) -> Result<(Recording, Option<Recording>)> {
+        let mut ramp = Ramp::default();
         let mut last_steps = BTreeMap::new();
-        while let Some(rate) = run_ramp.rate() {
-            let recording = self.step(load, Some(rate)).await?;
-            run_ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
+        while let Some(rate) = ramp.rate() {
+            let recording = self.step(state, Some(rate)).await?;
+            ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
             last_steps.insert(rate, recording);
         }
         // If a rate was repeated, its last step is the one that agrees with the majority.
-        let rate = run_ramp.highest_passed().or(run_ramp.lowest_failed());
+        let rate = ramp.highest_passed().or(ramp.lowest_failed());
         let highest = rate.and_then(|it| last_steps.remove(&it)).expect("a ramp has a first rate");
-        Ok((highest, run_ramp.lowest_failed().and_then(|it| last_steps.remove(&it))))
+        Ok((highest, ramp.lowest_failed().and_then(|it| last_steps.remove(&it))))
     }
 
     /// Whether the load generator, and not the server, may have been the bottleneck in `step`.

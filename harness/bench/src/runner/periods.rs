@@ -17,6 +17,7 @@ pub(super) struct PeriodTracker {
     pub(super) timeline: Timeline,
     events: Option<UnboundedReceiver<FaultEvent>>,
     spike: SpikeState,
+    /// Shows a line of progress.
     report: fn(&str),
 }
 
@@ -53,7 +54,7 @@ impl PeriodTracker {
 
     /// Adds the begins and ends of faults and of the spike that have happened by `now` to the timeline.
     pub(super) fn catch_up(&mut self, now: Instant) {
-        while let Some(event) = self.events.as_mut().and_then(|it| it.try_recv().ok()) {
+        while let Some(event) = self.events.as_mut().and_then(|events| events.try_recv().ok()) {
             match event {
                 FaultEvent::Start => {}
                 FaultEvent::Begin { number, name, at } => {
@@ -78,12 +79,12 @@ impl PeriodTracker {
             self.timeline.begin(Timeline::SPIKE, name, spike.span().start);
             self.spike = SpikeState::Active(spike, thread_cpu_time());
         }
-        if let SpikeState::Active(spike, at_begin) = self.spike
+        if let SpikeState::Active(spike, cpu_time_at_start) = self.spike
             && now >= self.start + spike.span().end
         {
             let span = spike.span();
             self.timeline.end(Timeline::SPIKE, span.end);
-            let busy = thread_cpu_time().saturating_sub(at_begin);
+            let busy = thread_cpu_time().saturating_sub(cpu_time_at_start);
             self.spike =
                 SpikeState::Over(busy.div_duration_f64(span.end.saturating_sub(span.start)));
         }

@@ -34,25 +34,26 @@ impl QueueGrowth {
         }
     }
 
-    /// Adds a successful operation whose scheduled time was `due` after the end of the warm-up.
+    /// Adds a successful operation that was scheduled at `offset` after the end of the warm-up.
     #[inline]
-    pub(super) fn record(&mut self, kind: Kind, due: Duration, latency: Duration) {
+    pub(super) fn record(&mut self, kind: Kind, offset: Duration, latency: Duration) {
         let waits = &mut self.by_kind[kind as usize];
         waits.answered += 1;
-        let fastest = match due {
-            _ if due < self.first_part_end => &mut waits.fastest_first,
-            _ if due >= self.last_part_start => &mut waits.fastest_last,
+        let fastest = match offset {
+            _ if offset < self.first_part_end => &mut waits.fastest_first,
+            _ if offset >= self.last_part_start => &mut waits.fastest_last,
             _ => return,
         };
-        *fastest = Some(fastest.map_or(latency, |it| it.min(latency)));
+        *fastest = Some(fastest.map_or(latency, |earlier| earlier.min(latency)));
     }
 
     /// Returns the growth extrapolated to the whole measured time, averaged over the kinds by their operation counts.
     pub(super) fn mean(&self) -> Duration {
-        let all: u64 = self.by_kind.iter().map(|it| it.answered).sum();
-        let parts = self.by_kind.iter().filter_map(|it| {
-            let growth = it.fastest_last?.saturating_sub(it.fastest_first?) * PARTS / (PARTS - 1);
-            Some(growth.mul_f64(it.answered as f64 / all as f64))
+        let total: u64 = self.by_kind.iter().map(|waits| waits.answered).sum();
+        let parts = self.by_kind.iter().filter_map(|waits| {
+            let growth =
+                waits.fastest_last?.saturating_sub(waits.fastest_first?) * PARTS / (PARTS - 1);
+            Some(growth.mul_f64(waits.answered as f64 / total as f64))
         });
         parts.sum()
     }

@@ -59,7 +59,7 @@ impl Servers {
                 [(_, address)] => {
                     return vec![Server::Primary(Rc::new(Primary {
                         protocol: protocol.clone(),
-                        candidates: self.nodes.iter().map(|it| it.1).collect(),
+                        candidates: self.nodes.iter().map(|node| node.1).collect(),
                         found: Mutex::new((Instant::now(), Some(address))),
                     }))];
                 }
@@ -78,7 +78,6 @@ impl Server {
         }
     }
 
-    /// Returns the address that was last known.
     pub(super) async fn cached_address(&self) -> io::Result<SocketAddr> {
         match self {
             Server::Node { address, .. } => Ok(*address),

@@ -1,9 +1,9 @@
 //! Estimates the latencies of a benchmark's operations that timed out, or were *shed* (dropped unsent as overdue).
 //!
-//! The estimate is the time from an operation's scheduled start (`due`) until its node next answers any request. Reads
+//! The estimate is the time from an operation's scheduled start until its node next answers any request. Reads
 //! and writes are tracked in separate *lanes*, because a node that waits for its disk or for a write quorum still
 //! answers reads. A shed operation has no node, so any node's answer counts. If a stall outlasts the measurement,
-//! [`StallProbes`] finds its end. Operations with similar `due` times are grouped, which bounds the memory.
+//! [`StallProbes`] finds its end. Operations with similar start times are grouped, which bounds the memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use workloads::bench::{Kind, Operation, Request, Response};
 
 use super::connection::{InFlight, OperationSource};
 
-/// A backlog with more groups halves its time resolution. This must exceed the number of `Slot`s (histograms).
+/// A backlog with more groups halves its time resolution. This must exceed the number of histograms.
 const GROUPS_MAX: usize = 8192;
 
 /// The reads or the writes of one node.
@@ -67,9 +67,9 @@ impl Stalls {
     }
 
     /// Adds an operation that got no answer in `lane`, or was shed (`None`). `slot` is the histogram for its estimate.
-    pub(super) fn add(&mut self, lane: Option<Lane>, slot: Slot, due: Instant) {
+    pub(super) fn add(&mut self, lane: Option<Lane>, slot: Slot, scheduled_at: Instant) {
         let backlog = self.backlogs.entry(lane).or_default();
-        backlog.merge(slot, Group { due: due - self.start, count: 1 });
+        backlog.merge(slot, Group { due: scheduled_at - self.start, count: 1 });
         while backlog.groups.len() > GROUPS_MAX {
             backlog.shift += 1;
             for ((_, slot), group) in std::mem::take(&mut backlog.groups) {

@@ -44,6 +44,7 @@ pub(super) struct Measurement<'s> {
     interval: Duration,
     cpu_time_at_start: Duration,
     next_report: Instant,
+    /// The raw measurements. Its `troubles` count the failed, shed and late operations.
     recording: Recording,
     pub(super) stalls: Stalls,
     /// For each node, when it last answered, and how many operations the whole cluster had answered by then.
@@ -70,10 +71,9 @@ impl<'s> Measurement<'s> {
             latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
         });
         let (kinds, intervals) = (Kind::names(), intervals.collect());
-        let random =
-            (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
+        let rng = (arrivals == Intervals::Poisson).then(|| session.seed.stream("bench/arrivals"));
         let rate_schedule_of = |rate: u32| {
-            spike.map_or(Rate::Constant(rate.into()), |it| it.rate_schedule(rate, warm_up))
+            spike.map_or(Rate::Constant(rate.into()), |spike| spike.rate_schedule(rate, warm_up))
         };
         let start = Instant::now();
         let measured = start + warm_up..start + warm_up + duration;
@@ -85,8 +85,9 @@ impl<'s> Measurement<'s> {
             operations,
             start,
             measured: measured.clone(),
-            schedule: rate
-                .map(|it| (ArrivalTimes { rate: rate_schedule_of(it), part: 1.0, random }, start)),
+            schedule: rate.map(|base| {
+                (ArrivalTimes { rate: rate_schedule_of(base), part: 1.0, random: rng }, start)
+            }),
             interval,
             cpu_time_at_start: thread_cpu_time(),
             next_report: start + REPORT_EVERY,
@@ -124,7 +125,7 @@ impl<'s> Measurement<'s> {
         if self.schedule.is_some() {
             self.recording.queue_growth = self.queue.mean();
         }
-        Recording { timeline: self.periods.map(|it| it.timeline), ..self.recording }
+        Recording { timeline: self.periods.map(|tracker| tracker.timeline), ..self.recording }
     }
 
     fn update_periods(&mut self, now: Instant) {
@@ -138,7 +139,7 @@ impl<'s> Measurement<'s> {
 
     #[inline]
     fn add_to_period(&mut self, due: Instant, outcome: Outcome, now: Instant) -> Period {
-        self.periods.as_mut().map_or(Period::Before, |it| it.record(due, outcome, now))
+        self.periods.as_mut().map_or(Period::Before, |tracker| tracker.record(due, outcome, now))
     }
 
     /// Returns the index of the interval in which an operation was due, or `None` for the warm-up.

@@ -85,8 +85,8 @@ impl PendingCall {
     /// Blocks the thread until the reply arrives. A nested `block_on` would consume the wake-ups of its other futures.
     pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
         let reply = self.reply.recv_timeout(self.limit);
-        let answer = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
-        Ok(serde_json::from_value(answer.map_err(|why| anyhow!("{}: {why}", self.name))?)?)
+        let result = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
+        Ok(serde_json::from_value(result.map_err(|why| anyhow!("{}: {why}", self.name))?)?)
     }
 }
 
@@ -102,16 +102,16 @@ impl Connection {
         let log =
             std::fs::create_dir_all(&directory).and_then(|()| File::create(directory.join(LOG)));
         let log = log.with_context(|| format!("failed to write into {}", directory.display()))?;
-        let errors = directory.join(TRANSPORT_LOG);
+        let stderr_log = directory.join(TRANSPORT_LOG);
         let Transport { child, input, output } =
-            Transport::open(host, build, &errors).await.map_err(|why| {
-                anyhow!("{name}: failed to start the agent: {}", explain(&why, &errors))
+            Transport::open(host, build, &stderr_log).await.map_err(|why| {
+                anyhow!("{name}: failed to start the agent: {}", explain(&why, &stderr_log))
             })?;
         let (outbox, messages) = unbounded_channel();
         let agent = Agent { name, outbox, state: Arc::default() };
         let mut tasks = JoinSet::default();
         tasks.spawn(write(input, messages));
-        tasks.spawn(agent.clone().read(output, log, errors));
+        tasks.spawn(agent.clone().read(output, log, stderr_log));
         Ok(Connection { agent, child, _tasks: tasks })
     }
 
@@ -195,10 +195,10 @@ impl Agent {
     }
 
     /// Reads messages until the connection is lost, and then fails all calls.
-    async fn read(self, mut output: BufReader<ChildStdout>, mut log: File, errors: PathBuf) {
+    async fn read(self, mut output: BufReader<ChildStdout>, mut log: File, stderr_log: PathBuf) {
         let why = loop {
             if let Err(why) = self.receive(&mut output, &mut log).await {
-                break format!("lost the agent: {}", explain(&why, &errors));
+                break format!("lost the agent: {}", explain(&why, &stderr_log));
             }
         };
         let mut state = self.state();
@@ -217,9 +217,9 @@ impl Agent {
             bail!("the connection has ended");
         }
         match serde_json::from_str(&line).with_context(|| format!("it sent {line:?}"))? {
-            FromAgent::Reply(id, answer) => {
+            FromAgent::Reply(id, result) => {
                 // The caller may have given up.
-                let _ = self.state().pending.remove(&id).map(|it| it.caller.send(answer));
+                let _ = self.state().pending.remove(&id).map(|it| it.caller.send(result));
             }
             FromAgent::Status(status, output) => {
                 log.write_all(output.as_bytes()).context("failed to write the node's log")?;
@@ -250,9 +250,9 @@ async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) 
     }
 }
 
-/// Formats `error` with the last lines of the file `errors`, the standard error of the remote command.
-fn explain(error: &anyhow::Error, errors: &Path) -> String {
-    let printed = logs::tail(errors, 4096).unwrap_or_default();
+/// Formats `error` with the last lines of the file `stderr_log`, the standard error of the remote command.
+fn explain(error: &anyhow::Error, stderr_log: &Path) -> String {
+    let printed = logs::tail(stderr_log, 4096).unwrap_or_default();
     let last = printed.lines().map(str::trim).filter(|line| !line.is_empty()).tail(3).join(" / ");
     if last.is_empty() { format!("{error:#}") } else { format!("{error:#}; it printed: {last}") }
 }

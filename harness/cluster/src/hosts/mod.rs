@@ -126,10 +126,10 @@ impl Hosts {
 
     fn ensure_distinct(&self) -> Result<()> {
         let mut pairs = self.all.keys().array_combinations();
-        let same = pairs.find(|[one, other]| self.address(one) == self.address(other));
-        let Some([one, other]) = same else { return Ok(()) };
-        let address = self.address(one);
-        bail!("{one} and {other} both have the address {address}; give each its `address`")
+        let same = pairs.find(|[a, b]| self.address(a) == self.address(b));
+        let Some([a, b]) = same else { return Ok(()) };
+        let address = self.address(a);
+        bail!("{a} and {b} both have the address {address}; give each its `address`")
     }
 
     /// Refuses a host that is this machine, because its partitions would also cut off the clients.
@@ -148,7 +148,7 @@ impl Hosts {
         let ports = self.all.values().filter_map(|(_, welcome)| welcome.ssh_port);
         let open_ports: BTreeSet<u16> = ports.chain([SSH_PORT]).collect();
         let install = |node: &str| {
-            let peers = self.all.keys().filter(|it| *it != node).map(|it| self.address(it));
+            let peers = self.all.keys().filter(|peer| *peer != node).map(|peer| self.address(peer));
             FirewallCall::Install { peers: peers.collect(), open_ports: open_ports.clone() }
         };
         self.call_all::<()>(install).map(drop)

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Both ends are the same build, so the format has no version. Messages arrive in order, and the agent sends the
-//! process status before its reply to a request or an order. So the harness never sees a stale status after a kill.
+//! process status before its reply to a request or a command. So the harness never sees a stale status after a kill.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -140,7 +140,6 @@ pub(crate) struct ProcessStatus {
     pub(crate) waited: Option<(i32, Duration)>,
 }
 
-/// Serializes `message` as one line of JSON.
 pub(super) fn line(message: &impl Serialize) -> Vec<u8> {
     let mut line = serde_json::to_vec(message).expect("paths of hosts arrive as text");
     line.push(b'\n');

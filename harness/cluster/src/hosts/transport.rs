@@ -121,9 +121,9 @@ fn transport_command(host: &Host) -> Vec<String> {
                 ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &name, &line];
             [&["ssh"], &options[..], &defaults].concat()
         }
-        Via::Docker(it) => [&["docker", "exec", "-i"], &options[..], &[it], &shell].concat(),
-        Via::Kubectl(it) => {
-            [&["kubectl", "exec", "-i"], &options[..], &[it, "--"], &shell].concat()
+        Via::Docker(id) => [&["docker", "exec", "-i"], &options[..], &[id], &shell].concat(),
+        Via::Kubectl(pod) => {
+            [&["kubectl", "exec", "-i"], &options[..], &[pod, "--"], &shell].concat()
         }
         Via::Command(argv) => argv.iter().map(String::as_str).chain(shell).collect(),
     };

@@ -15,6 +15,7 @@ impl Instance {
     pub(super) fn redirect_assertions(&mut self) -> Result<()> {
         if self.assertions.is_none() && self.has_image() {
             let shared = shared_directory(&self.home);
+            // Installs the program with which test commands ask for a period without faults.
             QuietRequests::below(&shared).program()?;
             self.assertions = Some(AssertionLog::watch_container(&shared, &self.home)?);
         } else if self.assertions.is_none() && self.start.container.is_some() {
@@ -56,9 +57,9 @@ impl Instance {
     }
 
     /// Keeps test commands from starting in a paused container, as Docker does.
-    pub(super) fn update_pause_flag(&self, order: &ProcessOrder) -> Result<()> {
+    pub(super) fn update_pause_flag(&self, command: &ProcessOrder) -> Result<()> {
         let flag = pause_flag(&self.home);
-        match order {
+        match command {
             ProcessOrder::Pause if self.has_image() => fs::write(flag, "")?,
             ProcessOrder::Start | ProcessOrder::Resume if flag.exists() => fs::remove_file(flag)?,
             _ => {}

@@ -45,8 +45,8 @@ impl Instance {
                 json!(self.mirror_clock()?)
             }
             ClockRequest::SkewedReads(slot) => {
-                let preloaded = self.controller()?.skewed_reads(*slot)?;
-                json!(self.vdso.as_ref().map(|vdso| preloaded + vdso.skewed_reads(*slot)))
+                let via_library = self.controller()?.skewed_reads(*slot)?;
+                json!(self.vdso.as_ref().map(|vdso| via_library + vdso.skewed_reads(*slot)))
             }
             ClockRequest::Patch => json!(self.patch_clock()),
             ClockRequest::State => {
@@ -71,7 +71,7 @@ impl Instance {
 
     fn patch_clock(&mut self) -> Option<String> {
         let vdso = self.vdso.as_mut()?;
-        let process = self.process.as_ref().filter(|it| it.exit().is_none())?;
+        let process = self.process.as_ref().filter(|process| process.exit().is_none())?;
         let mut failure = None;
         for pid in process.processes().ok()? {
             failure = vdso.update(pid).err().or(failure);

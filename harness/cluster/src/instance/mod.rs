@@ -1,6 +1,6 @@
 //! An [`Instance`] owns the process, directory, clock and disk of one node, on the machine where that node runs.
 //!
-//! The harness controls it with two kinds of message, both answered in JSON: a [`ProcessOrder`] starts or signals the
+//! The harness controls it with two kinds of message, both answered in JSON: a [`ProcessCommand`] starts or signals the
 //! process and awaits the effect, and a [`MachineRequest`] is any other, synchronous operation. Both are serializable,
 //! so the same code runs on remote hosts. An *external* server is any but the bundled store.
 
@@ -39,7 +39,9 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// A node on this machine. Dropping it kills its process.
 pub struct Instance {
     name: String,
+    /// The node's directory.
     home: PathBuf,
+    /// The program, arguments and environment for the next start.
     start: Start,
     /// The node's network namespace. `None`: it shares that of this process.
     network: Option<OwnedFd>,
@@ -64,6 +66,7 @@ pub struct Instance {
     /// The client port of an external server.
     port: Option<u16>,
     stop_signal: Signal,
+    /// The graceful shutdown in progress, if the server is not the first process of its container.
     shutdown: Option<WrappedShutdown>,
     /// The entries of the node's directory before its first start.
     initial_files: Vec<PathBuf>,
@@ -73,11 +76,11 @@ pub struct Instance {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum ProcessOrder {
     Start,
-    /// Sends SIGKILL. Returns a [`ProcessEnd`].
+    /// Sends SIGKILL. Returns a [`StopResult`].
     Kill,
-    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Returns a [`ProcessEnd`].
+    /// Sends SIGKILL, and lets no fsync in progress complete and no packet leave. Returns a [`StopResult`].
     PowerOff,
-    /// Sends the stop signal, and SIGKILL after a timeout. Returns a [`ProcessEnd`].
+    /// Sends the stop signal, and SIGKILL after a timeout. Returns a [`StopResult`].
     Terminate,
     /// Sends SIGSTOP. Returns the thread states, or `None` if the process has exited.
     Pause,
@@ -96,16 +99,17 @@ pub(super) struct ProcessEnd {
 }
 
 impl Instance {
-    /// Executes `order`. All orders except `Start` fail if the node was never started.
-    pub(super) async fn execute(&mut self, order: ProcessOrder) -> Result<Value> {
-        self.update_pause_flag(&order)?;
-        if let ProcessOrder::Start = order {
+    /// Executes `command`. All commands except `Start` fail if the node was never started.
+    pub(super) async fn execute(&mut self, command: ProcessOrder) -> Result<Value> {
+        self.update_pause_flag(&command)?;
+        if let ProcessOrder::Start = command {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
             self.seed_new_disk()?;
             self.power_on()?;
             self.footprint.watch_start();
             let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
-            let in_image = self.rootfs.as_ref().map(|it| it.contain(&self.start)).transpose()?;
+            let in_image =
+                self.rootfs.as_ref().map(|rootfs| rootfs.contain(&self.start)).transpose()?;
             let start = in_image.as_ref().unwrap_or(&self.start);
             let spawner = self.data.mounted().map(|disk| &disk.spawner);
             let spawner = spawner.or(self.rootfs.as_ref().and_then(Rootfs::spawner));
@@ -121,11 +125,11 @@ impl Instance {
         }
         let (signal, process) = (self.stop_signal, self.process()?);
         let was_running = process.is_running()?;
-        let ended = |exit| json!(ProcessEnd { was_running, exit });
-        match order {
-            ProcessOrder::Kill => Ok(ended(process.kill().await?)),
-            ProcessOrder::PowerOff => Ok(ended(self.power_off().await?)),
-            ProcessOrder::Terminate => Ok(ended(process.stop(signal, STOP_TIMEOUT).await?)),
+        let to_reply = |exit| json!(ProcessEnd { was_running, exit });
+        match command {
+            ProcessOrder::Kill => Ok(to_reply(process.kill().await?)),
+            ProcessOrder::PowerOff => Ok(to_reply(self.power_off().await?)),
+            ProcessOrder::Terminate => Ok(to_reply(process.stop(signal, STOP_TIMEOUT).await?)),
             ProcessOrder::Reset(selected, stall) => {
                 evidence_unless_exited(process.reset_connections(&selected, stall).await, process)
             }
@@ -144,7 +148,6 @@ impl Instance {
         self.rootfs.as_ref()?.remedy_for(file.as_ref())
     }
 
-    /// Whether its stop signal is SIGKILL.
     pub(crate) fn stops_by_kill(&self) -> bool {
         self.stop_signal == Signal::SIGKILL
     }
@@ -162,7 +165,6 @@ impl Instance {
         Some((process.pid(), process.waited().ok()?))
     }
 
-    /// Kills the process without waiting for its end.
     pub(super) fn abandon(&mut self) {
         self.process = None;
         private_tmp::remove_links(&self.home);
@@ -184,7 +186,6 @@ fn evidence_unless_exited(
     }
 }
 
-/// Returns the path of this process's binary.
 pub(super) fn schism_binary() -> Result<PathBuf> {
     std::env::current_exe().context("failed to find the schism binary")
 }

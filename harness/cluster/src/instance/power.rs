@@ -22,6 +22,7 @@ impl Instance {
             begin_silence(silence, &self.name)?;
             return Ok(self.process()?.kill().await?);
         };
+        // No fsync completes from here on. `outage.cut()` fails the blocked ones after the kill.
         let outage = disk.stall();
         // The network still works, so a server that acknowledges a write before its fsync completes is caught.
         tokio::time::sleep(FSYNC_STALL).await;
@@ -41,8 +42,8 @@ impl Instance {
     /// Makes the node pause at its injected crash point instead of killing itself, so that it can be silenced first.
     /// Returns whether it will pause, which requires that it can be silenced.
     pub(super) fn set_stop_at_point(&self, stops: bool) -> Result<bool> {
-        let (Some(orders), Some(_)) = (&self.fault_dir, &self.silence) else { return Ok(false) };
-        Orders::set_stop_at_point(orders, stops)
+        let (Some(dir), Some(_)) = (&self.fault_dir, &self.silence) else { return Ok(false) };
+        Orders::set_stop_at_point(dir, stops)
             .with_context(|| format!("failed to configure the crash point of {}", self.name))?;
         Ok(stops)
     }

@@ -1,6 +1,6 @@
 //! Synchronous operations on a node's files, clock, disk and start command, executed on the machine where it runs.
-//! Requests and replies are serializable, because that may be a remote host. `Hits` count the file operations that disk
-//! faults have affected, and the `Footprint` tracks where the server writes, to detect data outside its disk.
+//! Requests and replies are serializable, because that may be a remote host. The `Footprint` tracks where the server
+//! writes, to detect data outside its disk.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -49,7 +49,7 @@ pub(crate) enum MachineRequest {
     Clock(ClockRequest),
     /// Sets which file operations fail from now on.
     OrderDisk(Orders),
-    /// Returns the [`Hits`] since the start of the run.
+    /// Returns how many file operations the disk faults have affected since the start of the run.
     Hits,
     /// Returns the number of matching file operations since the first request with this pattern.
     CountFileOperations(FilePattern),
@@ -65,13 +65,14 @@ pub(crate) enum MachineRequest {
     Disarm { fault: u64, only_if_hit: bool },
     /// Marks all writes so far as durable, so that a simulated power loss keeps them.
     Settle,
-    /// Deletes all data. Returns its size, as `Erased`.
+    /// Deletes all data. Returns its size.
     Erase,
-    /// Copies the data directory for a later `RollBackDisk`. Returns the size of the copy, as `Erased`.
+    /// Copies the data directory for a later `RollBackDisk`. Returns the size of the copy.
     CopyDisk,
     /// Replaces the data with the copy from `CopyDisk`. Returns the number of files that had changed.
     RollBackDisk,
-    /// Discards unsynced writes, except for a random part. Returns a `LossReport` and the simulation's caveats.
+    /// Discards unsynced writes, except for a part drawn from the random `stream` of `seed`. Returns a `LossReport` and
+    /// the simulation's caveats.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
     /// Replaces the data with the numbered crash state of the recorded writes. Returns a `RestoredState`.
     RestoreCrashState(Model, usize),
@@ -111,7 +112,7 @@ impl Instance {
                 json!(self.assertions.as_ref().map(AssertionLog::read).transpose()?)
             }
             MachineRequest::SetProgram(program) => {
-                self.start.program = program.map_or_else(schism_binary, |it| Ok(it.into()))?;
+                self.start.program = program.map_or_else(schism_binary, |path| Ok(path.into()))?;
                 Value::Null
             }
             MachineRequest::SetCommand { command, environment, program } => {
@@ -140,7 +141,7 @@ impl Instance {
             MachineRequest::Clock(request) => self
                 .handle_clock_request(&request)
                 .with_context(|| format!("failed to control the clock of {}", self.name))?,
-            MachineRequest::OrderDisk(orders) => json!(self.set_disk_faults(&orders)?),
+            MachineRequest::OrderDisk(config) => json!(self.set_disk_faults(&config)?),
             MachineRequest::MarkReady => json!(self.footprint.mark_ready()),
             MachineRequest::SurveyFiles => json!(self.survey_files()),
             MachineRequest::LocateData => json!(self.footprint.locate(&self.data)),
@@ -194,11 +195,11 @@ impl Instance {
         })
     }
 
-    fn set_disk_faults(&self, orders: &Orders) -> Result<()> {
+    fn set_disk_faults(&self, config: &Orders) -> Result<()> {
         let directory = self.fault_dir.as_deref();
         let directory = directory
             .context("the plan has no disk faults, so the node runs without the fault layer")?;
-        let result = orders.give(directory);
+        let result = config.give(directory);
         result.with_context(|| format!("failed to configure disk faults for {}", self.name))
     }
 
@@ -208,9 +209,9 @@ impl Instance {
     }
 
     fn hits(&self) -> Result<Hits> {
-        let Some(orders) = &self.fault_dir else { return Ok(Hits::default()) };
-        let mut hits = Hits::read(orders).with_context(|| {
-            format!("failed to read the disk fault counters in {}", orders.display())
+        let Some(fault_dir) = &self.fault_dir else { return Ok(Hits::default()) };
+        let mut hits = Hits::read(fault_dir).with_context(|| {
+            format!("failed to read the disk fault counters in {}", fault_dir.display())
         })?;
         hits.crashes += self.data.mounted().map_or(0, |disk| disk.observer.kills());
         Ok(hits)

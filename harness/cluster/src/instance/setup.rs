@@ -78,8 +78,9 @@ impl Instance {
         }
         let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
-        let silenced = network.as_ref().filter(|_| has_disk_faults);
-        let silence = silenced.map(|it| Silence::prepare(it.as_fd()).map(Arc::new)).transpose()?;
+        let namespace = network.as_ref().filter(|_| has_disk_faults);
+        let silence =
+            namespace.map(|netns| Silence::prepare(netns.as_fd()).map(Arc::new)).transpose()?;
         let mut instance = Instance {
             name,
             home,
@@ -105,7 +106,7 @@ impl Instance {
             FaultControls::Outside { program, port, stop_signal, .. } => {
                 let image_signal = instance.rootfs.as_ref().and_then(Rootfs::stop_signal);
                 instance.stop_signal =
-                    stop_signal.or(image_signal).map_or(Signal::SIGTERM, |it| it.0);
+                    stop_signal.or(image_signal).map_or(Signal::SIGTERM, |signal| signal.0);
                 instance.port = Some(port);
                 instance.install_fault_injection(&program, port, setup.records_disk)?;
             }
@@ -152,8 +153,8 @@ impl Instance {
     fn add_fault_arguments(&mut self) {
         let option = |name: &str, path: &Path| [name.to_owned(), path.display().to_string()];
         let arguments = &mut self.start.arguments;
-        arguments.extend(self.clock.iter().flat_map(|it| option("--clock", it.path())));
-        arguments.extend(self.fault_dir.iter().flat_map(|it| option("--disk-faults", it)));
+        arguments.extend(self.clock.iter().flat_map(|clock| option("--clock", clock.path())));
+        arguments.extend(self.fault_dir.iter().flat_map(|path| option("--disk-faults", path)));
     }
 
     fn install_fault_injection(

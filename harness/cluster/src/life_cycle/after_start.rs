@@ -63,7 +63,6 @@ impl AfterStart {
         self.progress().failures
     }
 
-    /// Returns an error until the command has succeeded.
     pub(crate) fn check(&self) -> Result<()> {
         let Some(error) = self.progress().error.clone() else { return Ok(()) };
         bail!("`after-start` has not succeeded: {error}")

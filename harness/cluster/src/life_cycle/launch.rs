@@ -37,7 +37,6 @@ struct Launcher<'c> {
     dependencies: BTreeMap<String, Dependencies>,
     /// The stages of all nodes except the spares.
     stages: BTreeMap<String, Stage>,
-    /// The nodes whose group has been set up.
     set_up_nodes: BTreeSet<String>,
     timeout: Duration,
     /// The startup deadline. Each first start of a node and each setup extends it, but a restart does not.
@@ -51,11 +50,11 @@ impl Cluster {
         let members = plan.suite.member_names();
         let contexts = self.contexts(&members);
         let mut launcher = Launcher::new(self)?;
-        launcher.await_nodes(false).await?;
+        launcher.await_nodes(/* is_after_setup */ false).await?;
         let target = plan.suite.cluster.target();
         let setup = target.setup(&plan.suite, SetupScope::Cluster, &contexts);
         launcher.cluster.supervising(setup).await?.context("`setup` failed to form a cluster")?;
-        launcher.await_nodes(true).await?;
+        launcher.await_nodes(/* is_after_setup */ true).await?;
         for node in self.nodes.values_mut() {
             node.supervision.has_test_begun = true;
         }
@@ -67,7 +66,7 @@ impl Cluster {
         for node in self.nodes.values_mut() {
             if let Some(why) = node.take_start_failure()? {
                 let error = node.start_error(&why);
-                self.check_space(true)?;
+                self.check_space(/* is_urgent */ true)?;
                 return Err(error);
             }
         }
@@ -122,7 +121,7 @@ impl<'c> Launcher<'c> {
                 instance.seed_new_disk()?;
             }
         }
-        let longest = cluster.nodes.values().map(|it| it.launch.startup).max();
+        let longest = cluster.nodes.values().map(|node| node.launch.startup).max();
         let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
         let (set_up_nodes, deadline) = (BTreeSet::new(), Instant::now());
         Ok(Launcher { cluster, dependencies, stages, set_up_nodes, timeout, deadline })
@@ -138,7 +137,8 @@ impl<'c> Launcher<'c> {
             if self.set_up_next_group().await? {
                 continue;
             }
-            if self.stages.values().all(|it| *it == Stage::Ready) && self.has_reported_setup()? {
+            let are_all_ready = self.stages.values().all(|stage| *stage == Stage::Ready);
+            if are_all_ready && self.has_reported_setup()? {
                 return Ok(());
             }
             pause_after(began).await;
@@ -146,9 +146,9 @@ impl<'c> Launcher<'c> {
     }
 
     async fn start_unblocked(&mut self) -> Result<()> {
-        for name in Arc::clone(&self.cluster.all_groups).iter().flat_map(|it| &it.nodes) {
+        for name in Arc::clone(&self.cluster.all_groups).iter().flat_map(|group| &group.nodes) {
             if self.stages.get(name) == Some(&Stage::Waiting)
-                && self.dependencies[name].iter().all(|(other, it)| self.meets(other, *it))
+                && self.dependencies[name].iter().all(|(node, until)| self.meets(node, *until))
             {
                 let node = self.cluster.node(name)?;
                 node.start().await?;

@@ -55,6 +55,7 @@ struct Backoff {
 /// An exit that no fault has caused.
 pub struct UnplannedExit {
     pub status: ExitEvidence,
+    /// The cause and the last lines from the node's log.
     pub ending: logs::Ending,
     pub time: Instant,
     pub uptime: Duration,
@@ -69,7 +70,7 @@ impl Cluster {
         for node in self.nodes.values_mut() {
             node.supervise().await?;
         }
-        Ok(self.check_space(false)?)
+        Ok(self.check_space(/* is_urgent */ false)?)
     }
 
     /// Awaits `work`, and applies the restart policies meanwhile.
@@ -126,7 +127,7 @@ impl Node {
 
     /// Returns for how long the current process has run. `None`: there is none.
     pub fn uptime(&self) -> Option<Duration> {
-        self.supervision.started_at.filter(|_| self.is_started).map(|it| it.elapsed())
+        self.supervision.started_at.filter(|_| self.is_started).map(|start| start.elapsed())
     }
 
     /// Records the start of a new process, cancels any scheduled restart, and begins to run `after-start`.
@@ -147,7 +148,7 @@ impl Node {
         if self.has_restart_policy() {
             self.handle_exit()?;
         }
-        Ok(self.supervision.backoff.take().map(|it| it.exit))
+        Ok(self.supervision.backoff.take().map(|backoff| backoff.exit))
     }
 
     /// Starts a node at once if it is waiting out its backoff, for a fault that needs a running process.

@@ -37,7 +37,7 @@ pub const PEER_PORT: u16 = 7001;
 
 /// Returns all ports on which the suite's nodes listen, with the client port first.
 pub fn ports(suite: &Suite) -> Vec<u16> {
-    let group_ports = suite.groups().into_iter().filter_map(|it| it.port);
+    let group_ports = suite.groups().into_iter().filter_map(|group| group.port);
     suite.cluster.target().info.ports.clone().into_iter().chain(group_ports).unique().collect()
 }
 
@@ -61,7 +61,7 @@ fn interfaces(suite: &Suite) -> Vec<Interface> {
     let groups = suite.all_groups();
     for interface in &mut interfaces {
         interface.has_default_route =
-            groups.iter().any(|it| it.image.is_some() && it.contains(&interface.node));
+            groups.iter().any(|group| group.image.is_some() && group.contains(&interface.node));
     }
     interfaces
 }
@@ -99,12 +99,13 @@ impl Network {
                     its own; `schism doctor` says what is missing"
             );
         }
-        for (key, how) in plan.suite.cluster.permanent_impairments() {
-            let visible = relays::require_visible(&how);
+        for (key, impairment) in plan.suite.cluster.permanent_impairments() {
+            let visible = relays::require_visible(&impairment);
             visible.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
-        for fault in &plan.faults {
-            check_relay_support(&fault.act, &format!("fault {}", fault.fault))?;
+        for planned in &plan.faults {
+            let number = planned.fault;
+            check_relay_support(&planned.act, &format!("fault {number}"))?;
         }
         Ok(Network::Relays(Relays::build(&nodes, seed)?))
     }

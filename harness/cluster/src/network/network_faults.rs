@@ -28,20 +28,20 @@ impl NetworkFaults {
     }
 
     /// Returns whether no fault, other than `except`, partitions or holds the links between two nodes.
-    pub(crate) fn connects(&self, one: &str, other: &str, except: Option<u64>) -> bool {
+    pub(crate) fn connects(&self, a: &str, b: &str, except: Option<u64>) -> bool {
         let blocking = self.partitions.iter().chain(&self.holds);
         let mut others = blocking.filter(|(number, _)| Some(**number) != except);
-        !others.any(|(_, grudge)| grudge.cuts(one, other) || grudge.cuts(other, one))
+        !others.any(|(_, grudge)| grudge.cuts(a, b) || grudge.cuts(b, a))
     }
 
     pub(crate) fn impairments(&self) -> BTreeMap<(String, String), Impairment> {
         let mut links = BTreeMap::<(String, String), Impairment>::new();
-        for Impaired { links: selected, how } in
+        for Impaired { links: selected, how: impairment } in
             self.wan.iter().chain(&self.lan).chain(self.impaired.values())
         {
             for (from, to) in selected.pairs() {
                 let link = links.entry((from.to_owned(), to.to_owned())).or_default();
-                *link = link.and(*how);
+                *link = link.and(*impairment);
             }
         }
         links

@@ -73,7 +73,7 @@ impl Node {
     pub(crate) fn set_program(&mut self, plan: &Plan, program: Option<String>) -> Result<()> {
         self.upgrade.clone_from(&program);
         let target = &self.probe.target;
-        // Such a target renders its whole start command from the program. For others, only the executable is replaced.
+        // Some targets render their whole start command from the program. For others, only the executable is replaced.
         if target.info.relaunches {
             let mut node = (*self.probe.node).clone();
             node.program = program;

@@ -19,19 +19,21 @@ impl Node {
         let program = self.upgrade.clone().or(launch.program).or(launch.command.first().cloned());
         let Some(program) = program else { return };
         let host = if self.runner.is_remote() { &probe.node.name } else { "" };
+        // Only the first node with this key records the version.
         if !probe.journal.claim_server(format!("{host}/{}/{program}", probe.node.group().name)) {
             return;
         }
+        // `schism` is the path of the harness's binary, which is also the server of the bundled store.
         let is_this_build = probe.node.schism.as_os_str() == &*program;
         let this_version = is_this_build.then(|| format!("schism {}", env!("CARGO_PKG_VERSION")));
-        if let Some(known) = self.image.clone().or(this_version) {
-            return probe.journal.record(&probe.node.name, EventKind::Server, &known);
+        if let Some(description) = self.image.clone().or(this_version) {
+            return probe.journal.record(&probe.node.name, EventKind::Server, &description);
         }
         let mut checksums = ["sh", "-c", CHECKSUMS, &program].map(str::to_owned).to_vec();
-        let home = probe.node.home.display().to_string();
+        let node_dir = probe.node.home.display().to_string();
         // Split the arguments, because the one after `sh -c` is a whole command line that may name files.
-        let arguments = launch.command.iter().skip(1).flat_map(|it| it.split([' ', '\n', ';']));
-        let files = arguments.filter(|word| *word != program && !word.contains(&home));
+        let arguments = launch.command.iter().skip(1).flat_map(|word| word.split([' ', '\n', ';']));
+        let files = arguments.filter(|word| *word != program && !word.contains(&node_dir));
         checksums.extend(files.map(str::to_owned));
         let mut version = ["sh", "-c", r#"exec "$@" 2>&1"#, "sh"].map(str::to_owned).to_vec();
         version.extend(launch.version);

@@ -1,5 +1,5 @@
-//! Extracts from a node's log why its process exited, for crash reports and start errors. The summary is an `Ending`:
-//! the cause, such as a panic message, and an excerpt of the last lines.
+//! Extracts from a node's log why its process exited, for crash reports and start errors: the cause, such as a panic
+//! message, and an excerpt of the last lines.
 
 use std::fs::File;
 
@@ -12,7 +12,6 @@ use crate::instance::LOG;
 const SEARCHED_BYTES: u64 = 1 << 20;
 
 impl Node {
-    /// Summarizes the output of the node's last process.
     pub(crate) fn summarize_log(&self) -> Ending {
         let log = self.directory.join(LOG);
         self.summarize_log_since(self.log_start).unwrap_or_else(|| Ending {
@@ -32,11 +31,11 @@ impl Node {
     /// Returns the log after the byte `offset`, but at most its last `SEARCHED_BYTES`.
     pub(crate) fn log_since(&self, offset: u64) -> String {
         let log = File::open(self.directory.join(LOG));
-        log.and_then(|it| logs::tail_of(it, offset, SEARCHED_BYTES)).unwrap_or_default()
+        log.and_then(|file| logs::tail_of(file, offset, SEARCHED_BYTES)).unwrap_or_default()
     }
 
     pub(crate) fn log_length(&self) -> u64 {
-        self.directory.join(LOG).metadata().map_or(0, |it| it.len())
+        self.directory.join(LOG).metadata().map_or(0, |file| file.len())
     }
 
     /// Returns a one-line excerpt of the last process's output: any panic or failed assertion, and the last lines.

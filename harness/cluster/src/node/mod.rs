@@ -1,6 +1,5 @@
 //! The harness's state for one node. It starts and stops the node's process, and decides whether an exit is a crash or
-//! the expected result of a fault. `Hits` count the file operations that disk faults have affected, and the crash
-//! points reached. A *crash point* is a step of the node's work at which a fault has arranged for it to be killed.
+//! the expected result of a fault. A *crash point* is a step of the node's work at which a fault has it killed.
 
 mod control;
 mod identity;
@@ -37,11 +36,12 @@ pub struct Node {
     /// The local directory for the node's log and files, inside the run directory.
     pub directory: PathBuf,
     pub(super) runner: NodeRunner,
+    /// Queries the server, and holds the node's name and addresses.
     pub probe: Probe,
+    /// The server's command, environment and files.
     pub launch: Launch,
     /// The name and digest of the node's container image.
     pub(super) image: Option<String>,
-    /// The binary to which a `restart` fault has upgraded the node.
     upgrade: Option<String>,
     identification: JoinSet<()>,
     /// The length of the log when the current process was started.
@@ -64,7 +64,6 @@ pub struct Node {
     pub(super) is_rolled_back: bool,
     /// The exit status of the last process, if it rejected rolled-back or corrupted data.
     pub(super) exit_on_old_copy: Option<ExitEvidence>,
-    /// The disk fault counters when the current process was started.
     pub(super) fault_counts_at_start: Hits,
     /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
@@ -126,6 +125,7 @@ impl Node {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
         self.fault_counts_at_start = self.hits().unwrap_or_default();
         self.log_start = self.log_length();
+        // The variables that the target's `setup` command has exported.
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
             self.runner.request::<()>(MachineRequest::Export(exported))?;
@@ -157,11 +157,11 @@ impl Node {
     }
 
     /// Kills the node, and suspends its restart policy. Returns `None` if it had exited with no restart scheduled.
-    pub(super) async fn kill_by(&mut self, order: ProcessOrder) -> Result<Option<ExitEvidence>> {
+    pub(super) async fn kill_by(&mut self, command: ProcessOrder) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
             return self.suspend_restarts();
         }
-        let ProcessEnd { was_running, exit } = self.end_process(order).await?;
+        let ProcessEnd { was_running, exit } = self.end_process(command).await?;
         let is_our_kill = was_running && exit.signal == Some(Signal::SIGKILL as i32);
         if is_our_kill || self.classify_exit(exit)? == Some(ExpectedExit::BadDisk) {
             self.is_started = false;
@@ -179,33 +179,33 @@ impl Node {
         Ok(self.suspend_restarts()?.or(was_running.then_some(exit)))
     }
 
-    async fn shut_down(&mut self, stopping: ShutdownScope) -> Result<ProcessEnd> {
+    async fn shut_down(&mut self, scope: ShutdownScope) -> Result<ProcessEnd> {
         let log_length = self.log_length();
-        let ended = self.end_process(ProcessOrder::Terminate).await?;
-        if ended.was_running {
-            self.check_shutdown(ended.exit, log_length, stopping)?;
+        let stopped = self.end_process(ProcessOrder::Terminate).await?;
+        if stopped.was_running {
+            self.check_shutdown(stopped.exit, log_length, scope)?;
         }
-        Ok(ended)
+        Ok(stopped)
     }
 
     /// Kills or terminates the process. An error fails the run, so a late exit must not be reported as a crash too.
-    async fn end_process(&mut self, order: ProcessOrder) -> Result<ProcessEnd> {
-        let ended: ProcessEnd =
-            self.runner.control(order).await.inspect_err(|_| self.is_started = false)?;
-        self.record_exit(ended.exit);
-        Ok(ended)
+    async fn end_process(&mut self, command: ProcessOrder) -> Result<ProcessEnd> {
+        let stopped: ProcessEnd =
+            self.runner.control(command).await.inspect_err(|_| self.is_started = false)?;
+        self.record_exit(stopped.exit);
+        Ok(stopped)
     }
 
-    /// Returns the exit status if the node has reached its crash point. If it is still alive there, `order` kills it.
+    /// Returns the exit status if the node has reached its crash point. If it is still alive there, `command` kills it.
     /// *Requires* that the crash point is disarmed, so that the node cannot reach it later.
     pub(super) async fn exit_at_crash_point(
         &mut self,
-        order: ProcessOrder,
+        command: ProcessOrder,
     ) -> Result<Option<ExitEvidence>> {
         if !self.is_started || self.hits()?.crashes <= self.fault_counts_at_start.crashes {
             return Ok(None);
         }
-        let ProcessEnd { exit, .. } = self.end_process(order).await?;
+        let ProcessEnd { exit, .. } = self.end_process(command).await?;
         let has_reached_point = self.classify_exit(exit)? == Some(ExpectedExit::CrashPoint);
         self.is_started = !has_reached_point;
         Ok(has_reached_point.then_some(exit))
@@ -246,9 +246,9 @@ impl Node {
     }
 
     /// Shuts the node down for good, and writes how it ended beside its log.
-    pub(super) async fn stop(&mut self, stopping: ShutdownScope) -> Result<()> {
+    pub(super) async fn stop(&mut self, scope: ShutdownScope) -> Result<()> {
         if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
-            let ProcessEnd { exit, .. } = self.shut_down(stopping).await?;
+            let ProcessEnd { exit, .. } = self.shut_down(scope).await?;
             let result = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             result.context("failed to record the node's exit status")?;
         }

@@ -20,20 +20,20 @@ pub(crate) enum NodeRunner {
 impl NodeRunner {
     /// Executes a synchronous operation on files, clock or disk. `T` is the reply type that the variant documents.
     pub(crate) fn request<T: DeserializeOwned>(&mut self, request: MachineRequest) -> Result<T> {
-        let answer = match self {
+        let reply = match self {
             NodeRunner::Local(instance) => instance.handle_request(request),
             NodeRunner::Remote(agent) => agent.call_node_blocking(NodeCall::Request(request)),
         };
-        Ok(serde_json::from_value(answer?)?)
+        Ok(serde_json::from_value(reply?)?)
     }
 
     /// Starts or signals the process, and awaits the effect. `T` is the reply type that the variant documents.
     pub(crate) async fn control<T: DeserializeOwned>(&mut self, order: ProcessOrder) -> Result<T> {
-        let answer = match self {
+        let reply = match self {
             NodeRunner::Local(instance) => instance.execute(order).await,
             NodeRunner::Remote(agent) => agent.ask(NodeCall::Order(order)).await,
         };
-        Ok(serde_json::from_value(answer?)?)
+        Ok(serde_json::from_value(reply?)?)
     }
 
     /// Returns how the last process ended, or `None` if it runs or none was started.
@@ -52,7 +52,6 @@ impl NodeRunner {
         }
     }
 
-    /// Returns the data directory, if it is on this machine.
     pub(crate) fn local_disk(&self) -> Option<&DataDirectory> {
         match self {
             NodeRunner::Local(instance) => Some(&instance.data),

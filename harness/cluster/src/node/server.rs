@@ -18,6 +18,7 @@ use crate::probe::Probe;
 pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> Result<NodeSetup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
+    // An unmodified (`Outside`) server runs in a sandbox, whose directory (`container`) is the node's own (`home`).
     let (controls, container) = if probe.target.info.needs_sandbox {
         launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
         if launch.private_tmp {
@@ -31,6 +32,7 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
     } else {
         (FaultControls::Options, None)
     };
+    // An act is one planned fault injection.
     let acts = || plan.faults.iter().map(|fault| &fault.act);
     Ok(NodeSetup {
         name: node.name.clone(),

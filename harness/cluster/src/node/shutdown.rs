@@ -49,7 +49,7 @@ impl Logged {
     fn from_cause(cause: Option<&str>) -> Logged {
         match cause.map(str::to_lowercase) {
             None => Logged::Nothing,
-            Some(it) if it.contains("panic") || it.contains("assert") => Logged::Panic,
+            Some(cause) if cause.contains("panic") || cause.contains("assert") => Logged::Panic,
             Some(_) => Logged::Error,
         }
     }
@@ -57,7 +57,7 @@ impl Logged {
 
 /// Returns the signal that killed a process. A wrapping shell reports it as the exit code 128 plus the signal's number.
 fn exit_signal(exit: ExitEvidence) -> Option<Signal> {
-    Signal::try_from(exit.signal.or(exit.code.map(|it| it - 128))?).ok()
+    Signal::try_from(exit.signal.or(exit.code.map(|code| code - 128))?).ok()
 }
 
 /// Whether a process has died of an error of its own, such as an invalid memory access or a failed assertion.
@@ -69,10 +69,10 @@ pub fn has_fatal_signal(exit: ExitEvidence) -> bool {
     )
 }
 
-fn classify(exit: ExitEvidence, logged: Logged, stopping: ShutdownScope) -> ShutdownOutcome {
+fn classify(exit: ExitEvidence, logged: Logged, scope: ShutdownScope) -> ShutdownOutcome {
     use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-    let is_alone = stopping == ShutdownScope::Alone;
-    let logged = if stopping == ShutdownScope::WithDependencies { Logged::Nothing } else { logged };
+    let is_alone = scope == ShutdownScope::Alone;
+    let logged = if scope == ShutdownScope::WithDependencies { Logged::Nothing } else { logged };
     match (exit_signal(exit), exit.code) {
         _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
         // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
@@ -87,7 +87,7 @@ fn classify(exit: ExitEvidence, logged: Logged, stopping: ShutdownScope) -> Shut
         // The harness sent the signal: a wrapper died of the stop signal, or a slow node got SIGKILL.
         (Some(_), _) => ShutdownOutcome::Clean,
         (None, _) if logged != Logged::Nothing => ShutdownOutcome::Crash,
-        (None, Some(PANIC_EXIT_CODE)) if stopping != ShutdownScope::WithDependencies => {
+        (None, Some(PANIC_EXIT_CODE)) if scope != ShutdownScope::WithDependencies => {
             ShutdownOutcome::Crash
         }
         // Many servers and wrappers exit with 1 after SIGTERM.
@@ -103,26 +103,27 @@ impl Node {
         &mut self,
         exit: ExitEvidence,
         log_length: u64,
-        stopping: ShutdownScope,
+        scope: ShutdownScope,
     ) -> Result<()> {
         let is_expected_code = exit.code.is_some_and(|code| {
-            self.launch.stop_exit_code.is_some_and(|it| i32::from(it) == code)
+            self.launch.stop_exit_code.is_some_and(|expected| i32::from(expected) == code)
                 || self.launch.may_exit.allows(code)
         });
-        let ending = self.summarize_log_since(log_length);
-        let logged = Logged::from_cause(ending.as_ref().and_then(|it| it.cause.as_deref()));
-        let outcome = classify(exit, logged, stopping);
+        let log_end = self.summarize_log_since(log_length);
+        let logged = Logged::from_cause(log_end.as_ref().and_then(|log| log.cause.as_deref()));
+        let outcome = classify(exit, logged, scope);
         if is_expected_code
             || outcome == ShutdownOutcome::Clean
             || self.is_failure_expected(exit)?
         {
             return Ok(());
         }
-        let ending = ending.unwrap_or_else(|| logs::Ending { cause: None, ..self.summarize_log() });
+        let log_end =
+            log_end.unwrap_or_else(|| logs::Ending { cause: None, ..self.summarize_log() });
         if outcome == ShutdownOutcome::Crash {
             self.supervision.crashes.push(UnplannedExit {
                 status: exit,
-                ending,
+                ending: log_end,
                 time: Instant::now(),
                 uptime: Duration::ZERO,
                 is_during_test: true,
@@ -131,7 +132,7 @@ impl Node {
         } else {
             let name = &self.probe.node.name;
             let detail =
-                format!("{name} {exit} during its shutdown; end of its log: {}", ending.excerpt);
+                format!("{name} {exit} during its shutdown; end of its log: {}", log_end.excerpt);
             self.unclean_shutdowns.push(Reason::UncleanShutdown.because(detail).on(name));
         }
         Ok(())
@@ -151,7 +152,7 @@ impl Node {
 impl Cluster {
     /// Returns the shutdowns that were neither clean nor a crash. Each is returned once.
     pub fn take_unclean_shutdowns(&mut self) -> Vec<Undecided> {
-        self.nodes.values_mut().flat_map(|it| it.unclean_shutdowns.drain(..)).collect()
+        self.nodes.values_mut().flat_map(|node| node.unclean_shutdowns.drain(..)).collect()
     }
 }
 

@@ -63,23 +63,23 @@ pub struct LiveCrashResults {
 
 impl Enumeration {
     /// Tries the points of `plan` until one fails. *Requires* that its only fault is a `crash-point`.
-    pub fn execute(&self, plan: &Plan, tally: &mut LiveCrashResults) -> Result<()> {
+    pub fn execute(&self, plan: &Plan, results: &mut LiveCrashResults) -> Result<()> {
         let start = Instant::now();
         let first = self.try_point(plan, 1, None)?;
         let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
-        *tally.seen.entry(first.shape.clone()).or_default() += 1;
-        tally.trials.push(first);
-        let seen = evidence.get(CrashPointAct::OPERATIONS).cloned().unwrap_or_default();
-        let seen: BTreeMap<String, u64> = serde_json::from_value(seen).unwrap_or_default();
+        *results.seen.entry(first.shape.clone()).or_default() += 1;
+        results.trials.push(first);
+        let counts = evidence.get(CrashPointAct::OPERATIONS).cloned().unwrap_or_default();
+        let counts: BTreeMap<String, u64> = serde_json::from_value(counts).unwrap_or_default();
         let mut points = Vec::new();
-        for (shape, &count) in &seen {
-            *tally.seen.entry(shape.clone()).or_default() += count;
+        for (shape, &count) in &counts {
+            *results.seen.entry(shape.clone()).or_default() += count;
             points.extend((1..=count.min(self.depth)).map(|nth| (nth, shape.as_str())));
         }
         if verdict != Verdict::Valid {
             return Ok(());
         }
-        ensure!(!seen.is_empty(), NoFileOperations);
+        ensure!(!counts.is_empty(), NoFileOperations);
         points.sort_unstable();
         let (has_failed, total) = (Cell::new(false), points.len());
         status_line::print_above(&format!("seed {}: trying {total} more crash points", plan.seed));
@@ -87,8 +87,8 @@ impl Enumeration {
             (2..).zip(points).take_while(|_| !has_failed.get()),
             |&(number, point)| self.try_point(plan, number, Some(point)),
             |_, trial| {
-                tally.trials.push(trial);
-                has_failed.set(tally.verdict() == Verdict::Invalid);
+                results.trials.push(trial);
+                has_failed.set(results.verdict() == Verdict::Invalid);
                 Ok(())
             },
             |ended, running| {
@@ -140,7 +140,7 @@ impl Enumeration {
             // Do not retry a run that may show a bug: a server that fails only sometimes would pass in the end.
             let unlisted = outcome.unlisted();
             let has_symptom =
-                unlisted.iter().flat_map(|it| &it.undecided).any(Undecided::may_be_a_bug);
+                unlisted.iter().flat_map(|finding| &finding.undecided).any(Undecided::may_be_a_bug);
             if outcome.conclusion() == Verdict::Unknown && !has_symptom {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =

@@ -43,8 +43,9 @@ impl Server {
     /// Whether the history has a violation other than missing data, which a later read might still return.
     fn has_permanent_violation(&self) -> Result<bool> {
         let history = self.session.history()?;
+        let clients = self.session.loads.iter();
         let mut checkers =
-            self.session.loads.iter().flat_map(|it| it.workload.checkers(1, &Budget::default()));
+            clients.flat_map(|client| client.workload.checkers(1, &Budget::default()));
         Ok(checkers.any(|checker| {
             let finding = checker.check(&history);
             finding.verdict() == Verdict::Invalid && !checker.needs().is_missing_data(&finding)

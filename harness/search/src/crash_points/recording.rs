@@ -1,5 +1,5 @@
 //! Records the file operations of a single server: its first start, the workload, two restarts and a clean shutdown.
-//! Crash states are later built from the recording. `mark()` returns the index of its current crash point.
+//! Crash states are later built from the recording.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -28,15 +28,18 @@ impl Server {
         instance.data.mounted().context("the disk is not recorded")
     }
 
+    /// In the result, `first`, `ready`, `restart` and `last` are crash points: the first to check, the first at which
+    /// an fsync may fail, the restart after the workload, and the last to check.
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let (fails_fsync, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
+        let is_checked = self.session.loads.iter().any(|load| checks_durability(&*load.workload));
         let mut summary = Recorded {
             first: self.mounted_disk()?.mark()?,
             can_crash_recovery: true,
             is_repeatable: true,
-            checks_durability: self.session.loads.iter().any(|it| checks_durability(&*it.workload)),
+            checks_durability: is_checked,
             ..Recorded::default()
         };
         self.cluster.launch().await?;
@@ -65,7 +68,7 @@ impl Server {
             (self.mounted_disk()?.mark()?, self.session.events.len());
         summary.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
-        summary.gaps.extend(limits.flat_map(|it| it.not_checked).map(Gap::Scope));
+        summary.gaps.extend(limits.flat_map(|note| note.not_checked).map(Gap::Scope));
         self.require_update(setup_events, &mut summary)?;
         self.require_data_on_disk(&mut summary)?;
         self.session.disconnect();
@@ -112,9 +115,9 @@ impl Server {
             summary.first = self.mounted_disk()?.mark()?;
             summary.ready = summary.first;
             let result = node.machine.run(&command, spec.lasting).await;
-            summary.unknown = result.err().map(|it| {
+            summary.unknown = result.err().map(|error| {
                 Reason::CommandUnfinished
-                    .because(format!("the command failed, or outlasted --window: {it:#}"))
+                    .because(format!("the command failed, or outlasted --window: {error:#}"))
             });
             summary.gaps.push(Gap::scope(
                 "file operations long after the command's exit, such as background work",
@@ -131,13 +134,13 @@ impl Server {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
         let loads = self.session.loads.iter();
-        let acknowledgements =
-            loads.filter_map(|it| first_acknowledgement(&*it.workload, &history, setup_events));
+        let acknowledgements = loads
+            .filter_map(|client| first_acknowledgement(&*client.workload, &history, setup_events));
         let first = acknowledgements.min().unwrap_or(events.len());
         summary.first_acknowledgement = first as u64 + 1;
         if first >= self.position {
-            let error =
-                events.iter().rev().find_map(|it| it.error.as_deref()).unwrap_or("none was sent");
+            let error = events.iter().rev().find_map(|event| event.error.as_deref());
+            let error = error.unwrap_or("none was sent");
             let why = format!("no update succeeded, so there was nothing to lose ({error})");
             summary.unknown = Some(Reason::NothingToLose.because(why));
         }

@@ -30,9 +30,11 @@ pub const NETWORK_MODE: &str = "a recorded crash state";
 
 /// Returns why `suite` cannot be tested from one recording, so that each crash state needs a run of its own.
 pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
-    let has_final_reads = suite.workloads.iter().map(|it| it.workload.build()).all(|it| {
-        !matches!(it.describe().datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
-            && it.hooks().is_none_or(|it| it.final_checks().is_empty())
+    let has_final_reads = suite.workloads.iter().all(|load| {
+        let workload = load.workload.build();
+        let datatype = workload.describe().datatype;
+        !matches!(datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
+            && workload.hooks().is_none_or(|hooks| hooks.final_checks().is_empty())
     });
     let reasons = [
         (suite.cluster.nodes > 1, "it has several nodes"),
@@ -53,7 +55,6 @@ pub(super) struct Server {
     pub(super) timeout: Option<Duration>,
     /// The findings of the last check.
     pub(super) findings: Vec<Finding>,
-    /// The number of client events that preceded the crash being checked.
     pub(super) position: usize,
     /// A cache of the recorded history that was read last: its path and its events.
     recorded: (PathBuf, Vec<Event>),

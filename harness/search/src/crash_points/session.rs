@@ -81,7 +81,7 @@ impl ClientSession {
         }
         let mut in_flight: Vec<&Event> = Vec::new();
         for event in events {
-            in_flight.retain(|it| it.process != event.process);
+            in_flight.retain(|earlier| earlier.process != event.process);
             if event.kind == Kind::Invoke {
                 in_flight.push(event);
                 self.worker_of(event).and_then(|worker| self.generate(worker));
@@ -115,7 +115,8 @@ impl ClientSession {
 
     /// Returns the time of an event that is added now.
     pub(super) fn now(&self) -> u64 {
-        self.events.last().map_or(0, |it| it.time) + self.last_event.elapsed().as_nanos() as u64
+        self.events.last().map_or(0, |event| event.time)
+            + self.last_event.elapsed().as_nanos() as u64
     }
 
     pub(super) fn note(&mut self, note: &impl RunNote) {

@@ -12,14 +12,14 @@ pub(super) const SUMMARY_CHARS: usize = 600;
 /// Returns the symptom of wrong or missing data, if a workload's checker has found any.
 pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
     let invalid: Vec<_> =
-        violations(findings).filter(|it| !is_server_finding(it)).cloned().collect();
+        violations(findings).filter(|finding| !is_server_finding(finding)).cloned().collect();
     let first = invalid.first()?;
     let kinds = batch::kinds(&invalid);
     let listed = kinds.iter().join(Symptom::SEPARATOR);
     Some(Symptom {
         kind: SymptomKind::Violation,
         summary: if kinds.is_empty() { first.summary.clone() } else { listed },
-        detail: first.anomalies.first().map_or_default(|it| it.because.clone()),
+        detail: first.anomalies.first().map_or_default(|anomaly| anomaly.because.clone()),
         is_wrong_data: true,
     })
 }
@@ -27,8 +27,8 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
 /// Returns the symptom of a server that stayed unavailable, exited or failed an assertion. If no checker reports that
 /// as a violation, the server has rightly refused corrupted files, and the kind is `Detected`.
 pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<Symptom> {
-    let violation = violations(findings).find(|it| is_server_finding(it));
-    let error = history.notes_of::<CrashRecovery>().find_map(|it| it.error);
+    let violation = violations(findings).find(|finding| is_server_finding(finding));
+    let error = history.notes_of::<CrashRecovery>().find_map(|note| note.error);
     let summary = error
         .or_else(|| history.notes_of().next().map(|crash| describe_crash(&crash)))
         .or_else(|| Some(violation?.summary.clone()))?;
@@ -36,9 +36,8 @@ pub(super) fn server_failure(history: &History, findings: &[Finding]) -> Option<
     Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
 }
 
-/// Returns the symptom of the first unknown finding.
 pub(super) fn undecided(findings: &[Finding]) -> Option<Symptom> {
-    let finding = findings.iter().find(|it| it.verdict() == Verdict::Unknown)?;
+    let finding = findings.iter().find(|finding| finding.verdict() == Verdict::Unknown)?;
     let summary = one_line(&format!("{}: {}", finding.checker, finding.summary), SUMMARY_CHARS);
     let kind = SymptomKind::Undecided(finding.undecided.first()?.reason);
     Some(Symptom { kind, summary, detail: String::new(), is_wrong_data: false })
@@ -49,7 +48,7 @@ pub(super) fn describe_crash(crash: &Crash) -> String {
 }
 
 fn violations(findings: &[Finding]) -> impl Iterator<Item = &Finding> {
-    findings.iter().filter(|it| it.verdict() == Verdict::Invalid)
+    findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid)
 }
 
 fn is_server_finding(finding: &Finding) -> bool {

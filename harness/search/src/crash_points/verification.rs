@@ -48,7 +48,7 @@ impl Server {
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
         self.session.note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
         let suite = &self.plan.suite;
-        let timeouts = suite.workloads.iter().map(|it| it.timeout);
+        let timeouts = suite.workloads.iter().map(|load| load.timeout);
         let longest = timeouts.fold(suite.connect_timeout(), Duration::max);
         self.session.timeout = self.timeout.unwrap_or(longest.max(suite.recovery_timeout() / 4));
         let (result, prefix) = match (self.verify_first_start(steps).await, steps) {
@@ -57,37 +57,39 @@ impl Server {
             }
             (result, _) => (result, ""),
         };
-        let stop = result.err().map(anyhow::Error::downcast).transpose()?;
-        let outcome = self.conclude(stop.as_ref(), prefix)?;
+        let early_stop = result.err().map(anyhow::Error::downcast).transpose()?;
+        let outcome = self.conclude(early_stop.as_ref(), prefix)?;
         // A partial check may leave a checker too little to decide, so ignore its unknown verdicts.
-        Ok(outcome
-            .filter(|it| steps == Steps::All || !matches!(it.kind, SymptomKind::Undecided(_))))
+        Ok(outcome.filter(|found| {
+            steps == Steps::All || !matches!(found.kind, SymptomKind::Undecided(_))
+        }))
     }
 
     /// Notes in the history how the check ended, runs the checkers, and returns the symptom, if there is one.
-    fn conclude(&mut self, stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
-        match stop {
+    fn conclude(&mut self, early_stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
+        match early_stop {
             None => self.session.note(&CrashRecovery { error: None }),
             Some(CheckStopped::WrongData | CheckStopped::MissingData) => {}
             Some(CheckStopped::Failed(why) | CheckStopped::TimedOut(why)) => {
                 // Truncate each failure separately, so that a long one does not hide the next.
                 let why =
-                    why.split(SEPARATOR).map(|it| one_line(it, SUMMARY_CHARS)).join(SEPARATOR);
+                    why.split(SEPARATOR).map(|part| one_line(part, SUMMARY_CHARS)).join(SEPARATOR);
                 let error = Some(format!("{prefix}{why}"));
                 self.session.note(&CrashRecovery { error });
             }
         }
         let history = self.update_findings()?;
-        let prefixed = |it: Symptom| Symptom { summary: prefix.to_owned() + &it.summary, ..it };
-        let has_timed_out = matches!(stop, Some(CheckStopped::TimedOut(_)));
+        let prefixed =
+            |found: Symptom| Symptom { summary: prefix.to_owned() + &found.summary, ..found };
+        let has_timed_out = matches!(early_stop, Some(CheckStopped::TimedOut(_)));
         let failure = symptom::server_failure(&history, &self.findings);
         if let Some(mut wrong) = symptom::wrong_data(&self.findings) {
-            if matches!(stop, Some(CheckStopped::MissingData)) {
+            if matches!(early_stop, Some(CheckStopped::MissingData)) {
                 wrong.kind = SymptomKind::Timeout;
             }
             // Omit a timeout: with wrong data, the check is not repeated with the full timeout to confirm it.
             if let Some(failure) =
-                failure.filter(|it| it.kind == SymptomKind::Violation && !has_timed_out)
+                failure.filter(|found| found.kind == SymptomKind::Violation && !has_timed_out)
             {
                 wrong.summary.extend([SEPARATOR, &failure.summary]);
             }
@@ -220,12 +222,12 @@ impl Server {
 
     async fn send_until_ok(
         &mut self,
-        load: usize,
+        workload_index: usize,
         invocation: &Invocation,
         start: Instant,
     ) -> Result<Value> {
         loop {
-            match self.session.send(load, invocation, None).await? {
+            match self.session.send(workload_index, invocation, None).await? {
                 Completion::Ok(value, _) => return Ok(value),
                 Completion::Fail(error) | Completion::Info(error) => {
                     let Invocation { f, key, .. } = invocation;

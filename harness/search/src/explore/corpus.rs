@@ -38,7 +38,6 @@ struct MarkEntry {
 }
 
 impl Corpus {
-    /// Adds a run that has reached `marks`.
     pub(super) fn add<'m>(&mut self, recipe: &Recipe, marks: impl IntoIterator<Item = &'m str>) {
         self.runs += 1;
         for mark in marks {
@@ -63,7 +62,7 @@ impl Corpus {
             let Some(own) = self.marks.get_mut(mark) else { continue };
             own.runs = own.runs.saturating_sub(inherited.runs);
             own.variations = own.variations.saturating_sub(inherited.variations);
-            own.recipes.retain(|it| !inherited.recipes.contains(it));
+            own.recipes.retain(|recipe| !inherited.recipes.contains(recipe));
         }
     }
 
@@ -87,9 +86,9 @@ impl Corpus {
             return None;
         }
         // A mark that most runs reach says nothing about a recipe.
-        let rare = self.marks.iter().filter(|(_, it)| it.runs * 2 < self.runs).collect_vec();
-        let chosen =
-            rare.choose_weighted(rng, |(_, it)| ((it.runs + it.variations) as f64).recip());
+        let rare = self.marks.iter().filter(|(_, entry)| entry.runs * 2 < self.runs).collect_vec();
+        let chosen = rare
+            .choose_weighted(rng, |(_, entry)| ((entry.runs + entry.variations) as f64).recip());
         let mark = chosen.ok()?.0.clone();
         let entry = self.marks.get_mut(&mark)?;
         entry.variations += 1;

@@ -44,19 +44,21 @@ impl ExploredRun {
         let unlisted = outcome.unlisted();
         let symptoms =
             BugSymptom::all(&target_of(&self.plan), &outcome.symptoms, &outcome.findings);
-        let not_valid = unlisted.iter().filter(|it| it.verdict() != Verdict::Valid);
-        let reason = not_valid.min_by_key(|it| Undecided::is_expected(&it.checker));
+        let not_valid = unlisted.iter().filter(|finding| finding.verdict() != Verdict::Valid);
+        let reason = not_valid.min_by_key(|finding| Undecided::is_expected(&finding.checker));
         if !symptoms.is_empty() {
             return self.record_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
-        let unexpected = unlisted.iter().filter(|it| !Undecided::is_expected(&it.checker));
-        if let Some(cause) = unexpected.flat_map(|it| &it.undecided).find(|it| it.may_be_a_bug()) {
+        let unexpected =
+            unlisted.iter().filter(|finding| !Undecided::is_expected(&finding.checker));
+        let mut gaps = unexpected.flat_map(|finding| &finding.undecided);
+        if let Some(cause) = gaps.find(|gap| gap.may_be_a_bug()) {
             let (name, why) = (cause.reason.name(), cause.to_string());
             return self.record_undecided(name, why, Some(cause), explorer, state);
         }
-        if let Some(it) = reason {
-            let why = format!("{}: {}", it.checker, it.summary_with_reasons());
-            return self.record_undecided(&it.checker, why, None, explorer, state);
+        if let Some(finding) = reason {
+            let why = format!("{}: {}", finding.checker, finding.summary_with_reasons());
+            return self.record_undecided(&finding.checker, why, None, explorer, state);
         }
         match (outcome.conclusion(), outcome.verdict) {
             (Verdict::Valid, Verdict::Valid) => state.results.valid += 1,
@@ -82,8 +84,8 @@ impl ExploredRun {
         let cause = after_path.map_or(&*error, |(_, cause)| cause);
         let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
-        let words = cause.split(|it: char| !it.is_alphanumeric() && it != '_');
-        let stable_words: String = words.filter(|it| !it.contains(char::is_numeric)).collect();
+        let words = cause.split(|c: char| !c.is_alphanumeric() && c != '_');
+        let stable_words: String = words.filter(|word| !word.contains(char::is_numeric)).collect();
         let name = format!("{ERROR_PREFIX}{:08x}", xxh3_64(stable_words.as_bytes()) >> 32);
         let why = format!("the run did not complete: {cause}");
         self.record_undecided(&name, why, None, explorer, state)
@@ -91,7 +93,7 @@ impl ExploredRun {
 
     fn add_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
         let Choices { taken, offered, .. } = &self.choices;
-        let reached = summary.marks.iter().filter(|(_, it)| it.hits > 0);
+        let reached = summary.marks.iter().filter(|(_, mark)| mark.hits > 0);
         let suite = &self.plan.suite;
         let sees_files = suite.cluster.supports(Capability::FileOperations);
         let shapes = sees_files.then(|| shapes::collect(run, &suite.node_names()));
@@ -117,12 +119,13 @@ impl ExploredRun {
             Ok(index) => {
                 let existing = &mut state.results.bugs[index];
                 existing.runs += 1;
-                let signatures = symptoms.iter().map(|it| it.symptom.signature.to_string());
+                let signatures = symptoms.iter().map(|found| found.symptom.signature.to_string());
                 existing.anomalies.extend(signatures);
                 return Ok(());
             }
         };
         let run = keep_run(&outcome.directory, &explorer.home.join(&bug.directory))?;
+        // `repeat` is the command that reproduces the bug.
         let repeat = explorer.command_for("replay", &run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
         let history = results::load_history(&run.history())?;
@@ -149,7 +152,7 @@ impl ExploredRun {
     ) -> Result<()> {
         let directory = format!("undecided/{name}");
         let undecided = &mut state.results.undecided;
-        if let Some(existing) = undecided.iter_mut().find(|it| it.directory == directory) {
+        if let Some(existing) = undecided.iter_mut().find(|entry| entry.directory == directory) {
             existing.runs += 1;
             return Ok(());
         }

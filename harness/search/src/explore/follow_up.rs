@@ -71,6 +71,7 @@ fn signature(bug: &Bug) -> &Signature {
     &bug.first_run[0].symptom.signature
 }
 
+/// Whether most replays have shown the bug. `of` counts all replays.
 fn usually_recurs(replays: Replays) -> bool {
     replays.shown * 2 > replays.of
 }

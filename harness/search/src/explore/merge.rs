@@ -42,9 +42,10 @@ impl ExplorationShards {
     /// Reads the explorations in `directory` and its subdirectories. Returns an error for each unreadable one.
     pub fn add(&mut self, directory: &Path) -> Vec<anyhow::Error> {
         let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-        let entries = entries.filter(|it| it.file_name().to_string_lossy().starts_with(DIRECTORY));
-        let directories = entries.map(|it| it.path()).sorted().chain([directory.to_owned()]);
-        let directories = directories.filter(|it| it.join(ExplorationState::FILE).exists());
+        let entries =
+            entries.filter(|entry| entry.file_name().to_string_lossy().starts_with(DIRECTORY));
+        let directories = entries.map(|entry| entry.path()).sorted().chain([directory.to_owned()]);
+        let directories = directories.filter(|path| path.join(ExplorationState::FILE).exists());
         directories.filter_map(|home| self.add_state(home).err()).collect()
     }
 
@@ -63,8 +64,9 @@ impl ExplorationShards {
             group.states.entry(base.calls.clone()).or_insert(Input { state: *base, home: None });
         }
         // Of two copies of a state, keep the longer-running one: the other was saved before the call ended.
-        let existing = group.states.get(&state.calls).filter(|it| it.home.is_some());
-        if existing.is_none_or(|it| it.state.results.duration_ms < state.results.duration_ms) {
+        let existing = group.states.get(&state.calls).filter(|input| input.home.is_some());
+        if existing.is_none_or(|input| input.state.results.duration_ms < state.results.duration_ms)
+        {
             group.states.insert(state.calls.clone(), Input { state, home: Some(home) });
         }
         Ok(())
@@ -99,29 +101,29 @@ impl ExplorationShards {
 /// Whether each bug has a symptom, and no path in `state` leads out of the exploration's directory.
 fn is_well_formed(state: &ExplorationState) -> bool {
     let is_inside =
-        |path: &str| Path::new(path).components().all(|it| matches!(it, Component::Normal(_)));
+        |path: &str| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));
     let is_valid_bug = |bug: &Bug| {
-        let mut fingerprints = bug.first_run.iter().map(|it| &it.fingerprint);
+        let mut fingerprints = bug.first_run.iter().map(|symptom| &symptom.fingerprint);
         is_inside(&bug.directory)
             && !bug.first_run.is_empty()
-            && fingerprints.all(|it| is_inside(it))
+            && fingerprints.all(|name| is_inside(name))
     };
     state.results.bugs.iter().all(is_valid_bug)
-        && state.results.undecided.iter().all(|it| is_inside(&it.directory))
+        && state.results.undecided.iter().all(|run| is_inside(&run.directory))
 }
 
 impl ShardGroup {
     /// Returns the merged state, and copies the saved runs of its bugs and undecided results to `home`.
     fn unite(self, home: &Path) -> Result<ExplorationState> {
         let unmerged_calls: BTreeSet<String> =
-            self.states.keys().filter(|it| it.len() == 1).flatten().cloned().collect();
+            self.states.keys().filter(|calls| calls.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
         // Take larger merges first. But a merge whose calls are all present as shards goes last, because those shards
         // may have run on since.
         parts.sort_by_key(|Input { state: ExplorationState { calls, .. }, .. }| {
             (calls.len() > 1 && calls.is_subset(&unmerged_calls), Reverse(calls.len()))
         });
-        let seed = parts.iter().map(|it| it.state.results.seed).min().unwrap_or_default();
+        let seed = parts.iter().map(|part| part.state.results.seed).min().unwrap_or_default();
         let mut merged = ExplorationState::new(parts[0].state.space.clone(), seed, None);
         let mut reports = Vec::new();
         for Input { state, home } in parts {
@@ -135,7 +137,8 @@ impl ShardGroup {
             }
             merged.calls.extend(state.calls);
             let report = |bug: Bug| {
-                let run = home.as_ref().map(|it| it.join(&bug.directory)).filter(|it| it.is_dir());
+                let run =
+                    home.as_ref().map(|dir| dir.join(&bug.directory)).filter(|run| run.is_dir());
                 (Bug { runs: if is_new { bug.runs } else { 0 }, ..bug }, run)
             };
             reports.push(state.results.bugs.into_iter().map(report).collect());
@@ -144,8 +147,8 @@ impl ShardGroup {
             run.iter().try_for_each(|run| copy_run(run, &home.join(&bug.directory)))?;
             merged.results.bugs.push(bug);
         }
-        for name in merged.results.undecided.iter().map(|it| &it.directory) {
-            let run = self.directories.iter().map(|it| it.join(name)).find(|it| it.is_dir());
+        for name in merged.results.undecided.iter().map(|run| &run.directory) {
+            let run = self.directories.iter().map(|dir| dir.join(name)).find(|run| run.is_dir());
             run.iter().try_for_each(|run| copy_run(run, &home.join(name)))?;
         }
         Ok(merged)

@@ -1,8 +1,8 @@
 //! `schism explore`: a coverage-guided fuzzer that runs random plans until the time is up, and collects distinct bugs.
 //!
 //! ```text
-//! state -draw-> ExploredRun -run-> RunOutcome -count-> state -save-> explore.json, page
-//!                                 a new bug -> FollowUp: repeat, shrink
+//! state -generate-> ExploredRun -run-> RunOutcome -record-> state -save-> explore.json, page
+//!                                     a new bug -> FollowUp: replay, shrink
 //! ```
 //!
 //! A second thread replays and shrinks one bug at a time, so that the search for others goes on.
@@ -102,7 +102,7 @@ impl Explorer {
     /// Rewrites the commands that reproduce bugs and resume the exploration, because their paths may have changed.
     fn update_commands(&self, state: &mut ExplorationState) {
         state.results.resume = self.command_for("explore --resume", &self.home);
-        for bug in state.results.bugs.iter_mut().filter(|it| self.has_saved_run(it)) {
+        for bug in state.results.bugs.iter_mut().filter(|bug| self.has_saved_run(bug)) {
             bug.repeat = follow_up::repro_command(bug, self);
         }
     }
@@ -164,9 +164,9 @@ impl<'s> ActiveExploration<'s> {
         scope.not_checked.clone_from(&initial_runs.not_checked);
         self.state().results.scope.merge(&scope);
         let result = std::thread::scope(|scope| {
-            let (print_run_ended, ended_runs) = mpsc::channel();
+            let (run_ended, ended_runs) = mpsc::channel();
             scope.spawn(move || self.follow_up(initial_runs, &ended_runs));
-            let result = self.execute_runs(initial_runs, &print_run_ended);
+            let result = self.execute_runs(initial_runs, &run_ended);
             status_line::clear();
             result
         });
@@ -177,7 +177,7 @@ impl<'s> ActiveExploration<'s> {
         })
     }
 
-    fn execute_runs(&self, initial_runs: &InitialRuns, print_run_ended: &Sender<()>) -> Result<()> {
+    fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
         for note in &initial_runs.notes {
             (explorer.report)(note);
@@ -194,7 +194,7 @@ impl<'s> ActiveExploration<'s> {
         let mut errors = 0;
         let on_result = |run, outcome: Result<RunOutcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
-            self.count(&run, outcome, print_run_ended)?;
+            self.count(&run, outcome, run_ended)?;
             ensure!(
                 errors < CONSECUTIVE_ERRORS_MAX,
                 "gave up after {CONSECUTIVE_ERRORS_MAX} runs in a row that did not complete"
@@ -213,7 +213,7 @@ impl<'s> ActiveExploration<'s> {
         &self,
         run: &ExploredRun,
         outcome: Result<RunOutcome>,
-        print_run_ended: &Sender<()>,
+        run_ended: &Sender<()>,
     ) -> Result<()> {
         let (explorer, mut state) = (self.explorer, self.state());
         let known_bugs = state.results.bugs.len();
@@ -228,7 +228,7 @@ impl<'s> ActiveExploration<'s> {
                 explorer.executor.stop(Cancelled::Failure);
             }
         }
-        print_run_ended.send(()).ok();
+        run_ended.send(()).ok();
         state.save(&explorer.home)
     }
 

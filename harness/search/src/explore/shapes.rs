@@ -14,16 +14,15 @@ use results::events::message_shape;
 const FILE_BYTES_MAX: u64 = 8 << 20;
 const SHAPES_MAX: usize = 500;
 
-/// Returns the distinct shapes in the files of `nodes`.
 pub(super) fn collect(run: &RunDirectory, nodes: &[String]) -> BTreeSet<String> {
     let lines = |name: &'static str| {
         let files = nodes.iter().filter_map(move |node| File::open(run.node(node).join(name)).ok());
         let lines =
-            files.flat_map(|it| LogReader::new(it.take(FILE_BYTES_MAX)).map_while(Result::ok));
-        lines.map(|it| it.text)
+            files.flat_map(|file| LogReader::new(file.take(FILE_BYTES_MAX)).map_while(Result::ok));
+        lines.map(|line| line.text)
     };
-    let files = lines("file-operations").map(|it| format!("file: {it}"));
-    let logs = lines("node.log").map(|it| format!("log: {}", message_shape(&it)));
+    let files = lines("file-operations").map(|line| format!("file: {line}"));
+    let logs = lines("node.log").map(|line| format!("log: {}", message_shape(&line)));
     files.chain(logs).unique().take(SHAPES_MAX).collect()
 }
 

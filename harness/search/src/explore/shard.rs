@@ -32,13 +32,14 @@ impl ExplorationState {
             self.calls.insert(hash(&fs::read(from.join(ExplorationState::FILE))?));
         }
         let results = &self.results;
-        let directories = results.bugs.iter().map(|it| &it.directory);
-        let directories = directories.chain(results.undecided.iter().map(|it| &it.directory));
+        let directories = results.bugs.iter().map(|bug| &bug.directory);
+        let directories = directories.chain(results.undecided.iter().map(|run| &run.directory));
         for (_, name) in (0..).zip(directories).filter(|(index, _)| shard.has_run(*index)) {
             copy_run(&from.join(name), &home.join(name))?;
         }
         let mut state = ExplorationState::new(self.space.clone(), results.seed, Some(shard));
-        state.results.bugs = results.bugs.iter().map(|it| Bug { runs: 0, ..it.clone() }).collect();
+        state.results.bugs =
+            results.bugs.iter().map(|bug| Bug { runs: 0, ..bug.clone() }).collect();
         state.numbers = self.numbers.clone();
         state.corpus = self.corpus.clone();
         state.base = Some(Box::new(self));
@@ -49,7 +50,7 @@ impl ExplorationState {
     pub fn begin_invocation(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());
-        let base = self.base.iter().flat_map(|it| &it.calls).join(" ");
+        let base = self.base.iter().flat_map(|base| &base.calls).join(" ");
         let round = format!("{} {} {numbers:?} {base}", self.space_id(), self.results.seed);
         ExplorationShard {
             id,

@@ -26,6 +26,7 @@ const FORMAT: u64 = 3;
 pub struct ExplorationState {
     /// The results of the runs in this directory. Only the list of bugs also includes those of `base`.
     pub results: Exploration,
+    /// The suites and faults from which runs are generated.
     pub(super) space: SearchSpace,
     #[serde(flatten)]
     pub(super) numbers: RunNumbers,
@@ -89,7 +90,7 @@ impl ExplorationState {
     /// Forgets incomplete runs and failed replays of earlier invocations, because their cause may have been fixed.
     pub(super) fn forget_errors(&mut self) {
         self.results.errors = 0;
-        self.results.undecided.retain(|it| !it.directory.contains(ERROR_PREFIX));
+        self.results.undecided.retain(|run| !run.directory.contains(ERROR_PREFIX));
         for bug in self.results.bugs.iter_mut().filter(|bug| bug.replays.is_none()) {
             bug.smallest = None;
         }

@@ -14,7 +14,7 @@ pub fn can_be_rechecked(history: &History) -> bool {
 /// Returns `saved` if it has a violation, or else rebuilds the finding from the failure cause stored in `directory`.
 /// Only failing states are saved, but `schism report` of earlier releases overwrote their findings with valid ones.
 pub fn findings(directory: &Path, saved: Vec<Finding>) -> Vec<Finding> {
-    if saved.iter().any(|it| it.verdict() == Verdict::Invalid) {
+    if saved.iter().any(|finding| finding.verdict() == Verdict::Invalid) {
         return saved;
     }
     let cause = SavedCause::read(directory);

@@ -22,8 +22,8 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
         *suite = serde_json::to_value(document)?;
     }
     let marks = state.pointer_mut("/corpus/marks").and_then(Value::as_object_mut);
-    for mark in marks.into_iter().flat_map(|it| it.values_mut()) {
-        for option in objects(mark.get_mut("recipes")).flat_map(|it| it.values_mut()) {
+    for mark in marks.into_iter().flat_map(|map| map.values_mut()) {
+        for option in objects(mark.get_mut("recipes")).flat_map(|recipe| recipe.values_mut()) {
             if let Value::String(label) = option {
                 *label = results::migration::option_label(label);
             }
@@ -34,18 +34,19 @@ pub(crate) fn migrate(state: &mut Value) -> Result<()> {
 
 /// Fills in `first_run`, the anomaly signatures, for bugs saved without it, from their run directories in `home`.
 pub(crate) fn add_signatures(bugs: &mut [Bug], home: &Path) {
-    for bug in bugs.iter_mut().filter(|it| it.first_run.is_empty()) {
+    for bug in bugs.iter_mut().filter(|bug| bug.first_run.is_empty()) {
         add_signature(bug, &home.join(&bug.directory));
     }
 }
 
 fn add_signature(bug: &mut Bug, run: &Path) {
     let run = RunDirectory::open(run).ok();
-    let history = run.as_ref().and_then(|it| results::load_history(&it.history()).ok());
-    let target = run.as_ref().and_then(|it| read_plan(&it.plan()).ok()).map(|it| target_of(&it));
-    let saved = run.and_then(|it| results::load_findings(&it).ok()).unwrap_or_default();
-    let mut anomalies = saved.into_iter().flat_map(|it| it.anomalies);
-    let anomaly = anomalies.find(|it| it.because == bug.because).unwrap_or_else(|| {
+    let history = run.as_ref().and_then(|run| results::load_history(&run.history()).ok());
+    let target =
+        run.as_ref().and_then(|run| read_plan(&run.plan()).ok()).map(|plan| target_of(&plan));
+    let saved = run.and_then(|run| results::load_findings(&run).ok()).unwrap_or_default();
+    let mut anomalies = saved.into_iter().flat_map(|finding| finding.anomalies);
+    let anomaly = anomalies.find(|anomaly| anomaly.because == bug.because).unwrap_or_else(|| {
         Anomaly::named(bug.anomaly.clone(), None, Vec::new(), bug.because.clone())
     });
     let findings = [Finding::new(&bug.checker, "").with_anomalies(vec![anomaly])];

@@ -11,7 +11,6 @@ use workloads::{Protocol, WorkloadSpec};
 use super::run_script::RunScript;
 use super::{COPIES, IDLE_LIMITS, Shrinker};
 
-/// The maximum number of scripts built from counterexamples that are tried.
 const COUNTEREXAMPLES_MAX: usize = 6;
 /// The number of copies if a client disconnects in mid-update: each does so at another moment, and few trigger a bug.
 const ABANDONING_COPIES: u32 = 100;
@@ -26,14 +25,14 @@ impl Shrinker<'_> {
     ) -> Option<RunScript> {
         // These workloads cannot be scripted. A test template's keys name commands, which cannot be copied and may
         // depend on each other. An HTTP workload detects an outage only if it sends requests throughout.
-        let mut workloads =
-            self.plan.suite.workloads.iter().map(|it| it.workload.without_command());
-        if workloads.any(|it| matches!(it, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
+        let mut specs =
+            self.plan.suite.workloads.iter().map(|load| load.workload.without_command());
+        if specs.any(|spec| matches!(spec, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
         let script = RunScript::of(&self.plan, history);
         let first = anomalies.iter().take(COUNTEREXAMPLES_MAX);
-        let scripts = first.flat_map(|it| short_scripts(&script, it, history));
+        let scripts = first.flat_map(|anomaly| short_scripts(&script, anomaly, history));
         let counterexamples = scripts.take(COUNTEREXAMPLES_MAX).collect_vec();
         let starts_processes =
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
@@ -41,17 +40,18 @@ impl Shrinker<'_> {
             // Each copy starts its own client processes, so a single short script is far quicker to try.
             (self.copies, self.requires_all_runs) = (1, true);
             let limit = IDLE_LIMITS[2];
-            let least_racy =
-                counterexamples.iter().sorted_by_key(|it| Reverse(it.race_margin().min(limit)));
-            let mut short = least_racy.take(3).map(|it| it.with_idle_limit(limit));
-            if let Some(found) = short.find(|it| self.script_reproduces(it) == Some(true)) {
+            let least_racy = counterexamples
+                .iter()
+                .sorted_by_key(|script| Reverse(script.race_margin().min(limit)));
+            let mut short = least_racy.take(3).map(|script| script.with_idle_limit(limit));
+            if let Some(found) = short.find(|script| self.script_reproduces(script) == Some(true)) {
                 return Some(found);
             }
             self.requires_all_runs = false;
         }
         for script in counterexamples {
             let abandons_updates =
-                !starts_processes && script.operations.iter().any(|it| it.is_abandoned);
+                !starts_processes && script.operations.iter().any(|op| op.is_abandoned);
             for copies in [COPIES].into_iter().chain(abandons_updates.then_some(ABANDONING_COPIES))
             {
                 self.copies = copies;
@@ -68,7 +68,7 @@ impl Shrinker<'_> {
         self.copies = 1;
         let key = anomalies.first().and_then(|anomaly| anomaly.key.as_ref());
         let mut same_key = script.clone();
-        same_key.operations.retain(|it| key.is_none_or(|key| it.key == *key));
+        same_key.operations.retain(|op| key.is_none_or(|key| op.key == *key));
         [same_key, script].into_iter().find(|part| self.script_reproduces(part) == Some(true))
     }
 }
@@ -77,13 +77,14 @@ impl Shrinker<'_> {
 fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
     let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
+    // An anomaly's `witness` is its counterexample: the fewest operations that show it.
     let with_suspects = [&anomaly.witness[..], suspects].concat();
     let mut scripts = vec![script.only(&anomaly.witness), script.only(&with_suspects)];
     if suspects.iter().any(Operation::is_abandoned) {
         scripts.reverse();
     }
     scripts.dedup();
-    scripts.retain(|it| !it.operations.is_empty());
+    scripts.retain(|script| !script.operations.is_empty());
     scripts
 }
 

@@ -15,15 +15,16 @@ const FAULTS_MIN: usize = 20;
 impl Shrinker<'_> {
     /// Returns the plan with the shortest part of the schedule that showed the anomaly. Its workloads are unchanged.
     pub(super) fn halve_faults(&mut self) -> Option<Plan> {
-        let has_fixed_times = self.plan.faults.iter().all(|it| it.after_operations.is_none());
+        let has_fixed_times = self.plan.faults.iter().all(|fault| fault.after_operations.is_none());
         if self.plan.faults.len() < FAULTS_MIN || !has_fixed_times || !self.plan.script.is_empty() {
             return None;
         }
         let mut plan = self.plan.clone();
         while plan.faults.len() > 1 {
             let (early, late) = plan.faults.split_at(plan.faults.len() / 2);
-            let mut halves = [early, late].map(|it| excerpt(&plan, it)).into_iter();
-            let Some(half) = halves.find(|it| self.reproduces_at_least(it, 1) == Some(true)) else {
+            let mut halves = [early, late].map(|faults| excerpt(&plan, faults)).into_iter();
+            let Some(half) = halves.find(|half| self.reproduces_at_least(half, 1) == Some(true))
+            else {
                 break;
             };
             plan = half;
@@ -33,14 +34,14 @@ impl Shrinker<'_> {
 
     /// Returns the result of `halve_faults` if it has at most half as many faults as `faults`, those of another candidate.
     pub(super) fn halved_if_better(&self, faults: &[PlannedFault]) -> Option<&Plan> {
-        self.halved_plan.as_ref().filter(|it| it.faults.len() * 2 <= faults.len())
+        self.halved_plan.as_ref().filter(|plan| plan.faults.len() * 2 <= faults.len())
     }
 }
 
 /// Returns `plan` with only `faults`, shifted to start after the warm-up, and a faults phase that ends with them.
 fn excerpt(plan: &Plan, faults: &[PlannedFault]) -> Plan {
     let mut plan = with_faults(plan.clone(), faults);
-    let first = faults.iter().map(|it| it.at).min().unwrap_or_default();
+    let first = faults.iter().map(|fault| fault.at).min().unwrap_or_default();
     let last = faults.iter().map(PlannedFault::end).max().unwrap_or_default();
     for fault in &mut plan.faults {
         fault.at = plan.suite.phases.warm_up + fault.at.saturating_sub(first);

@@ -88,17 +88,17 @@ impl TargetAnomaly<'_> {
     /// Returns the first of `all` that matches this filter, if possible one that the `preferred` checker reported.
     fn select<'s>(self, all: &'s [Signature], preferred: Option<&str>) -> Option<&'s Signature> {
         let wanted = all.iter().filter(|own| {
-            self.checker.is_none_or(|it| it == own.checker)
-                && self.signature.is_none_or(|it| it == *own)
+            self.checker.is_none_or(|checker| checker == own.checker)
+                && self.signature.is_none_or(|wanted| wanted == *own)
         });
-        wanted.min_by_key(|it| Some(it.checker.as_str()) != preferred)
+        wanted.min_by_key(|found| Some(found.checker.as_str()) != preferred)
     }
 }
 
 /// The smallest plan that was found.
 #[derive(Clone, Debug)]
 pub struct SmallestPlan {
-    /// The plan, which is also saved in [`Shrink::out`].
+    /// The plan, which is also saved in [`ShrinkOptions::output_file`].
     pub plan: Plan,
     /// The anomaly that the plan shows.
     pub kind: Signature,
@@ -120,7 +120,6 @@ struct Shrinker<'s> {
     /// Whether a script without copies showed the anomaly in every run. Smaller candidates must then also fail in every
     /// run, because there are no copies to make up for a lost race.
     requires_all_runs: bool,
-    /// The result of halving a long fault schedule.
     halved_plan: Option<Plan>,
     report: &'s dyn Fn(&str),
     /// Each candidate, with the number of its runs that showed the anomaly.
@@ -145,13 +144,13 @@ impl Shrink {
         // Anomalies that the suite does not list as known failures are sorted first.
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
         let symptoms = Symptom::all(&findings, Some(&history), known.as_ref());
-        let kinds: Vec<_> = symptoms.into_iter().map(|it| it.signature).collect();
+        let kinds: Vec<_> = symptoms.into_iter().map(|symptom| symptom.signature).collect();
         let Some(kind) = wanted.select(&kinds, plan.suite.found_by.as_deref()).cloned() else {
             let run = directory.path().display();
             let checker = wanted.checker.map_or_default(|name| format!(" found by {name}"));
             bail!(NoViolation(format!("{run} shows no violation{checker}")));
         };
-        let unlisted = known.map_or_default(|it| it.unlisted(&findings));
+        let unlisted = known.map_or_default(|known| known.unlisted(&findings));
         let anomalies = matching_anomalies(&findings, &unlisted, &kind);
         let operations = history.operations().len();
         report(&format!("{kind}: {operations} operations, {}", describe_faults(&plan)));

@@ -27,8 +27,8 @@ impl fmt::Display for ReproRate {
 impl Shrinker<'_> {
     /// Returns whether `plan` shows the anomaly in most of its runs, or `None` if there is no time left.
     pub(super) fn reproduces(&mut self, plan: &Plan) -> Option<bool> {
-        let all = self.options.runs_per_candidate;
-        self.reproduces_at_least(plan, if self.requires_all_runs { all } else { all / 2 + 1 })
+        let runs = self.options.runs_per_candidate;
+        self.reproduces_at_least(plan, if self.requires_all_runs { runs } else { runs / 2 + 1 })
     }
 
     /// Like `measure`, but also saves `plan` if it reproduces the anomaly and the halved schedule is not smaller.

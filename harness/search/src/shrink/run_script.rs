@@ -33,6 +33,7 @@ pub(super) struct ScriptedOperation {
     workload: usize,
     process: u32,
     node: String,
+    /// The operation's function, such as `read`, as in Jepsen's `:f`.
     pub(super) f: Function,
     pub(super) key: String,
     value: Value,
@@ -86,9 +87,9 @@ impl RunScript {
 
     /// Returns a script with only the `wanted` operations, and without the faults that began after they had ended.
     pub(super) fn only(&self, wanted: &[Operation]) -> RunScript {
-        let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|it| own.matches(it));
-        let end = wanted.iter().map(|it| it.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
-        let faults = self.faults.iter().filter(|it| it.at <= Duration::from_nanos(end));
+        let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|other| own.matches(other));
+        let end = wanted.iter().map(|op| op.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
+        let faults = self.faults.iter().filter(|fault| fault.at <= Duration::from_nanos(end));
         RunScript {
             operations: self.operations.iter().filter(is_wanted).cloned().collect(),
             faults: faults.cloned().collect(),
@@ -100,7 +101,7 @@ impl RunScript {
     pub(super) fn race_margin(&self) -> Duration {
         let fault_times = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
         let distances = fault_times
-            .flat_map(|time| self.operations.iter().map(move |it| it.began.abs_diff(time)));
+            .flat_map(|time| self.operations.iter().map(move |op| op.began.abs_diff(time)));
         distances.min().unwrap_or(Duration::MAX)
     }
 
@@ -108,11 +109,11 @@ impl RunScript {
     /// running, and no operation or fault begins or ends.
     pub(super) fn with_idle_limit(&self, limit: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
-        let operations = self.operations.iter().flat_map(|it| [it.began, it.ended]);
+        let operations = self.operations.iter().flat_map(|op| [op.began, op.ended]);
         let event_times: BTreeSet<Duration> =
             operations.chain(self.faults.iter().flat_map(ends)).collect();
         let is_busy = |from: Duration, to: Duration| {
-            self.operations.iter().any(|it| it.began <= from && it.ended >= to)
+            self.operations.iter().any(|op| op.began <= from && op.ended >= to)
         };
         let mut new_times = BTreeMap::<Duration, Duration>::new();
         for at in event_times {

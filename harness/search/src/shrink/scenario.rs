@@ -37,24 +37,26 @@ impl Shrinker<'_> {
     /// Returns `None` if no candidate has shown the anomaly in most of its runs.
     pub(super) fn shrink_scenario(
         &mut self,
-        windows: &[FaultWindow],
+        injected: &[FaultWindow],
         anomalies: &[Anomaly],
     ) -> Option<Plan> {
+        // When the first counterexample (`witness`) was complete.
         let end = |operation: &Operation| operation.ended.unwrap_or(operation.began);
-        let found_at = anomalies.iter().filter_map(|it| it.witness.iter().map(end).max()).min();
-        let excerpts = excerpts(&self.plan, windows, found_at.unwrap_or(u64::MAX));
-        let excerpt = excerpts.into_iter().find(|it| self.reproduces_half_the_time(it));
+        let found_at =
+            anomalies.iter().filter_map(|anomaly| anomaly.witness.iter().map(end).max()).min();
+        let excerpts = excerpts(&self.plan, injected, found_at.unwrap_or(u64::MAX));
+        let excerpt = excerpts.into_iter().find(|plan| self.reproduces_half_the_time(plan));
         let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
         for fault in 0..plan.faults.len() {
             // Try removing fault steps before other steps, because the faults that remain say the most about the cause.
             for drops_faults in [true, false] {
                 let mut index = 0;
                 while let Some(step) =
-                    plan.faults[fault].act.scenario().and_then(|it| it.steps.get(index))
+                    plan.faults[fault].act.scenario().and_then(|act| act.steps.get(index))
                 {
                     let fewer = (step.fault().is_some() == drops_faults)
                         .then(|| without_step(&plan, fault, index));
-                    match fewer.filter(|it| self.reproduces_twice(it)) {
+                    match fewer.filter(|plan| self.reproduces_twice(plan)) {
                         Some(fewer) => {
                             (self.report)(&format!("     dropped {}", json!(step)));
                             plan = fewer;
@@ -93,15 +95,15 @@ impl Shrinker<'_> {
 }
 
 /// Returns plans with only the last scenario that began before the anomaly was detected, the shortest first.
-fn excerpts(plan: &Plan, windows: &[FaultWindow], found_at: u64) -> Vec<Plan> {
+fn excerpts(plan: &Plan, injected: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     let mut begun =
-        windows.iter().rev().filter(|it| it.begin.is_some_and(|begin| begin <= found_at));
+        injected.iter().rev().filter(|window| window.begin.is_some_and(|begin| begin <= found_at));
     let last = begun.find_map(|window| {
-        let fault = plan.faults.iter().find(|it| it.fault == window.fault)?;
+        let fault = plan.faults.iter().find(|fault| fault.fault == window.fault)?;
         Some((window, fault, fault.act.scenario()?))
     });
     let Some((window, fault, act)) = last else { return Vec::new() };
-    let round = failing_round(window, windows, found_at);
+    let round = failing_round(window, injected, found_at);
     // A replay may be slower than the original.
     let one_round = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
     let short = SHORT_EXCERPT.max(one_round);
@@ -124,15 +126,15 @@ fn excerpts(plan: &Plan, windows: &[FaultWindow], found_at: u64) -> Vec<Plan> {
 }
 
 /// Returns the last round of `scenario` that had begun a fault by `found_at`, with the mean length of a round.
-fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], found_at: u64) -> RecordedRound {
+fn failing_round(scenario: &FaultWindow, injected: &[FaultWindow], found_at: u64) -> RecordedRound {
     let (begin, end) = (scenario.begin.unwrap_or(0), scenario.end.unwrap_or(found_at));
-    let steps = windows
+    let steps = injected
         .iter()
-        .filter(|it| it.begin.is_some_and(|at| begin <= at && at <= found_at.min(end)));
-    let number = steps.filter_map(|it| it.evidence.get(ROUND)?.as_u64()).next_back();
+        .filter(|window| window.begin.is_some_and(|at| begin <= at && at <= found_at.min(end)));
+    let number = steps.filter_map(|step| step.evidence.get(ROUND)?.as_u64()).next_back();
     let rounds = scenario.evidence.get(ROUNDS_COMPLETED_KEY).and_then(Value::as_u64).unwrap_or(0);
     RecordedRound {
-        number: number.map(|it| it as usize),
+        number: number.map(|number| number as usize),
         lasting: Duration::from_nanos(end.saturating_sub(begin) / rounds.max(1)),
     }
 }
@@ -141,8 +143,8 @@ fn failing_round(scenario: &FaultWindow, windows: &[FaultWindow], found_at: u64)
 fn without_step(plan: &Plan, fault: usize, index: usize) -> Plan {
     let mut plan = plan.clone();
     plan.faults[fault].act.edit::<Scenario>(|ScenarioAct { steps, name, .. }| {
-        let stop = steps.remove(index).fault().map(|it| ScenarioStep::Stop(it.label.clone()));
-        if let Some(distance) = steps[index..].iter().position(|it| Some(it) == stop.as_ref()) {
+        let stop = steps.remove(index).fault().map(|fault| ScenarioStep::Stop(fault.label.clone()));
+        if let Some(distance) = steps[index..].iter().position(|step| Some(step) == stop.as_ref()) {
             steps.remove(index + distance);
         }
         "shrunk".clone_into(name);

@@ -59,7 +59,7 @@ impl GateRounds<'_> {
             conclusion.extend(conditions::check_error_rates(&old, &new));
         }
         let not_checked =
-            self.candidate.iter().flat_map(|it| &it.bench.ruling.not_checked).unique();
+            self.candidate.iter().flat_map(|round| &round.bench.ruling.not_checked).unique();
         conclusion.gaps.extend(not_checked.map(Gap::scope));
         let mut gate = Gate::new(info, self.candidate.len(), conclusion.ruling(waivers));
         gate.ruling.waived.extend(conditions::waived(&old, &new));
@@ -81,12 +81,12 @@ impl GateRounds<'_> {
 
     /// Returns the failed checks of the candidate's first failing round, or else the checks of its first round.
     fn threshold_checks(&self) -> Vec<Check> {
-        let failed = self.candidate.iter().position(|it| it.bench.ruling.is_violated);
+        let failed = self.candidate.iter().position(|round| round.bench.ruling.is_violated);
         let index = failed.unwrap_or_default();
-        let checks =
-            self.candidate[index].bench.checks.iter().filter(|it| it.is_met == failed.is_none());
-        let with_round = |it: &Check| format!("Round {}: {}", index + 1, it.summary);
-        checks.map(|it| Check { summary: with_round(it), ..it.clone() }).collect()
+        let checks = self.candidate[index].bench.checks.iter();
+        let checks = checks.filter(|check| check.is_met == failed.is_none());
+        let with_round = |check: &Check| format!("Round {}: {}", index + 1, check.summary);
+        checks.map(|check| Check { summary: with_round(check), ..check.clone() }).collect()
     }
 
     fn measure(
@@ -97,9 +97,10 @@ impl GateRounds<'_> {
     ) -> GateMetric {
         let name = self.steps()[step].name();
         let values = |rounds: &[BenchRound]| {
-            let steps =
-                rounds.iter().map(|it| it.bench.steps.get(step).filter(|it| it.name() == name));
-            let values: Option<Vec<f64>> = steps.map(|it| metric.value(it?, delays)).collect();
+            let steps = rounds
+                .iter()
+                .map(|round| round.bench.steps.get(step).filter(|found| found.name() == name));
+            let values: Option<Vec<f64>> = steps.map(|step| metric.value(step?, delays)).collect();
             values.unwrap_or_default()
         };
         let mut measured = GateMetric::default();
@@ -111,8 +112,8 @@ impl GateRounds<'_> {
         let GateMetric { baseline, candidate, .. } = &measured;
         let are_paired = self.are_paired && baseline.len() == candidate.len();
         let compare = if are_paired { Ratio::from_paired } else { Ratio::from_unpaired };
-        measured.ratio =
-            compare(baseline, candidate, confidence).map(|it| [it.low, it.value, it.high]);
+        measured.ratio = compare(baseline, candidate, confidence)
+            .map(|ratio| [ratio.low, ratio.value, ratio.high]);
         measured
     }
 
@@ -141,8 +142,8 @@ impl GateRounds<'_> {
         let relation = if is_within { "within" } else { "beyond" };
         let result = format!("{change} is {relation} the tolerance of {percent}%");
         let undelayed = self.measure(limit, confidence, GeneratorDelay::Removed);
-        let is_robust =
-            ratio_of(&undelayed).is_none_or(|it| metric.is_within(it, percent) == Some(is_within));
+        let is_robust = ratio_of(&undelayed)
+            .is_none_or(|ratio| metric.is_within(ratio, percent) == Some(is_within));
         let late_gap = (!is_robust).then(|| {
             Reason::LateGenerator.because(format!(
                 "{result}, but without the generator's delays it is {}",
@@ -150,7 +151,7 @@ impl GateRounds<'_> {
             ))
         });
         let is_decided =
-            late_gap.as_ref().is_none_or(|gap| waivers.iter().any(|it| it.covers(gap)));
+            late_gap.as_ref().is_none_or(|gap| waivers.iter().any(|waiver| waiver.covers(gap)));
         measured.is_within = is_decided.then_some(is_within);
         let check = is_decided.then(|| Check { is_met: is_within, summary: result + "." });
         late_gap.map(Err).into_iter().chain(check.map(Ok)).collect()

@@ -49,19 +49,20 @@ impl Tolerance {
     }
 
     /// Returns each metric of `step` with its tolerance in percent. A named metric overrides an unnamed tolerance.
-    pub(super) fn of_step(all: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
+    pub(super) fn of_step(tolerances: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
         let defaults = match step.asked_per_second {
             Some(_) => {
                 &[Metric::Latency(None, Percentile::P50), Metric::Latency(None, Percentile::P99)][..]
             }
             None => &[Metric::Throughput],
         };
-        let unnamed = all.iter().filter(|it| it.metric.is_none());
-        let unnamed = unnamed.flat_map(|it| defaults.iter().map(|metric| (*metric, it.percent)));
-        let named = all.iter().filter_map(|it| Some((it.metric?, it.percent)));
+        let unnamed = tolerances.iter().filter(|entry| entry.metric.is_none());
+        let unnamed =
+            unnamed.flat_map(|entry| defaults.iter().map(|metric| (*metric, entry.percent)));
+        let named = tolerances.iter().filter_map(|entry| Some((entry.metric?, entry.percent)));
         let mut metrics: Vec<(Metric, f64)> = Vec::new();
         for (metric, percent) in unnamed.chain(named) {
-            metrics.retain(|it| it.0 != metric);
+            metrics.retain(|(earlier, _)| *earlier != metric);
             metrics.push((metric, percent));
         }
         metrics
@@ -82,16 +83,16 @@ impl Metric {
         let is_undelayed = delays == GeneratorDelay::Removed;
         let (measured, undelayed, percentile) = match self {
             Metric::Throughput => {
-                let rate = Some(step.throughput()).filter(|it| *it > 0.0)?;
+                let rate = Some(step.throughput()).filter(|rate| *rate > 0.0)?;
                 return Some(if is_undelayed { step.undelayed_throughput(rate) } else { rate });
             }
             Metric::Latency(None, percentile) => (step.plotted_us(), step.undelayed_us, percentile),
             Metric::Latency(Some(period), percentile) => {
-                let results = step.periods.iter().find(|it| it.period == period)?;
+                let results = step.periods.iter().find(|part| part.period == period)?;
                 (results.latency_us, results.undelayed_us, percentile)
             }
         };
-        undelayed.filter(|_| is_undelayed).unwrap_or(measured).at(percentile).map(|it| it as f64)
+        Some(undelayed.filter(|_| is_undelayed).unwrap_or(measured).at(percentile)? as f64)
     }
 
     /// Returns the ratio of candidate to baseline at which the metric is worse by `percent`.
@@ -102,7 +103,7 @@ impl Metric {
     /// Whether the whole interval of `ratio` is within the tolerance or beyond it. `None` if it spans the tolerance.
     pub(super) fn is_within(self, ratio: Ratio, percent: f64) -> Option<bool> {
         let [low, high] = [ratio.low, ratio.high]
-            .map(|it| (it <= self.limit(percent)) != (self == Metric::Throughput));
+            .map(|end| (end <= self.limit(percent)) != (self == Metric::Throughput));
         (low == high).then_some(low)
     }
 
@@ -118,7 +119,7 @@ impl Metric {
             |rounds: usize| quantile(rounds as f64 - 1.0, confidence) / (rounds as f64).sqrt();
         let spread = (ratio.high / ratio.value).ln() / half_width(rounds);
         let margin = (ratio.value / self.limit(percent)).ln().abs();
-        (rounds + 1..=ROUNDS_MAX).find(|it| spread * half_width(*it) * POWER_FACTOR <= margin)
+        (rounds + 1..=ROUNDS_MAX).find(|count| spread * half_width(*count) * POWER_FACTOR <= margin)
     }
 }
 
@@ -126,15 +127,15 @@ impl FromStr for Tolerance {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Tolerance, String> {
-        let (name, percent) =
-            text.split_once(['=', ':']).map_or((None, text), |it| (Some(it.0.trim()), it.1));
-        let percent = percent.trim().strip_suffix('%').and_then(|it| it.trim().parse().ok());
-        let percent = percent.filter(|it: &f64| *it > 0.0 && it.is_finite());
+        let (name, percent) = text.split_once(['=', ':']).unzip();
+        let percent = percent.unwrap_or(text).trim().strip_suffix('%');
+        let percent = percent.and_then(|number| number.trim().parse().ok());
+        let percent = percent.filter(|number: &f64| *number > 0.0 && number.is_finite());
         let percent =
             percent.ok_or("a tolerance is a percentage above zero, written like 10% or p99=20%")?;
-        let metric = name.map(|name| {
+        let metric = name.map(str::trim).map(|name| {
             let (period, statistic) = split_period(name);
-            match Percentile::ALL.into_iter().find(|it| it.to_string() == statistic) {
+            match Percentile::ALL.into_iter().find(|known| known.to_string() == statistic) {
                 Some(percentile) => Ok(Metric::Latency(period, percentile)),
                 None if name == "throughput" => Ok(Metric::Throughput),
                 None => Err(format!(

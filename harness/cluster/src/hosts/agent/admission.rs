@@ -55,7 +55,7 @@ fn reserve() -> Result<UnixDatagram> {
 
 pub(in crate::hosts) fn own_addresses() -> Result<Vec<Ipv4Addr>> {
     let all = nix::ifaddrs::getifaddrs().context("failed to list the addresses of the machine")?;
-    Ok(all.filter_map(|it| Some(it.address?.as_sockaddr_in()?.ip())).collect())
+    Ok(all.filter_map(|entry| Some(entry.address?.as_sockaddr_in()?.ip())).collect())
 }
 
 /// Parses the server's address and port from `SSH_CONNECTION`, whose format is `CLIENT PORT SERVER PORT`.
@@ -70,9 +70,9 @@ fn choose_address(
     ssh: Option<Ipv4Addr>,
     own: &[Ipv4Addr],
 ) -> Result<Ipv4Addr> {
-    let own: Vec<Ipv4Addr> = own.iter().copied().filter(|it| !it.is_loopback()).unique().collect();
+    let own: Vec<Ipv4Addr> = own.iter().copied().filter(|ip| !ip.is_loopback()).unique().collect();
     let listed = own.iter().join(", ");
-    match (given, ssh.filter(|it| own.contains(it)), &own[..]) {
+    match (given, ssh.filter(|ip| own.contains(ip)), &own[..]) {
         (_, _, []) => bail!("the host has no IPv4 address but loopback"),
         (Some(given), ..) if !own.contains(&given) => {
             bail!("`address` is {given}, but the host has only {listed}")

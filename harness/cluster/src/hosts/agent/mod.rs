@@ -139,7 +139,6 @@ impl Dispatcher {
     }
 }
 
-/// Adds a remedy to the error from creating the nftables table.
 fn explain_firewall_error(error: &io::Error) -> anyhow::Error {
     let remedy = match error.kind() {
         ErrorKind::PermissionDenied => {

@@ -68,16 +68,16 @@ impl Supervisor {
 
     async fn handle_call(&mut self, call_id: u64, call: NodeCall) {
         let instance = self.instance.as_mut().context("the node was not created");
-        let answer = match call {
+        let result = match call {
             NodeCall::Create(setup) => Instance::create(*setup, None, None).map(|instance| {
                 self.instance = Some(instance);
                 Value::Null
             }),
-            NodeCall::Request(request) => instance.and_then(|it| it.handle_request(request)),
+            NodeCall::Request(request) => instance.and_then(|node| node.handle_request(request)),
             NodeCall::Order(order) => async { instance?.execute(order).await }.await,
-            NodeCall::Run { environment, words, timeout } => {
+            NodeCall::Run { environment, words: argv, timeout } => {
                 return self.reply_later(call_id, async move {
-                    command::run_with(&words, &environment, timeout).await
+                    command::run_with(&argv, &environment, timeout).await
                 });
             }
             NodeCall::WatchDisk => {
@@ -93,7 +93,7 @@ impl Supervisor {
             }
         };
         self.send_status();
-        self.send(FromAgent::reply(call_id, answer));
+        self.send(FromAgent::reply(call_id, result));
     }
 
     fn reply_later<T: Serialize>(
@@ -103,24 +103,24 @@ impl Supervisor {
     ) {
         let outbox = self.outbox.clone();
         tasks::spawn(async move {
-            let answer = work.await.map(|answer| json!(answer));
-            outbox.send(FromAgent::reply(call_id, answer))
+            let result = work.await.map(|result| json!(result));
+            outbox.send(FromAgent::reply(call_id, result))
         });
     }
 
     /// Sends the process status and new log output. The log is read second, so an exit arrives with its last lines.
     fn send_status(&mut self) {
         let Some(instance) = &mut self.instance else { return };
-        // If the process cannot be inspected, the next `ProcessOrder` fails and reports the cause.
+        // If the process cannot be inspected, the next command fails and reports the cause.
         let exit = instance.exit().unwrap_or_default();
         let status = ProcessStatus { exit, waited: instance.cpu_wait() };
         // After a read error, the remaining output is sent with a later status.
-        let length = self.log.metadata().map_or(0, |it| it.len());
+        let length = self.log.metadata().map_or(0, |file| file.len());
         while (&self.log)
             .take(OUTPUT_BYTES_MAX)
             .read_to_end(&mut self.unsent)
-            .is_ok_and(|it| it > 0)
-            && self.log.stream_position().is_ok_and(|it| it < length)
+            .is_ok_and(|bytes| bytes > 0)
+            && self.log.stream_position().is_ok_and(|position| position < length)
         {
             let output = take_text(&mut self.unsent);
             self.send(FromAgent::Status(ProcessStatus { exit: None, ..status }, output));

@@ -29,21 +29,21 @@ const REPAIR_DELAY: Duration = Duration::from_millis(150);
 pub fn is_possible(suite: &Suite, candidates: &[FaultCandidate]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
-        && candidates.iter().any(|it| it.spec.describe().is_outage)
+        && candidates.iter().any(|fault| fault.spec.describe().is_outage)
 }
 
 /// Adds a chain whose first fault hits `victim`. The faults phase ends with the chain. *Requires* [`is_possible`].
 pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choices: &mut Choices) {
     suite.phases.faults = FIRST_FAULT_AT;
-    for slot in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
-        let (fault, lasting) = draw_fault(slot, candidates, choices);
-        let fault = fault.with_target_node(|| draw_nodes(slot, suite, victim, choices));
+    for index in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
+        let (fault, lasting) = draw_fault(index, candidates, choices);
+        let fault = fault.with_target_node(|| draw_nodes(index, suite, victim, choices));
         // Faults of one kind may overlap only if the target has keyspaces, whose quorums say what must still hold.
-        let is_same_kind = |it: &&FaultSpec| {
-            it.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
+        let is_same_kind = |other: &&FaultSpec| {
+            other.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
         };
         let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::timing);
-        let earliest = ends.map(|it| it.at.unwrap_or_default() + it.lasting).max();
+        let earliest = ends.map(|timing| timing.at.unwrap_or_default() + timing.lasting).max();
         let timed: Vec<_> = start_times(suite)
             .into_iter()
             .filter(|(_, at)| Some(*at) >= earliest)
@@ -53,34 +53,34 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
         if timed.is_empty() {
             continue;
         }
-        *suite =
-            faults::with_fault(suite, choices.labelled(&format!("begin in a chain#{slot}"), timed));
+        let chosen = choices.labelled(&format!("begin in a chain#{index}"), timed);
+        *suite = faults::with_fault(suite, chosen);
     }
 }
 
-/// Draws the fault at position `slot` of the chain, and its duration. Even positions get an outage.
+/// Draws the fault at position `index` of the chain, and its duration. Even positions get an outage.
 fn draw_fault<'o>(
-    slot: usize,
+    index: usize,
     candidates: &'o [FaultCandidate],
     choices: &mut Choices,
 ) -> (&'o FaultSpec, Duration) {
-    if slot.is_multiple_of(2) {
-        let outages = candidates.iter().filter(|it| it.spec.describe().is_outage);
-        let outage = faults::choose(slot, outages, choices);
-        let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{slot}"), OUTAGES_MS);
+    if index.is_multiple_of(2) {
+        let outages = candidates.iter().filter(|fault| fault.spec.describe().is_outage);
+        let outage = faults::choose(index, outages, choices);
+        let lasting_ms = choices.one_of(&format!("milliseconds of an outage#{index}"), OUTAGES_MS);
         return (&outage.spec, Duration::from_millis(lasting_ms));
     }
-    let read_only_invocation = candidates.iter().filter(|it| it.spec.timing().every.is_some());
-    let fault = &faults::choose(slot, read_only_invocation, choices).spec;
+    let periodic = candidates.iter().filter(|fault| fault.spec.timing().every.is_some());
+    let fault = &faults::choose(index, periodic, choices).spec;
     (fault, fault.timing().lasting)
 }
 
 /// Returns all nodes in the order in which the fault prefers them, starting at `victim` or one of its neighbours.
-fn draw_nodes(slot: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> Vec<String> {
+fn draw_nodes(index: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> Vec<String> {
     let count = suite.cluster.nodes;
     let offsets = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];
     let offset =
-        if slot == 0 { 0 } else { choices.labelled(&format!("node in a chain#{slot}"), offsets) };
+        if index == 0 { 0 } else { choices.labelled(&format!("node in a chain#{index}"), offsets) };
     let ring = suite.node_names().into_iter().cycle();
     ring.skip_while(|node| node != victim).skip(offset).take(count).collect()
 }

@@ -70,7 +70,7 @@ impl Choices {
 
     /// Takes one of the options, which are their own labels.
     pub fn one_of<T: Display>(&mut self, name: &str, options: impl IntoIterator<Item = T>) -> T {
-        self.labelled(name, options.into_iter().map(|it| (it.to_string(), it)))
+        self.labelled(name, options.into_iter().map(|option| (option.to_string(), option)))
     }
 
     /// Returns true with a probability of 1/`runs`, unless the answer is inherited.

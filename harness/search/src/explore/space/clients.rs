@@ -27,8 +27,9 @@ pub(super) fn validate(suite: &Suite) -> Result<()> {
         let checkers = workload.checkers(1, &Budget::default());
         let is_deadline = |name: &str| name.parse().is_ok_and(Property::is_deadline);
         let is_measurement = |name| ["activity", "service", "staleness"].contains(&name);
-        let has_only_deadlines =
-            checkers.iter().all(|it| is_measurement(it.name()) || is_deadline(it.name()));
+        let has_only_deadlines = checkers
+            .iter()
+            .all(|checker| is_measurement(checker.name()) || is_deadline(checker.name()));
         ensure!(
             !has_only_deadlines || workload.describe().checker_command.is_some(),
             "`{}` of {} has only availability properties, which explorations do not check",
@@ -48,10 +49,11 @@ pub(super) fn is_leaderless(suite: &Suite) -> bool {
 /// Randomizes the parameters of all workloads of `suite`, in ways that keep their properties valid.
 pub fn vary(suite: &mut Suite, choices: &mut Choices) {
     let target = suite.cluster.target();
-    let equivalents = target.info.protocol.as_ref().map_or(&[][..], |it| it.equivalents());
+    let equivalents = target.info.protocol.as_ref().map_or(&[][..], |client| client.equivalents());
     if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {
-        let options =
-            equivalents.iter().map(|it| (json!(it).as_str().unwrap_or_default().to_owned(), it));
+        let options = equivalents
+            .iter()
+            .map(|client| (json!(client).as_str().unwrap_or_default().to_owned(), client));
         *target = target.with_client(choices.labelled("client", options).clone());
     }
     let adds_deletes =
@@ -101,7 +103,7 @@ fn vary_workload(
     let many_clients = (has_keyspaces && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
     let base_rate =
-        load.rate.as_ref().map_or(DEFAULT_RATE / requests, |it| it.highest_since(warm_up));
+        load.rate.as_ref().map_or(DEFAULT_RATE / requests, |rate| rate.highest_since(warm_up));
     let factor = choices.one_of(&name("factor of the rate"), [0.4, 1.0, 1.0, 4.0]);
     load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.

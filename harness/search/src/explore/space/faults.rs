@@ -44,7 +44,7 @@ pub fn catalogue() -> Vec<FaultCandidate> {
 
 /// Returns the kinds of faults in the catalogue.
 pub fn kinds() -> Vec<&'static str> {
-    catalogue().iter().map(|it| it.spec.kind()).unique().collect()
+    catalogue().iter().map(|fault| fault.spec.kind()).unique().collect()
 }
 
 /// Returns the suite's own faults as candidates of equal weight.
@@ -80,7 +80,8 @@ fn aimed_at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
         return None;
     }
     let mut aimed = fault.clone();
-    aimed.selectors().swap_remove(0).1.push("leader".to_owned());
+    let (_, nodes) = aimed.selectors().swap_remove(0);
+    nodes.push("leader".to_owned());
     can_add(suite, &aimed).then_some(aimed)
 }
 
@@ -90,7 +91,8 @@ pub(super) fn choose<'o>(
     candidates: impl IntoIterator<Item = &'o FaultCandidate>,
     choices: &mut Choices,
 ) -> &'o FaultCandidate {
-    let weighted = candidates.into_iter().flat_map(|it| vec![(&it.label, it); it.weight]);
+    let weighted =
+        candidates.into_iter().flat_map(|fault| vec![(&fault.label, fault); fault.weight]);
     choices.labelled(&format!("fault#{slot}"), weighted)
 }
 
@@ -109,7 +111,7 @@ pub fn can_add(suite: &Suite, fault: &FaultSpec) -> bool {
 pub fn with_fault(suite: &Suite, fault: FaultSpec) -> Suite {
     let FaultTiming { every, at, lasting, .. } = fault.timing();
     let phase_min =
-        every.map_or(at.unwrap_or_default() + lasting, |it| (it + lasting).mul_f64(1.5));
+        every.map_or(at.unwrap_or_default() + lasting, |every| (every + lasting).mul_f64(1.5));
     let mut suite = suite.clone();
     suite.phases.faults = suite.phases.faults.max(phase_min);
     suite.faults.push(fault);
@@ -137,7 +139,6 @@ fn timings(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     all.filter(|(_, fault)| can_add(suite, fault)).collect()
 }
 
-/// Returns the timing of a fault that is injected only once.
 pub(super) fn once(at: Duration, lasting: Duration) -> FaultTiming {
     FaultTiming { every: None, at: Some(at), after_operations: None, lasting }
 }

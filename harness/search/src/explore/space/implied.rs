@@ -35,18 +35,18 @@ pub(super) fn draw_candidates(
         }
     }
     let numbered = candidates.iter_mut().enumerate();
-    for (index, candidate) in numbered.filter(|(_, it)| it.spec.targets_random_nodes()) {
+    for (index, candidate) in numbered.filter(|(_, own)| own.spec.targets_random_nodes()) {
         let alone = Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
         let mut implied = faults::catalogue();
-        implied.retain(|it| {
-            it.spec.kind() != candidate.spec.kind()
-                && it.spec.timing().every.is_some()
-                && !space.lacks_fuse_for(suite, &it.spec)
-                && is_implied(&it.spec, &alone)
-                && faults::can_add(suite, &it.spec)
+        implied.retain(|other| {
+            other.spec.kind() != candidate.spec.kind()
+                && other.spec.timing().every.is_some()
+                && !space.lacks_fuse_for(suite, &other.spec)
+                && is_implied(&other.spec, &alone)
+                && faults::can_add(suite, &other.spec)
         });
         if !implied.is_empty() && choices.one_in(&format!("a fault is replaced#{index}"), 3) {
-            let labelled = implied.into_iter().map(|it| (it.label, it.spec));
+            let labelled = implied.into_iter().map(|other| (other.label, other.spec));
             candidate.spec = choices.labelled(&format!("implied fault#{index}"), labelled);
         }
     }
@@ -65,21 +65,21 @@ pub(super) fn is_implied(fault: &FaultSpec, original: &Suite) -> bool {
 /// Returns the faults that `original` would also need in order to imply `fault`, as text such as "`wipe`".
 pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String> {
     let components = original.faults.iter().flat_map(component_faults);
-    let tolerated = components.filter(|it| may_hit_any_node(it, original)).collect_vec();
+    let tolerated = components.filter(|own| may_hit_any_node(own, original)).collect_vec();
     // Of each kind, keep the fault that hits the most nodes, because it implies the others.
     let needed =
-        component_faults(fault).into_iter().sorted_by_key(|it| Reverse(blast_radius(it) as u8));
-    let lacking = needed.unique_by(|it| implying_kinds(it)).filter_map(|part| {
+        component_faults(fault).into_iter().sorted_by_key(|part| Reverse(blast_radius(part) as u8));
+    let lacking = needed.unique_by(|part| implying_kinds(part)).filter_map(|part| {
         // The target declares its admin commands safe, so any suite with faults implies them.
         if part.kind() == "command" {
             return original.faults.is_empty().then(|| "any fault".to_owned());
         }
         let kinds = implying_kinds(part);
         let at_once = blast_radius(part);
-        let implies = |it: &&FaultSpec| {
+        let implies = |own: &&FaultSpec| {
             // A crash of more nodes at once can lose what replication would have kept.
-            kinds.contains(&it.kind())
-                && (it.kind() == "partition" || blast_radius(it) as u8 >= at_once as u8)
+            kinds.contains(&own.kind())
+                && (own.kind() == "partition" || blast_radius(own) as u8 >= at_once as u8)
         };
         let kind = kinds[0];
         (!tolerated.iter().any(implies)).then(|| match json!(at_once).as_str() {
@@ -93,8 +93,8 @@ pub(super) fn missing_faults(fault: &FaultSpec, original: &Suite) -> Vec<String>
 /// Returns the kinds of faults that each imply `fault`. The first is the one that messages suggest.
 fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
     let (crash, disk) = (fault.options::<CrashPoint>(), fault.options::<Disk>());
-    if crash.is_some_and(|it| it.by == Some(CrashKind::PowerLoss))
-        || disk.is_some_and(|it| it.power_loss && matches!(it.error, DiskError::SlowSyncs(_)))
+    if crash.is_some_and(|crash| crash.by == Some(CrashKind::PowerLoss))
+        || disk.is_some_and(|disk| disk.power_loss && matches!(disk.error, DiskError::SlowSyncs(_)))
     {
         return vec!["power-loss"];
     }
@@ -111,11 +111,12 @@ fn implying_kinds(fault: &FaultSpec) -> Vec<&'static str> {
 /// because its faults may be safe only in that order.
 fn component_faults(fault: &FaultSpec) -> Vec<&FaultSpec> {
     match fault.options::<Scenario>() {
-        Some(it)
+        Some(scenario)
             if fault.common().nodes.is_empty()
-                && LIBRARY.values().any(|steps| steps == it.steps()) =>
+                && LIBRARY.values().any(|steps| steps == scenario.steps()) =>
         {
-            it.steps().iter().filter_map(ScenarioStep::fault).map(|it| &*it.spec).collect()
+            let faults = scenario.steps().iter().filter_map(ScenarioStep::fault);
+            faults.map(|step| &*step.spec).collect()
         }
         _ => vec![fault],
     }
@@ -125,15 +126,15 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
     let selectors = fault.selector_words();
     fault.targets_random_nodes()
         || fault.changes_members() && selectors.is_empty()
-        || selectors.iter().any(|it| it == "first" || it == "all")
+        || selectors.iter().any(|selector| selector == "first" || selector == "all")
         // Another role, such as a cache, may have no leader and survive no crash.
-        || selectors.iter().any(|it| it == "leader") && original.groups().len() == 1
+        || selectors.iter().any(|selector| selector == "leader") && original.groups().len() == 1
 }
 
 /// Returns how much of the whole cluster `fault` hits at once. Its `at-once` option is relative to its `nodes`.
 fn blast_radius(fault: &FaultSpec) -> AtOnce {
     let CommonOptions { nodes, at_once, .. } = fault.common();
-    let selects = |selector: &str| nodes.iter().any(|it| it == selector);
+    let selects = |selector: &str| nodes.iter().any(|word| word == selector);
     if nodes.is_empty() || selects("all") || fault.targets_leader_and_others() {
         at_once
     } else if at_once == AtOnce::All && (selects("followers") || selects("others")) {

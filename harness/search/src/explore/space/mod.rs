@@ -65,7 +65,7 @@ pub struct SearchSpace {
 impl SearchSpace {
     /// Returns what is explored, for reports.
     pub(crate) fn name(&self) -> String {
-        let suites = self.suites.iter().map(|it| &it.suite).join(", ");
+        let suites = self.suites.iter().map(|suite| &suite.suite).join(", ");
         let name = if suites.is_empty() { "the bundled store".to_owned() } else { suites };
         self.bug.map_or_else(|| name.clone(), |bug| format!("{name} with the bug {bug}"))
     }
@@ -115,7 +115,8 @@ impl SearchSpace {
     }
 
     fn vary(&self, choices: &mut Choices) -> Suite {
-        let original = choices.labelled("suite", self.suites.iter().map(|it| (&it.suite, it)));
+        let original =
+            choices.labelled("suite", self.suites.iter().map(|suite| (&suite.suite, suite)));
         let mut suite =
             self.without_faults(original, *choices.one_of("nodes", self.nodes_of(original)));
         suite.phases.faults = original.phases.faults.clamp(FAULTS_PHASE_MAX / 5, FAULTS_PHASE_MAX);
@@ -125,7 +126,8 @@ impl SearchSpace {
         }
         let others = std::mem::take(&mut suite.explore_workloads);
         if !others.is_empty() && choices.one_in("another workload", 2) {
-            let labelled = others.into_iter().map(|it| (it.workload.keyspace().to_owned(), it));
+            let labelled =
+                others.into_iter().map(|load| (load.workload.keyspace().to_owned(), load));
             suite.workloads = vec![choices.labelled("workload", labelled)];
         }
         self.add_faults(&mut suite, original, choices);
@@ -143,14 +145,14 @@ impl SearchSpace {
             }
             implied::draw_candidates(self, original, suite, choices)
         } else {
-            faults::catalogue().into_iter().filter(|it| self.allows(&it.spec)).collect()
+            faults::catalogue().into_iter().filter(|fault| self.allows(&fault.spec)).collect()
         };
         // A chain sets the nodes and times of its faults, so it can use only faults that fix neither.
         let mut chainable = candidates.clone();
-        chainable.retain(|it| {
-            it.spec.targets_random_nodes()
-                && it.spec.timing().every.is_some()
-                && faults::can_add(suite, &it.spec)
+        chainable.retain(|fault| {
+            fault.spec.targets_random_nodes()
+                && fault.spec.timing().every.is_some()
+                && faults::can_add(suite, &fault.spec)
         });
         if chain::is_possible(suite, &chainable) && choices.one_in("faults form a chain", 4) {
             let victim = choices.one_of("victim", suite.node_names());

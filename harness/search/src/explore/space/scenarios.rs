@@ -27,7 +27,7 @@ const INITIAL_KEY_PATTERNS: [&str; 4] = ["short-lived", "many", "short-lived", "
 
 /// Returns the scenarios that can run among `nodes` of `suite`, or among all if there are none.
 pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
-    built_in(suite, nodes).into_iter().filter(|it| faults::can_add(suite, &it.spec)).collect()
+    built_in(suite, nodes).into_iter().filter(|fault| faults::can_add(suite, &fault.spec)).collect()
 }
 
 fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
@@ -44,7 +44,8 @@ fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
 
 /// Adds one of `candidates`, and ends the faults phase with it. *Requires* at least one.
 pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], choices: &mut Choices) {
-    let scenario = choices.labelled("scenario", candidates.iter().map(|it| (&it.label, &it.spec)));
+    let scenario =
+        choices.labelled("scenario", candidates.iter().map(|fault| (&fault.label, &fault.spec)));
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with_fault(suite, scenario.clone());
 }
@@ -56,11 +57,10 @@ pub(super) fn implied_by(
     suite: &Suite,
 ) -> Vec<FaultCandidate> {
     let mut candidates = built_in(suite, &[]);
-    candidates.retain(|it| skip_reason(space, original, suite, &it.spec).is_none());
+    candidates.retain(|fault| skip_reason(space, original, suite, &fault.spec).is_none());
     candidates
 }
 
-/// Returns why `scenario` cannot run, if it cannot.
 fn skip_reason(
     space: &SearchSpace,
     original: &Suite,
@@ -70,10 +70,10 @@ fn skip_reason(
     let missing = implied::missing_faults(scenario, original);
     let reasons = [
         (!missing.is_empty()).then(|| format!("the suite's faults lack {}", missing.join(" and "))),
-        validate_faults(&faults::with_fault(suite, scenario.clone())).err().map(|it| it.message),
+        validate_faults(&faults::with_fault(suite, scenario.clone())).err().map(|e| e.message),
         space.lacks_fuse_for(suite, scenario).then(|| "needs access to /dev/fuse".to_owned()),
     ];
-    Some(reasons.into_iter().flatten().join("; ")).filter(|it| !it.is_empty())
+    Some(reasons.into_iter().flatten().join("; ")).filter(|why| !why.is_empty())
 }
 
 /// Like [`add`], but adapts the scenario to the servers and the request rate of `original`.
@@ -84,7 +84,7 @@ pub(super) fn add_adapted(
     choices: &mut Choices,
 ) {
     let FaultCandidate { label, spec, .. } =
-        choices.labelled("scenario", candidates.iter().map(|it| (&it.label, it)));
+        choices.labelled("scenario", candidates.iter().map(|fault| (&fault.label, fault)));
     let lasting = spec.timing().lasting.max(time_for_failovers(original));
     let mut steps = LIBRARY[label].clone();
     // A wait for client operations gets a timeout, so that a round ends even at a low rate.
@@ -93,7 +93,7 @@ pub(super) fn add_adapted(
             at_most.get_or_insert(lasting * 4 / 5);
         }
     }
-    for step in steps.iter_mut().filter(|it| prefers_rare_operations(it)) {
+    for step in steps.iter_mut().filter(|step| prefers_rare_operations(step)) {
         // Crash at the same operation in every round, so that a run shows one failure and a replay repeats it.
         let nth = json!(choices.one_of(RARE_OPERATION, 1..=RARE_OPERATIONS_MAX));
         if let ScenarioStep::Start(crash) = step {
@@ -107,7 +107,7 @@ pub(super) fn add_adapted(
         // After this step, the scenario's node `first` is the leader, and `second` is a follower.
         steps.insert(0, ScenarioStep::Await(Trigger::Leader));
     }
-    let [lasting, overtime] = [lasting, lasting * 2].map(|it| format!("{}ms", it.as_millis()));
+    let [lasting, overtime] = [lasting, lasting * 2].map(|time| format!("{}ms", time.as_millis()));
     let options = json!({
         "name": label, "steps": steps, "repeat": true,
         "at": "0s", "lasting": lasting, "overtime": overtime,
@@ -119,18 +119,20 @@ pub(super) fn add_adapted(
 
 /// Estimates the time for a few failovers from the suite's longest repeated fault, which suggests how slow they are.
 fn time_for_failovers(original: &Suite) -> Duration {
-    let repeated = original.faults.iter().map(FaultSpec::timing).filter(|it| it.every.is_some());
-    repeated.map(|it| it.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
+    let repeated =
+        original.faults.iter().map(FaultSpec::timing).filter(|timing| timing.every.is_some());
+    repeated.map(|timing| timing.lasting).max().unwrap_or_default().min(Duration::from_secs(30)) * 4
 }
 
 fn prefers_rare_operations(step: &ScenarioStep) -> bool {
-    step.fault().and_then(|it| it.spec.options::<CrashPoint>()).is_some_and(|it| it.prefer_rare)
+    let crash = step.fault().and_then(|fault| fault.spec.options::<CrashPoint>());
+    crash.is_some_and(|crash| crash.prefer_rare)
 }
 
 /// Keeps clients on every node. They would otherwise leave a deposed leader before it can give a stale answer.
 fn pin_clients(suite: &mut Suite) {
     let mut pinned = suite.clone();
-    for load in pinned.workloads.iter_mut().filter(|it| it.placement == Placement::Any) {
+    for load in pinned.workloads.iter_mut().filter(|load| load.placement == Placement::Any) {
         load.placement = Placement::PerNode;
     }
     if validate(&pinned).is_ok() {
