@@ -211,13 +211,13 @@ impl Command {
             Stage::CheckingEvidence => "evidence command",
             _ => "undo command",
         };
-        let described = outcomes.iter().map(|(node, it)| (node.clone(), describe(it)));
+        let described = outcomes.iter().map(|(node, result)| (node.clone(), describe(result)));
         cx.evidence.note_each(key, &described.collect());
         let succeeded: Vec<_> =
             outcomes.iter().filter(|(_, it)| it.is_ok()).map(|(node, _)| node.clone()).collect();
         if self.stage == Stage::Undoing {
             if let Some((node, result)) =
-                outcomes.iter().find(|(node, it)| it.is_err() && self.needs_undo(node))
+                outcomes.iter().find(|(node, result)| result.is_err() && self.needs_undo(node))
             {
                 let why = format!("`undo` for {node} {}", describe(result));
                 cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
@@ -241,7 +241,7 @@ impl Command {
             && !self.act.may_exit
             && outcomes.iter().all(|(node, result)| {
                 !cx.cluster.is_running(node)
-                    && result.as_ref().is_err_and(|it| !is_start_failure(it))
+                    && result.as_ref().is_err_and(|error| !is_start_failure(error))
             });
         if is_interrupted {
             cx.evidence.note_unchecked("how far a `command` got: it failed, and its node was down");
@@ -258,7 +258,7 @@ impl Command {
                 self.exits.insert(node.clone(), exit.to_string());
                 cx.evidence.note_each("exit", &self.exits);
                 if self.applied.contains(node)
-                    || self.run_ended_at.is_none_or(|it| it.elapsed() < EXIT_DELAY_MAX)
+                    || self.run_ended_at.is_none_or(|ended_at| ended_at.elapsed() < EXIT_DELAY_MAX)
                 {
                     cx.evidence.set_effective(true);
                 } else {

@@ -120,7 +120,7 @@ impl Nemesis for Corruption {
             // The node was restarted on an intact disk. If it has exited since, that is a real crash.
             return Ok(Healed::Started(node.to_vec()));
         }
-        let kept_running = cx.cluster.kill(node).await?.into_values().any(|it| it.is_some());
+        let kept_running = cx.cluster.kill(node).await?.into_values().any(|exit| exit.is_some());
         let outcome = if kept_running { "it ran on" } else { "it refused to go on" };
         cx.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome);
         cx.cluster.disk(&self.act.node)?.erase()?;

@@ -3,6 +3,8 @@
 //! A starting node has unfinished work on disk, such as a half-replayed log or a new manifest. In production, a
 //! supervisor that restarts unresponsive processes kills it at exactly that time.
 
+use std::slice::from_ref;
+
 use super::prelude::*;
 
 /// The minimum of `lasting`, a mean: a fault may last only half as long, and the second kill comes after 50 ms.
@@ -10,7 +12,7 @@ const LASTING_MIN: Duration = Duration::from_millis(200);
 
 /// Kills and restarts one node repeatedly. Its act (planned injection) is the name of that node.
 pub struct CrashLoop {
-    node: Vec<String>,
+    node: String,
     kills: u64,
     /// How often `poll` was called since the last kill. The calls are about 50 ms apart.
     polls: u64,
@@ -46,17 +48,17 @@ impl Fault for CrashLoop {
     }
 
     fn nemesis(node: String) -> CrashLoop {
-        CrashLoop { node: vec![node], kills: 0, polls: 0 }
+        CrashLoop { node, kills: 0, polls: 0 }
     }
 }
 
 impl CrashLoop {
     /// Kills the node, and starts it without waiting. Does nothing if another fault has already killed the node.
     async fn kill_and_start(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let exits = cx.cluster.kill(&self.node).await?;
+        let exits = cx.cluster.kill(from_ref(&self.node)).await?;
         if exits.values().any(Option::is_some) {
             self.kills += 1;
-            cx.cluster.restart(&self.node).await?;
+            cx.cluster.restart(from_ref(&self.node)).await?;
         }
         // The fault has an effect only from the second kill on, which is the first that hits a starting node.
         cx.evidence.set_effective(self.kills > 1);
@@ -86,6 +88,6 @@ impl Nemesis for CrashLoop {
             cx.evidence.note("after the last start", NOT_RUNNING);
             return Ok(Healed::Over);
         }
-        Ok(Healed::Started(self.node.clone()))
+        Ok(Healed::Started(vec![self.node.clone()]))
     }
 }

@@ -19,7 +19,7 @@ use sandbox::process::ExitEvidence;
 use super::power_loss::{discard_connections, discard_unsynced};
 use super::prelude::*;
 
-/// The limit of `hold`. A process cannot exit while one of its file operations is blocked, so this delays a kill.
+/// The limit of `hold`, the time for which the breakpoint blocks its operation. A kill has to wait that long.
 const HOLD_MAX: Duration = Duration::from_secs(3);
 
 /// How a node crashes.
@@ -176,25 +176,25 @@ impl Fault for CrashPoint {
     };
 
     fn validate(spec: &CrashPointSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let named = suite.node_names().into_iter().find(|it| spec.nodes.contains(it));
+        let named = suite.node_names().into_iter().find(|node| spec.nodes.contains(node));
         let node = named.unwrap_or_else(|| suite.node_names().remove(0));
         Self::validate_act(&spec.act(node, 1), suite, path)
     }
 
     fn validate_act(act: &CrashPointAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let refuse = |key: &str, why: &str| Err(invalid_key(path, key, why));
+        let invalid = |key: &str, why: &str| Err(invalid_key(path, key, why));
         if act.before.nth == Some(0) {
-            return refuse("nth", "is counted from 1");
+            return invalid("nth", "is counted from 1");
         }
         if act.before.hold > HOLD_MAX {
-            return refuse("hold", &format!("must be at most {HOLD_MAX:?}"));
+            return invalid("hold", &format!("must be at most {HOLD_MAX:?}"));
         }
         if act.recovery && !act.run.is_empty() {
             let message = "cannot be combined with `recovery`, during which the node is down";
-            return refuse("run", message);
+            return invalid("run", message);
         }
         let command = Templates::example(suite, &act.node).command("run", &act.run);
-        command.map(drop).or_else(|error| refuse("run", &error.message))
+        command.map(drop).or_else(|error| invalid("run", &error.message))
     }
 
     fn draw(spec: &CrashPointSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {

@@ -163,7 +163,7 @@ impl Nemesis for Disk {
         }
         let Some(exits) = exits else { return Ok(Healed::Over) };
         let exit = exits.into_values().next().flatten();
-        let ended = exit.map_or_else(|| "it had given up".to_owned(), |it| it.to_string());
+        let ended = exit.map_or_else(|| "it had given up".to_owned(), |exit| exit.to_string());
         cx.evidence.note("switched off", ended);
         let lost = discard_unsynced(&mut cx, &self.act.node)?;
         cx.evidence.note("without power", lost);
@@ -171,7 +171,7 @@ impl Nemesis for Disk {
     }
 }
 
-/// Returns the fault settings (`Orders`) that make the node's file layer produce `error`.
+/// Returns the settings that make the node's file layer produce `error`.
 fn orders(error: DiskError) -> Orders {
     let no_faults = Orders::default();
     match error {

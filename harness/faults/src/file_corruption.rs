@@ -43,7 +43,7 @@ impl FileCorruptionSpec {
     fn candidates(&self, suite: &Suite) -> CommonOptions {
         let first = suite.node_names()[..1].to_vec();
         let nodes = if self.nodes.is_empty() { first } else { self.nodes.clone() };
-        CommonOptions::at(self.timing(), nodes, AtOnce::One)
+        CommonOptions::new(self.timing(), nodes, AtOnce::One)
     }
 }
 
@@ -81,7 +81,7 @@ impl Fault for FileCorruption {
     };
 
     fn validate(_: &FileCorruptionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        let refuse = |message: &str| Err(ValidationError::at(path, message));
+        let invalid = |message: &str| Err(ValidationError::at(path, message));
         let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, path)? {
             if let Ok(ResolvedSpec { spec, follows_leader, role, .. }) =
@@ -94,7 +94,7 @@ impl Fault for FileCorruption {
                     leader_candidates
                         .push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
                 } else {
-                    return refuse(
+                    return invalid(
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
                     );
                 }
@@ -103,24 +103,24 @@ impl Fault for FileCorruption {
                 || fault.changes_members()
             {
                 let name = fault.kind();
-                return refuse(&format!(
+                return invalid(&format!(
                     "cannot be combined with `{name}`: together they could destroy every copy of a write"
                 ));
             }
         }
         if suite.cluster.nodes == 1 && suite.must_recover {
-            return refuse(
-                "on a single node excludes `must-recover`, because it may refuse corrupted data",
-            );
+            let why =
+                "on a single node excludes `must-recover`, because it may refuse corrupted data";
+            return invalid(why);
         }
-        for (nodes, replicas) in
-            replica_groups(suite).into_iter().filter(|_| suite.cluster.nodes > 1)
-        {
-            let may_be_in_group = |names: &&Vec<String>| nodes.iter().any(|it| names.contains(it));
-            let count = nodes.iter().filter(|it| corrupted.contains(it)).count()
+        let groups = if suite.cluster.nodes > 1 { replica_groups(suite) } else { Vec::new() };
+        for (nodes, replicas) in groups {
+            let may_be_in_group =
+                |names: &&Vec<String>| nodes.iter().any(|node| names.contains(node));
+            let count = nodes.iter().filter(|node| corrupted.contains(node)).count()
                 + leader_candidates.iter().filter(may_be_in_group).count();
             if count * 2 >= replicas {
-                return refuse(&format!(
+                return invalid(&format!(
                     "the suite corrupts {count} of {replicas} replicas, which is not a minority"
                 ));
             }
@@ -178,11 +178,11 @@ fn faults_and_steps<'s>(
 fn replica_groups(suite: &Suite) -> Vec<(Vec<String>, usize)> {
     let (roles, target, members) = (suite.roles(), suite.cluster.target(), suite.member_names());
     if !roles.is_empty() {
-        return roles.iter().map(|it| (it.nodes.clone(), it.nodes.len())).collect();
+        return roles.iter().map(|role| (role.nodes.clone(), role.nodes.len())).collect();
     }
     let known =
-        suite.workloads.iter().map(|it| target.replica_count(suite, it.workload.keyspace()));
-    let replicas = known.filter(|it| *it > 0).fold(members.len(), usize::min);
+        suite.workloads.iter().map(|entry| target.replica_count(suite, entry.workload.keyspace()));
+    let replicas = known.filter(|count| *count > 0).fold(members.len(), usize::min);
     vec![(members, replicas)]
 }
 

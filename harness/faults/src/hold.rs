@@ -81,7 +81,7 @@ impl Fault for Hold {
 
     fn validate_act(act: &HoldAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         require_distinct_nodes(suite, &[&act.peers, act.named()].concat(), path)
-            .map_err(|it| it.up_to(path))
+            .map_err(|error| error.up_to(path))
     }
 
     fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
@@ -98,6 +98,7 @@ impl Fault for Hold {
     }
 
     fn describe_options(_: &HoldSpec) -> OptionsInfo {
+        // In an *outage*, some nodes miss the writes of the others.
         OptionsInfo { is_outage: true, ..OptionsInfo::default() }
     }
 
@@ -115,7 +116,7 @@ fn candidates(spec: &HoldSpec, suite: &Suite) -> Vec<String> {
 
 fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
     let mut peers = suite.nodes_or_all(&spec.peers);
-    peers.retain(|it| it != node);
+    peers.retain(|peer| peer != node);
     peers
 }
 

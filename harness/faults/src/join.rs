@@ -3,7 +3,7 @@
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// The plan lists candidate nodes (the *act*), and `choose` picks the first that is a spare when the fault begins.
+/// The plan lists candidate nodes (the *act*). The run picks the first that is a spare when the fault begins.
 pub struct Join;
 
 impl Fault for Join {

@@ -38,6 +38,7 @@ impl Fault for Kill {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
+        // In an *outage*, some nodes miss the writes of the others. `targeting` says how `explore` aims at a node.
         let is_majority = spec.at_once == AtOnce::Majority;
         let targeting = if is_majority { Targeting::Majority } else { Targeting::Node };
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, targeting, ..OptionsInfo::default() }
@@ -55,8 +56,9 @@ impl Nemesis for Kill {
         let killed = exits.iter().filter(|(_, exit)| exit.is_some());
         self.killed = killed.map(|(node, _)| node.clone()).collect();
         cx.evidence.set_effective(!self.killed.is_empty());
-        let describe = |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |it| format!("{it}"));
-        let outcome = exits.into_iter().map(|(node, exit)| (node, describe(exit))).collect();
+        let describe_exit =
+            |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |status| format!("{status}"));
+        let outcome = exits.into_iter().map(|(node, exit)| (node, describe_exit(exit))).collect();
         cx.evidence.note_each("exit", &outcome);
         Ok(())
     }

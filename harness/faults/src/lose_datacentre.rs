@@ -69,12 +69,12 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
         return Some(format!("without `{datacentre}`, {why}"));
     }
     let has_all =
-        |group: &NodeGroup| group.changes_members && nodes.iter().all(|it| group.contains(it));
+        |group: &NodeGroup| group.changes_members && nodes.iter().all(|node| group.contains(node));
     if !suite.groups().iter().any(has_all) {
         return Some(format!("the nodes of `{datacentre}` must have one role, with `membership`"));
     }
-    let loses = |spec: &&Load| may_hold_all_copies(suite, spec, datacentre);
-    let lost = suite.workloads.iter().find(loses)?.workload.keyspace();
+    let is_at_risk = |workload: &&Load| may_hold_all_copies(suite, workload, datacentre);
+    let lost = suite.workloads.iter().find(is_at_risk)?.workload.keyspace();
     Some(format!(
         "all copies of a write to keyspace `{lost}` may be in `{datacentre}`: write with w: QUORUM, or \
          with clients elsewhere"
@@ -86,8 +86,8 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
 fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
     let (centres, keyspace) = (&suite.cluster.datacentres, spec.workload.keyspace());
     let (nodes, target) = (&centres[datacentre], suite.cluster.target());
-    let (w, may_hold) = if let Some(it) = suite.cluster.keyspaces.get(keyspace) {
-        (it.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
+    let (w, may_hold_all) = if let Some(quorums) = suite.cluster.keyspaces.get(keyspace) {
+        (quorums.w, Configuration::initial(suite).may_hold_all_copies(keyspace, nodes))
     } else {
         let w = spec.workload.build().describe().client_options.w.unwrap_or(Level::Quorum);
         // The placement is unknown, so assume that as many replicas as possible are in this data centre.
@@ -96,8 +96,8 @@ fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
         let copies = [(local_replicas, local_replicas), (0, replicas - local_replicas)];
         (w, settings::may_hold_all_copies(w, &copies))
     };
-    let is_written_there = suite.nodes_of(&spec.placement).iter().any(|it| nodes.contains(it));
-    may_hold && (!w.is_local() || is_written_there)
+    let has_local_clients = suite.nodes_of(&spec.placement).iter().any(|node| nodes.contains(node));
+    may_hold_all && (!w.is_local() || has_local_clients)
 }
 
 affects!(LostDatacentre.nodes);
@@ -157,14 +157,11 @@ impl Fault for LoseDatacentre {
         if overlaps_membership_change(cx) {
             return Vec::new();
         }
-        let is_reserved = |node: &String| {
-            cx.planned.iter().any(|other| other.may_reserve(node) && cx.meets(other))
-        };
         let lost = shuffled(&spec.candidates(cx.suite), rng).into_iter().map(|datacentre| {
             let nodes = cx.suite.cluster.datacentres[&datacentre].clone();
             LostDatacentre { datacentre, nodes }
         });
-        let free = lost.filter(|lost| !lost.nodes.iter().any(is_reserved));
+        let free = lost.filter(|lost| !lost.nodes.iter().any(|node| cx.is_reserved(node)));
         free.take(1).map(|lost| cx.for_whole_period(lost)).collect()
     }
 
@@ -365,7 +362,7 @@ async fn remove_lost_members(
 
 /// Returns the first of the `lost` members that was not declared dead yet.
 fn next_to_remove<'l>(survey: &MembershipViews, lost: &'l [String]) -> Option<&'l String> {
-    lost.iter().find(|node| survey.latest.members.get(*node).is_some_and(|it| !it.is_dead))
+    lost.iter().find(|node| survey.latest.members.get(*node).is_some_and(|member| !member.is_dead))
 }
 
 #[cfg(test)]

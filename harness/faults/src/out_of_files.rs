@@ -4,7 +4,7 @@
 //! serving its existing clients and peers, must not close its log, and must accept new connections again afterwards. A
 //! closed connection frees a descriptor, so the harness lowers the limit again until a new client gets no answer.
 //!
-//! A starting node is spared until it serves clients. Without descriptors it could only exit, which would be no bug.
+//! A starting node is skipped until it serves clients. Without descriptors it could only exit, which would be no bug.
 
 use sandbox::process::FilesEvidence;
 

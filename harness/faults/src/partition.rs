@@ -55,7 +55,7 @@ fn swizzle(
     let step = lasting / 3 / victims.len() as u32;
     let acts = victims.iter().zip(0..).map(|(node, number)| {
         let after = step * number;
-        let heal_position = heal_order.iter().position(|it| it == node).unwrap_or(0) as u32;
+        let heal_position = heal_order.iter().position(|victim| victim == node).unwrap_or(0) as u32;
         let duration = lasting.saturating_sub(after + step * heal_position);
         TimedAct { after, lasting: duration, act: Grudge::isolate(node, all) }
     });
@@ -129,8 +129,8 @@ impl Fault for Partition {
         if let Some(key) = primaries_of {
             let configuration = configuration::at(cx.suite, cx.planned, cx.window.at);
             let target = cx.suite.cluster.target();
-            let primaries =
-                target.keyspaces().map_or_default(|it| it.primaries(&configuration, key));
+            let primaries = target.keyspaces().map(|ring| ring.primaries(&configuration, key));
+            let primaries = primaries.unwrap_or_default();
             return vec![cx.for_whole_period(spec.direction.between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
@@ -143,19 +143,15 @@ impl Fault for Partition {
     }
 
     fn describe_options(spec: &PartitionSpec) -> OptionsInfo {
+        // The shape `datacentre` isolates fixed nodes, even while none of them is a member.
+        let has_random_shape = spec.shapes.iter().any(|shape| *shape != Shape::Datacentre);
+        let is_halves = spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty();
         OptionsInfo {
             leader_is_sole_target: spec.shapes.contains(&Shape::Swizzle)
                 || !spec.selection().may_add_nodes_to_leader(),
-            // The shape `datacentre` isolates fixed nodes, even while none of them is a member.
-            targets_random_nodes: Some(
-                spec.nodes.is_empty() && spec.shapes.iter().any(|it| *it != Shape::Datacentre),
-            ),
+            targets_random_nodes: Some(spec.nodes.is_empty() && has_random_shape),
             is_outage: true,
-            targeting: if spec.shapes.contains(&Shape::Halves) && spec.nodes.is_empty() {
-                Targeting::Halves
-            } else {
-                Targeting::Never
-            },
+            targeting: if is_halves { Targeting::Halves } else { Targeting::Never },
             ..OptionsInfo::default()
         }
     }

@@ -33,6 +33,8 @@ impl Fault for Pause {
     }
 
     fn describe_options(spec: &CommonOptions) -> OptionsInfo {
+        // An *outage* leaves some nodes working while others miss their writes, so pausing all nodes is not one.
+        // `schism explore` begins its chains of faults with an outage, to hit the nodes while they catch up.
         OptionsInfo { is_outage: spec.at_once != AtOnce::All, ..OptionsInfo::default() }
     }
 

@@ -8,7 +8,7 @@ use plan::fault::members::require_majority_without;
 use super::membership::{self, Change, EVIDENCE_HELP, MemberSpec, MembershipChange, NODES_HELP};
 use super::prelude::*;
 
-/// One planned injection (an *act*). It lists candidates, and `choose` picks one pair when the fault begins.
+/// One planned injection (an *act*). It lists candidates, and the run picks one pair when the fault begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Replacement {

@@ -113,7 +113,7 @@ impl Nemesis for Reset {
         let addresses =
             node_addresses.chain([(CLIENTS.to_owned(), HARNESS_ADDRESS.into())]).collect_vec();
         let receivers = self.act.links.pairs().map(|(_, to)| to);
-        let receivers = receivers.filter(|it| *it != CLIENTS).unique().collect_vec();
+        let receivers = receivers.filter(|node| *node != CLIENTS).unique().collect_vec();
         // Only the first receiver is paused for long. The receivers take turns, so that each direction loses data.
         let first = (cx.fault + self.rounds) as usize % receivers.len().max(1);
         for (index, node) in receivers[first..].iter().chain(&receivers[..first]).enumerate() {

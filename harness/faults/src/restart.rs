@@ -163,9 +163,7 @@ impl RollingRestart {
         cx.evidence.note_each("exit", &self.exits);
         // Only a timeout is noted here. `Cluster` itself reports a shutdown that was in time but unclean.
         match shutdown.killed_after {
-            Some(timeout) => cx.evidence.note(
-                FaultWindow::NOT_COMPLETE,
-                format!(
+            Some(timeout) => cx.evidence.note(FaultWindow::NOT_COMPLETE, format!(
                     "{node} did not shut down within {timeout:?} and was killed; set the target's `stop-signal`, or raise its `stop-timeout`"
                 ),
             ),
@@ -201,11 +199,8 @@ impl Nemesis for RollingRestart {
     }
 
     fn progress(&self) -> FaultProgress {
-        if self.pending.is_empty() && self.stopping.is_none() {
-            FaultProgress::Complete
-        } else {
-            FaultProgress::Applying
-        }
+        let is_done = self.pending.is_empty() && self.stopping.is_none();
+        if is_done { FaultProgress::Complete } else { FaultProgress::Applying }
     }
 
     /// Cancels the remaining restarts. A restart in progress still completes.

@@ -18,7 +18,7 @@ fault_options! {
     }
 }
 
-/// One planned injection (an *act*). It lists candidates, and `choose` picks one when the fault begins.
+/// One planned injection (an *act*). It lists candidates, and the run picks one when the fault begins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Reweighing {

@@ -2,11 +2,13 @@
 //!
 //! The node accepts connections but hardly answers, so its peers consider it up long before it has recovered.
 
+use std::slice::from_ref;
+
 use super::prelude::*;
 
 /// Pauses or resumes a restarting node at each poll. Its act (planned injection) is the name of that node.
 pub struct SlowStart {
-    node: Vec<String>,
+    node: String,
     has_killed: bool,
     is_paused: bool,
     pauses: u64,
@@ -34,7 +36,7 @@ impl Fault for SlowStart {
     }
 
     fn nemesis(node: String) -> SlowStart {
-        SlowStart { node: vec![node], has_killed: false, is_paused: false, pauses: 0 }
+        SlowStart { node, has_killed: false, is_paused: false, pauses: 0 }
     }
 }
 
@@ -45,8 +47,8 @@ impl SlowStart {
             return Ok(());
         }
         if self.is_paused {
-            cx.cluster.resume(&self.node[0]).await?;
-        } else if cx.cluster.pause(&self.node[0]).await?.is_some() {
+            cx.cluster.resume(&self.node).await?;
+        } else if cx.cluster.pause(&self.node).await?.is_some() {
             self.pauses += 1;
         }
         self.is_paused = !self.is_paused;
@@ -59,10 +61,10 @@ impl SlowStart {
 #[async_trait]
 impl Nemesis for SlowStart {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        let exits = cx.cluster.kill(&self.node).await?;
+        let exits = cx.cluster.kill(from_ref(&self.node)).await?;
         self.has_killed = exits.values().any(Option::is_some);
         if self.has_killed {
-            cx.cluster.restart(&self.node).await?;
+            cx.cluster.restart(from_ref(&self.node)).await?;
         }
         self.toggle_pause(cx).await
     }
@@ -76,7 +78,7 @@ impl Nemesis for SlowStart {
             cx.evidence.note("after its restart", NOT_RUNNING);
             return Ok(Healed::Over);
         }
-        cx.cluster.resume(&self.node[0]).await?;
-        Ok(Healed::Started(self.node.clone()))
+        cx.cluster.resume(&self.node).await?;
+        Ok(Healed::Started(vec![self.node.clone()]))
     }
 }

@@ -12,11 +12,13 @@
 //!             └─ planned end ──► cancelled
 //! ```
 
+use std::slice::from_ref;
+
 use super::prelude::*;
 
 /// The state of one active `wipe` fault. Its act (planned injection) is the name of the node.
 pub struct Wipe {
-    node: Vec<String>,
+    node: String,
     /// Whether this fault killed the node, and must start it again.
     has_killed: bool,
 }
@@ -50,16 +52,16 @@ impl Fault for Wipe {
     }
 
     fn nemesis(node: String) -> Wipe {
-        Wipe { node: vec![node], has_killed: false }
+        Wipe { node, has_killed: false }
     }
 }
 
 #[async_trait]
 impl Nemesis for Wipe {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.has_killed = kill_node(&mut cx, &self.node[0]).await?;
+        self.has_killed = kill_node(&mut cx, &self.node).await?;
         if self.has_killed {
-            let erased = cx.cluster.disk(&self.node[0])?.erase()?;
+            let erased = cx.cluster.disk(&self.node)?.erase()?;
             cx.evidence.set_effective(erased.files > 0);
             cx.evidence.note("files removed", erased.files);
             cx.evidence.note("bytes removed", erased.bytes);
@@ -72,10 +74,10 @@ impl Nemesis for Wipe {
         if !self.has_killed {
             return Ok(Healed::Over);
         }
-        let entries = cx.cluster.disk(&self.node[0])?.count_entries()?;
+        let entries = cx.cluster.disk(&self.node)?.count_entries()?;
         let was_erased = cx.evidence.shows_effect();
         cx.evidence.set_effective(was_erased && entries == 0);
         cx.evidence.note("entries on disk at the restart", entries);
-        Healed::restart(&self.node, cx.cluster).await
+        Healed::restart(from_ref(&self.node), cx.cluster).await
     }
 }

@@ -83,11 +83,12 @@ impl TryFrom<u64> for Format {
 
     fn try_from(format: u64) -> Result<Format, String> {
         let newest = Plan::FORMAT;
-        (format == newest).then_some(Format(format)).ok_or_else(|| {
-            format!(
-                "the plan has format {format}, and this schism writes format {newest}: upgrade it"
-            )
-        })
+        if format == newest {
+            return Ok(Format(format));
+        }
+        Err(format!(
+            "the plan has format {format}, and this schism writes format {newest}: upgrade it"
+        ))
     }
 }
 
@@ -121,7 +122,8 @@ impl Plan {
 
     /// Returns whether faults or scaling may change the members during the run.
     pub fn changes_members(&self) -> bool {
-        self.suite.cluster.scale.is_some() || self.faults.iter().any(|it| it.act.changes_members())
+        self.suite.cluster.scale.is_some()
+            || self.faults.iter().any(|fault| fault.act.changes_members())
     }
 
     /// Whether faults wait until the workloads have acknowledged writes that could be lost. They do not with a script,
@@ -192,7 +194,7 @@ impl Plan {
 
     /// Returns a one-line summary: numbers of nodes and clients, working time, faults by kind.
     pub fn headline(&self) -> String {
-        let kinds = self.faults.iter().map(|it| it.act.kind()).sorted().dedup_with_count();
+        let kinds = self.faults.iter().map(|fault| fault.act.kind()).sorted().dedup_with_count();
         let mut counts = kinds.map(|(count, kind)| {
             // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
             format!("{count} {kind}{}", if count == 1 || kind.ends_with('s') { "" } else { "s" })
@@ -200,12 +202,9 @@ impl Plan {
         let faults =
             if self.faults.is_empty() { "no faults".to_owned() } else { counts.join(", ") };
         let nodes = self.suite.cluster.nodes;
-        format!(
-            "{nodes} node{}, {} clients, {:?} of work, {faults}",
-            if nodes == 1 { "" } else { "s" },
-            self.clients.len(),
-            self.working_time()
-        )
+        let plural = if nodes == 1 { "" } else { "s" };
+        let (clients, duration) = (self.clients.len(), self.working_time());
+        format!("{nodes} node{plural}, {clients} clients, {duration:?} of work, {faults}")
     }
 }
 

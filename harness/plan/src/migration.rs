@@ -52,7 +52,7 @@ impl Migrated {
             // Without this key, the recording release did not make the files of the first start durable.
             plan.suite.cluster.settle.get_or_insert(false);
         }
-        let loses_power = plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
+        let loses_power = plan.faults.iter().any(|fault| fault.act.has(FaultTag::InterceptsDisk));
         plan.replay_note = (loses_power && !self.has_current_disk_model).then_some(
             "this plan was recorded with milder power losses (disk model v1, or closed connections), \
              and is replayed with today's, so its result may differ",
@@ -87,7 +87,7 @@ pub fn migrate_suite(suite: &mut Value) {
 /// Adds `varying: false` to a transaction workload that sets one of three size limits, as format 1 implied.
 fn keep_fixed_shape(options: &mut Value) {
     if let Value::Mapping(options) = options
-        && ["keys", "writes-per-key", "max-length"].iter().any(|it| options.contains_key(it))
+        && ["keys", "writes-per-key", "max-length"].iter().any(|key| options.contains_key(key))
     {
         options.entry("varying".into()).or_insert(false.into());
     }
@@ -141,6 +141,6 @@ fn rename_keys(keys: &mut Mapping, renames: &Renames) {
 fn rename_value(value: Option<&mut Value>, renames: &Renames) {
     match value {
         Some(Value::String(name)) => *name = current_name(renames, name).to_owned(),
-        list => items(list).for_each(|it| rename_value(Some(it), renames)),
+        list => items(list).for_each(|item| rename_value(Some(item), renames)),
     }
 }

@@ -56,8 +56,8 @@ fn name_of(target: &dyn Target) -> String {
 pub fn add_target(target: Arc<dyn Target>) {
     let info = target.describe(&["n1".to_owned()]);
     let name = &info.name;
-    let replaces = built_in(name).is_some_and(|it| {
-        matches!(it.description().client, Some(Protocol::Command(_) | Protocol::S3))
+    let replaces = built_in(name).is_some_and(|base| {
+        matches!(base.description().client, Some(Protocol::Command(_) | Protocol::S3))
     });
     assert!(replaces || !target_names().contains(name), "there is a target `{name}` already");
     assert!(!info.ports.is_empty(), "the target `{name}` must have a port for clients");
@@ -69,7 +69,7 @@ fn rust_targets() -> Vec<Arc<dyn Target>> {
 }
 
 fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
-    rust_targets().into_iter().find(|it| name_of(&**it) == name)
+    rust_targets().into_iter().find(|target| name_of(&**target) == name)
 }
 
 /// Returns all targets that are written in YAML.
@@ -79,13 +79,13 @@ pub fn ready_made() -> &'static [ReadyMadeTarget] {
 
 /// Returns the YAML target of this name, unless a registered target replaces it.
 pub fn built_in(name: &str) -> Option<&'static ReadyMadeTarget> {
-    ready_made().iter().find(|it| it.name == name && rust_target(name).is_none())
+    ready_made().iter().find(|target| target.name == name && rust_target(name).is_none())
 }
 
 /// Returns the names of all targets.
 pub fn target_names() -> Vec<String> {
-    let in_rust = rust_targets().into_iter().map(|it| name_of(&*it));
-    in_rust.chain(ready_made().iter().map(|it| it.name.to_owned())).unique().collect()
+    let in_rust = rust_targets().into_iter().map(|target| name_of(&*target));
+    in_rust.chain(ready_made().iter().map(|target| target.name.to_owned())).unique().collect()
 }
 
 /// Returns the target that a suite selects.
@@ -124,7 +124,7 @@ pub fn add_fault(kind: FaultKind) {
     let (name, type_id) = (kind.info.name, kind.type_id);
     let mut registry = REGISTRY.write().unwrap_or_else(PoisonError::into_inner);
     let mut known = registry.faults.iter().chain(registry.custom_faults.iter().copied());
-    match known.find(|it| it.info.name == name) {
+    match known.find(|kind| kind.info.name == name) {
         Some(owner) => assert!(owner.type_id == type_id, "another fault is already named `{name}`"),
         None => registry.custom_faults.push(Box::leak(Box::new(kind))),
     }
@@ -143,7 +143,7 @@ pub fn faults() -> impl Iterator<Item = &'static FaultKind> {
 
 /// Returns the fault of this name.
 pub fn fault(name: &str) -> Option<&'static FaultKind> {
-    faults().find(|it| it.info.name == name)
+    faults().find(|kind| kind.info.name == name)
 }
 
 /// Returns the bugs that suites can plant.

@@ -31,7 +31,7 @@ const SWARM_SPEEDUP: Range<f64> = 1.0..4.0;
 pub struct PlannedFault {
     /// The fault's number, counted from 1 in the order of start times.
     pub fault: u64,
-    /// Index into the suite's faults.
+    /// The index of the entry in the suite's `faults` from which it was drawn.
     pub spec: usize,
     /// When the fault begins, since the start of the run.
     #[serde(with = "duration")]
@@ -60,8 +60,8 @@ impl PlannedFault {
 
     /// Whether its nodes, or those of its scenario steps, depend on the leader.
     pub fn needs_leader(&self) -> bool {
-        self.leader.is_some()
-            || self.act.scenario().is_some_and(|it| it.steps.iter().any(ScenarioStep::needs_leader))
+        let mut steps = self.act.scenario().into_iter().flat_map(|scenario| &scenario.steps);
+        self.leader.is_some() || steps.any(ScenarioStep::needs_leader)
     }
 
     /// Returns whether this fault may be active at some time of `period`.
@@ -89,8 +89,8 @@ pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     }
     unplaced.sort_unstable();
     planned.sort_by_key(|fault| (fault.at, fault.spec));
-    for (fault, number) in planned.iter_mut().zip(1..) {
-        fault.fault = number;
+    for (planned_fault, number) in planned.iter_mut().zip(1..) {
+        planned_fault.fault = number;
     }
     (planned, unplaced)
 }

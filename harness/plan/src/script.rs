@@ -29,7 +29,7 @@ pub struct ScriptLine {
     pub after: u64,
     /// Number of the client that sends the operation.
     pub client: u32,
-    /// The operation.
+    /// The operation's name, such as `read`. Jepsen calls it `f`.
     pub f: Function,
     /// The key. Copies other than the first append their number to it.
     pub key: String,
@@ -58,7 +58,8 @@ impl Script {
         }
         let (clients, copies) = (plan.clients.len(), plan.copies as usize);
         let mut lines = vec![VecDeque::new(); clients * copies];
-        let workloads: Vec<_> = plan.suite.workloads.iter().map(|it| it.workload.build()).collect();
+        let workloads: Vec<_> =
+            plan.suite.workloads.iter().map(|entry| entry.workload.build()).collect();
         for copy in 0..copies {
             for ScriptLine { client, f, key, value, .. } in &plan.script {
                 let key = if copy == 0 { key.clone() } else { format!("{key}.{copy}") };

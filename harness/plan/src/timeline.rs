@@ -1,7 +1,7 @@
 //! The queue of a run's pending steps, ordered by time: phase changes, and the start and end of each fault.
 //!
 //! A fault with `after-operations` is queued at its latest start time, and moved earlier once clients have invoked
-//! enough operations ([`Timeline::reached`]). A fault that starts late still lasts half of its planned duration.
+//! enough operations ([`Timeline::observe_operation_count`]). A late fault still lasts half of its planned duration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -60,7 +60,6 @@ pub struct Timeline {
     faults: Range<Duration>,
 }
 
-/// A fault that waits for a number of operations.
 #[derive(Clone, Copy, Debug)]
 struct WaitingFault {
     operations: u64,
@@ -85,8 +84,8 @@ impl Timeline {
             steps.insert((at, TimelineStep::Begin(fault)));
             steps.insert((planned.end(), TimelineStep::End(fault)));
             ends.insert(fault, (planned.end(), lasting));
-            let waits = planned.after_operations;
-            waiting.extend(waits.map(|operations| WaitingFault { operations, fault, at, lasting }));
+            let count = planned.after_operations;
+            waiting.extend(count.map(|operations| WaitingFault { operations, fault, at, lasting }));
         }
         let faults = phases.warm_up..phases.warm_up + phases.faults;
         Timeline { steps, waiting, ends, faults }
@@ -132,7 +131,7 @@ impl Timeline {
             return;
         }
         let is_triggered =
-            |waiting: &mut WaitingFault| waiting.operations <= operations && now < waiting.at;
+            |fault: &mut WaitingFault| fault.operations <= operations && now < fault.at;
         let triggered: Vec<WaitingFault> = self.waiting.extract_if(.., is_triggered).collect();
         for &WaitingFault { fault, at, lasting, operations } in &triggered {
             // Faults that wait for the same number of operations keep their offsets from each other.

@@ -1,5 +1,5 @@
 //! Validates a plan (a suite with its clients and fault schedule) that was read from a file, and may have been edited
-//! by hand. Each error has the YAML path, built with `steps!`, of the invalid value.
+//! by hand. Each error has the YAML path of the invalid value.
 
 use std::collections::BTreeSet;
 
@@ -18,24 +18,20 @@ pub fn validate(plan: &Plan) -> ValidationResult {
     validate_with_optional_workloads(&plan.suite).map_err(|error| error.below("suite"))?;
     validate_clients(plan)?;
     let mut numbers = BTreeSet::new();
-    for (index, fault) in plan.faults.iter().enumerate() {
-        if !numbers.insert(fault.fault) {
-            bail_at!(steps!["faults", index, "fault"], "duplicate fault number {}", fault.fault);
+    for (index, planned) in plan.faults.iter().enumerate() {
+        let number = planned.fault;
+        if !numbers.insert(number) {
+            bail_at!(steps!["faults", index, "fault"], "duplicate fault number {number}");
         }
-        fault.validate_leader(&plan.suite, steps!["faults", index])?;
-        fault.act.validate(&plan.suite, steps!["faults", index, "act"])?;
-        validate_times(plan, index, fault)?;
+        planned.validate_leader(&plan.suite, steps!["faults", index])?;
+        planned.act.validate(&plan.suite, steps!["faults", index, "act"])?;
+        validate_times(plan, index, planned)?;
     }
-    validate_reconfigurations(plan)?;
-    validate_script(plan)
-}
-
-/// Checks that each reconfiguration leads to a configuration that nodes accept.
-fn validate_reconfigurations(plan: &Plan) -> ValidationResult {
-    let sequence = configuration::sequence(&plan.suite, &plan.faults);
-    sequence.map(drop).map_err(|(index, why)| {
+    // Each reconfiguration must lead to a configuration that nodes accept.
+    configuration::sequence(&plan.suite, &plan.faults).map_err(|(index, why)| {
         why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
-    })
+    })?;
+    validate_script(plan)
 }
 
 /// Checks that each line of the script uses an existing client, and a key of that client's workload.

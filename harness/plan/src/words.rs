@@ -10,15 +10,15 @@ use serde::de::{self, DeserializeOwned, IntoDeserializer as _, Visitor};
 
 /// Parses a duration such as `500ms`, `30s` or `2m`.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let parsed = text.parse::<jiff::SignedDuration>().ok();
-    parsed
-        .and_then(|signed| Duration::try_from(signed).ok())
-        .ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
+    let signed = text.parse::<jiff::SignedDuration>().ok();
+    let parsed = signed.and_then(|signed| Duration::try_from(signed).ok());
+    parsed.ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
 }
 
 /// Parses a duration on the command line, where a number alone is seconds.
 pub fn duration_or_seconds(text: &str) -> Result<Duration, String> {
-    text.parse::<u32>().map(|it| Duration::from_secs(it.into())).or_else(|_| duration(text))
+    let Ok(seconds) = text.parse::<u32>() else { return duration(text) };
+    Ok(Duration::from_secs(seconds.into()))
 }
 
 /// Parses an enum's variant from the name that it has in YAML.

@@ -42,15 +42,16 @@ impl ComposeTarget {
         reject_launch_keys(config)?;
         let project = Arc::clone(compose.project());
         let roles = project.roles(config.client.is_some() || config.leader.is_some());
-        let mut serving = roles.iter().filter(|it| config.client.is_some() && it.serves_clients);
-        if let Some(role) = serving.find(|it| config.port.or(it.port).is_none()) {
+        let mut serving =
+            roles.iter().filter(|role| config.client.is_some() && role.serves_clients);
+        if let Some(role) = serving.find(|role| config.port.or(role.port).is_none()) {
             let message =
                 format!("needs `port`, because {} publishes and exposes none", role.nodes[0]);
             return Err(ValidationError::new("cluster.target", message)
                 .help("if it serves no clients, list the services that do as `compose.servers`"));
         }
         let description = Description {
-            roles: roles.into_iter().map(|it| NodeRole::from_compose(it, config)).collect(),
+            roles: roles.into_iter().map(|role| NodeRole::from_compose(role, config)).collect(),
             ready: None,
             leader: None,
             volume: None,
@@ -152,8 +153,8 @@ impl Target for ComposeTarget {
         info.name.clone_from(&self.project.name);
         let (project, inner) = (Arc::clone(&self.project), self.inner.clone());
         info.environment = Some(Arc::new(ComposeEnvironment { project, inner }));
-        info.groups.iter_mut().for_each(|it| it.uses_program = true);
-        for container in self.project.containers.iter().filter(|it| !it.kind.is_node()) {
+        info.groups.iter_mut().for_each(|group| group.uses_program = true);
+        for container in self.project.containers.iter().filter(|other| !other.kind.is_node()) {
             let kind = if container.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support };
             let group = NodeGroup::new("", std::slice::from_ref(&container.name));
             info.groups.push(NodeGroup { kind, image: Some(container.image.clone()), ..group });
@@ -171,13 +172,15 @@ impl Target for ComposeTarget {
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
         // An earlier cluster of the same suite may have seen the node listen.
-        self.listeners.lock().unwrap_or_else(PoisonError::into_inner).retain(|it| *it != node.name);
+        self.listeners
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .retain(|name| *name != node.name);
         let (container, run) = (self.project.container(&node.name), node.run_directory());
         let mut service = self.project.service(&node.name, run, self.config.volume.as_deref())?;
         service.may_be_job &= !self.has_clients(node);
-        for mount in
-            service.options.mounts.iter().filter(|it| matches!(it.content, Content::Copy(_)))
-        {
+        let is_copy = |content: &Content| matches!(content, Content::Copy(_));
+        for mount in service.options.mounts.iter().filter(|mount| is_copy(&mount.content)) {
             results::artifact::record_private_copy(run, &mount.storage)?;
         }
         let mut environment = container.environment.clone();
@@ -199,7 +202,7 @@ impl Target for ComposeTarget {
 
     fn validate(&self, suite: &Suite) -> ValidationResult {
         let volume = self.config.volume.as_ref();
-        if volume.is_some_and(|it| !it.starts_with('/') || it.trim_matches('/').is_empty()) {
+        if volume.is_some_and(|path| !path.starts_with('/') || path.trim_matches('/').is_empty()) {
             let message = "must be an absolute path below the root";
             return Err(ValidationError::new("cluster.target.volume", message));
         }
@@ -211,7 +214,7 @@ impl Target for ComposeTarget {
             return Ok(());
         }
         let servers: Vec<_> =
-            nodes.iter().filter(|it| it.group().serves_clients).cloned().collect();
+            nodes.iter().filter(|node| node.group().serves_clients).cloned().collect();
         self.inner.setup(suite, scope, &servers).await
     }
 

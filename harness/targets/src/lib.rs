@@ -57,14 +57,14 @@ pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
     yaml!("couchdb", "Conda: conda install -c conda-forge couchdb"),
 ];
 
-/// Builds the target from a suite's `target` section `own`. `base` is the built-in target that its key `like` names.
+/// Builds a target from `overrides`, a suite's `target` section, and `base`, the built-in target named in its `like`.
 pub fn build(
-    own: &Description,
+    overrides: &Description,
     base: Option<&ReadyMadeTarget>,
 ) -> ValidationResult<Arc<dyn Target>> {
-    Ok(match &own.compose {
-        Some(compose) => Arc::new(ComposeTarget::new(compose, own)?),
-        None => Arc::new(YamlTarget::new(own, base)?),
+    Ok(match &overrides.compose {
+        Some(compose) => Arc::new(ComposeTarget::new(compose, overrides)?),
+        None => Arc::new(YamlTarget::new(overrides, base)?),
     })
 }
 

@@ -8,7 +8,7 @@ mod options;
 use std::marker::PhantomData;
 use std::net::SocketAddr;
 
-use anyhow::{Context as _, anyhow};
+use anyhow::Context as _;
 use cluster::Cluster;
 use itertools::Itertools as _;
 use plan::registry;
@@ -116,7 +116,7 @@ impl Injection<'_> {
 /// *Panics* if the name is malformed, or belongs to another fault.
 pub fn register<T: CustomFault>() {
     let name = T::NAME;
-    let is_plain = name.chars().all(|it| matches!(it, 'a'..='z' | '0'..='9' | '-'));
+    let is_plain = name.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '-'));
     assert!(
         is_plain && name.starts_with(char::is_alphabetic),
         "the fault name `{name}` must be a lowercase letter, followed by letters, digits and `-`"
@@ -124,6 +124,7 @@ pub fn register<T: CustomFault>() {
     registry::add_fault(kind::<Custom<T>>());
 }
 
+// `@open` accepts unknown keys, which are the custom fault's own options.
 fault_options! {
     @open
     /// The keys of a custom fault in a suite.
@@ -215,7 +216,7 @@ impl<T: CustomFault> Nemesis for CustomNemesis<T> {
             cx.evidence.note("nodes", NOT_RUNNING);
             return Ok(());
         }
-        let fault = options::parse(options, &[T::NAME.into()]).map_err(|it| anyhow!("{it}"))?;
+        let fault = options::parse(options, &[T::NAME.into()]).map_err(anyhow::Error::msg)?;
         let limit = cx.cluster.timeouts.startup();
         let injection = Injection { fault: cx.fault, nodes, cluster: cx.cluster };
         let call = self.fault.insert(fault).inject(injection);

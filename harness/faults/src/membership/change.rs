@@ -37,35 +37,33 @@ impl ChangeMonitor {
         // Rotate through the members, because a paused or partitioned member cannot get a change decided.
         for (name, node) in self.nodes.iter().cycle() {
             let should_give_up = self.is_ending.load(Ordering::Relaxed) && !may_have_begun;
-            let wait_reason =
-                match members::query_views_during(&self.nodes, Some(self.change.node())).await {
-                    Err(wait_reason) => format!("{wait_reason:#}"),
-                    Ok(survey) if self.change.is_in(&survey.latest) => {
-                        self.has_begun.store(true, Ordering::Relaxed);
-                        match survey.check_converged() {
-                            Ok(()) => return Ok(survey),
-                            Err(wait_reason) => wait_reason,
-                        }
+            let views = members::query_views_during(&self.nodes, Some(self.change.node())).await;
+            let wait_reason = match views {
+                Err(error) => format!("{error:#}"),
+                Ok(survey) if self.change.is_in(&survey.latest) => {
+                    self.has_begun.store(true, Ordering::Relaxed);
+                    match survey.check_converged() {
+                        Ok(()) => return Ok(survey),
+                        Err(wait_reason) => wait_reason,
                     }
-                    Ok(MembershipViews { latest, .. })
-                        if !latest.has_member(name)
-                            || latest.lacks_epoch && name == self.change.node() =>
-                    {
-                        self.waits_for.borrow().clone()
+                }
+                Ok(MembershipViews { latest, .. })
+                    if !latest.has_member(name)
+                        || latest.lacks_epoch && name == self.change.node() =>
+                {
+                    self.waits_for.borrow().clone()
+                }
+                Ok(_) if should_give_up => return Err(self.waits_for.borrow().clone()),
+                Ok(_) => {
+                    let result = node.request(&self.change, REQUEST_TIMEOUT).await;
+                    may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
+                    match (result, &self.change) {
+                        (Err(error), _) => error.to_string(),
+                        (Ok(()), Change::Join { node, .. }) => format!("{node} has yet to join"),
+                        (Ok(()), _) => "the change has just begun".to_owned(),
                     }
-                    Ok(_) if should_give_up => return Err(self.waits_for.borrow().clone()),
-                    Ok(_) => {
-                        let result = node.request(&self.change, REQUEST_TIMEOUT).await;
-                        may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
-                        match (result, &self.change) {
-                            (Err(error), _) => error.to_string(),
-                            (Ok(()), Change::Join { node, .. }) => {
-                                format!("{node} has yet to join")
-                            }
-                            (Ok(()), _) => "the change has just begun".to_owned(),
-                        }
-                    }
-                };
+                }
+            };
             self.waits_for.send_replace(wait_reason);
             sleep(POLL_INTERVAL).await;
         }

@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! Surveying ──► Changing ──► Over          join, reweigh
-//!     │               └──► Ending ──► Over leave, remove: the member must end by itself
+//!     │               └──► AwaitingExit ──► Over   leave, remove: the member must exit
 //!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be marked down first
 //! ```
 //!
@@ -55,6 +55,7 @@ enum Stage {
     Over,
 }
 
+/// The state of one membership change, from the first survey to its completion.
 pub struct MembershipChange {
     change: Change,
     stage: Stage,
@@ -65,6 +66,7 @@ pub struct MembershipChange {
     /// Why the change is not complete yet. It becomes evidence if the fault does not finish.
     waits_for: watch::Sender<String>,
     started_at: Option<Instant>,
+    /// The members' views of the membership before the change.
     before: Option<MembershipViews>,
     /// How often the members refused to let the node join.
     refusals: u64,
@@ -111,7 +113,7 @@ impl MembershipChange {
     /// Whether `survey` lists exactly the nodes of the group that are not spares.
     fn lists_members(&self, survey: &MembershipViews, cx: &mut FaultContext<'_>) -> bool {
         let peers = cx.cluster.members().peers_of(self.change.node());
-        peers.keys().filter(|it| !cx.cluster.is_spare(it)).eq(survey.latest.members.keys())
+        peers.keys().filter(|peer| !cx.cluster.is_spare(peer)).eq(survey.latest.members.keys())
     }
 
     /// Begins the change, now that the state before it is known.
@@ -154,7 +156,7 @@ impl MembershipChange {
         self.waits_for.send_replace(format!("the members have not marked {member} down"));
         let nodes = cx.cluster.members().peers_of(self.change.node());
         self.stage = Stage::AwaitingDown(spawn(async move {
-            while !members::survey(&nodes).await.is_ok_and(|it| it.is_down(&member)) {
+            while !members::survey(&nodes).await.is_ok_and(|views| views.is_down(&member)) {
                 sleep(POLL_INTERVAL).await;
             }
         }));
@@ -204,7 +206,7 @@ impl MembershipChange {
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(node, &others.collect::<Vec<_>>()))
     }
 
-    /// Records the end of the change. If a member has left but still runs, enters `Ending` instead, to be called again.
+    /// Records the end of the change. If a member has left but still runs, enters `AwaitingExit`, to be called again.
     async fn complete(
         &mut self,
         cx: &mut FaultContext<'_>,
@@ -246,9 +248,9 @@ impl Nemesis for MembershipChange {
                     if before.latest.lacks_epoch && !self.lists_members(&before, &mut cx) =>
                 {
                     let listed: Vec<_> = before.latest.members.keys().collect();
-                    self.waits_for.send_replace(format!(
-                        "`membership.list` shows {listed:?}, which are not the members"
-                    ));
+                    let why =
+                        format!("`membership.list` shows {listed:?}, which are not the members");
+                    self.waits_for.send_replace(why);
                     self.survey(&mut cx);
                 }
                 Ok(before) => {
@@ -339,7 +341,7 @@ fn record_difference(before: &MembershipViews, after: &MembershipViews, evidence
     evidence.note("epoch before", before.latest.epoch);
     evidence.note("epoch after", after.latest.epoch);
     let received_by = |survey: &MembershipViews, node: &str| {
-        survey.views[node].as_ref().map_or(0, |it| it.received_bytes)
+        survey.views[node].as_ref().map_or(0, |view| view.received_bytes)
     };
     let received = after.views.keys().map(|node| {
         let (bytes_before, now) = (received_by(before, node), received_by(after, node));

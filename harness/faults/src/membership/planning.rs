@@ -30,7 +30,7 @@ pub(crate) fn validate_nodes(
 ) -> ValidationResult {
     let groups = suite.groups();
     let can_change =
-        |node: &String| groups.iter().any(|it| it.changes_members && it.contains(node));
+        |node: &String| groups.iter().any(|group| group.changes_members && group.contains(node));
     if nodes.is_empty() || nodes.iter().any(can_change) {
         return Ok(());
     }

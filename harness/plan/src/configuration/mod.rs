@@ -2,7 +2,7 @@
 //! prefix with its own N, R and W), and each node's weight, which is its share of the hash ring.
 //!
 //! A run starts with the configuration of its suite, and each [`Reconfiguration`] fault changes some fields. The active
-//! configuration, which [`at`] finds, decides which nodes hold a key and how many copies a checker expects.
+//! configuration, found by [`active_at`], decides which nodes hold a key and how many copies a checker expects.
 //!
 //! ```text
 //! Suite -initial-> Configuration -after(Reconfiguration)-> Configuration -after(…)-> …
@@ -138,9 +138,9 @@ impl Configuration {
     /// Returns an error for the first keyspace whose quorums are impossible.
     pub fn check(&self) -> Result<(), InvalidConfiguration> {
         let members = self.replicas(usize::MAX).into_iter().max().unwrap_or(0);
-        let has_centres = self.sites.values().any(|it| *it != Site::default());
+        let has_centres = self.sites.values().any(|site| *site != Site::default());
         self.keyspaces.iter().try_for_each(|(name, &Keyspace { n, r, w, .. })| {
-            let refuse = |field, message| {
+            let invalid = |field, message| {
                 Err(InvalidConfiguration { keyspace: name.clone(), field, message })
             };
             if !(1..=members).contains(&n) {
@@ -148,13 +148,13 @@ impl Configuration {
                 let message = format!(
                     "n must be from 1 to the number of nodes that hold keys{scope} ({members}), not {n}"
                 );
-                return refuse("n", message);
+                return invalid("n", message);
             }
             let total = self.replicas(n).iter().sum();
             let limit_name = if has_centres { "the replicas in all data centres" } else { "n" };
             for (field, value) in [("r", r), ("w", w)] {
                 if value.of(total).is_none() {
-                    return refuse(field, format!("{field} must be from 1 to {limit_name} ({total}), not {value}"));
+                    return invalid(field, format!("{field} must be from 1 to {limit_name} ({total}), not {value}"));
                 }
             }
             Ok(())
@@ -170,7 +170,7 @@ impl Configuration {
     pub(crate) fn centres(&self) -> BTreeMap<&str, Vec<&String>> {
         let mut centres = BTreeMap::<_, Vec<_>>::new();
         for (node, _) in self.weights.iter().filter(|(_, weight)| **weight > 0) {
-            let centre = self.sites.get(node).map_or("", |it| &it.datacentre);
+            let centre = self.sites.get(node).map_or("", |site| &site.datacentre);
             centres.entry(centre).or_default().push(node);
         }
         centres
@@ -203,13 +203,13 @@ pub fn validate_weights(
     weights: &Weights,
     path: &[PathSegment],
 ) -> ValidationResult {
-    weights.iter().try_for_each(|(node, &weight)| {
+    for (node, &weight) in weights {
         let path = [path, &[node.as_str().into()]].concat();
         require_known_nodes(suite, std::slice::from_ref(node), &path)
             .map_err(|error| error.up_to(&path))?;
         if weight > WEIGHT_MAX {
             bail_at!(&path, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
         }
-        Ok(())
-    })
+    }
+    Ok(())
 }

@@ -22,7 +22,7 @@ pub fn sequence(
 ) -> Result<Vec<(Duration, Configuration)>, (usize, InvalidConfiguration)> {
     let mut changes: Vec<(Duration, usize, Reconfiguration)> = Vec::new();
     for (index, fault) in faults.iter().enumerate() {
-        let steps = fault.act.scenario().into_iter().flat_map(|it| &it.steps);
+        let steps = fault.act.scenario().into_iter().flat_map(|scenario| &scenario.steps);
         let step_changes = steps.filter_map(|step| step.fault()?.reconfiguration(suite));
         let all = step_changes.chain(fault.act.reconfiguration.clone());
         changes.extend(all.map(|change| (fault.at, index, change)));
@@ -58,7 +58,7 @@ pub fn at_end(plan: &Plan, history: &History) -> Configuration {
     // Scenarios never overlap, so an unplanned fault is a step of the scenario that began last.
     let mut scenario = None;
     let changes = windows.iter().filter_map(|window| {
-        if let Some(planned) = plan.faults.iter().find(|it| it.fault == window.fault) {
+        if let Some(planned) = plan.faults.iter().find(|planned| planned.fault == window.fault) {
             scenario = planned.act.scenario().or(scenario);
             return planned.act.reconfiguration.clone();
         }

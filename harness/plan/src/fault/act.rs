@@ -38,7 +38,7 @@ impl Act {
 
     /// Returns the data, if this is an act of the kind `F`.
     pub fn data<F: Fault>(&self) -> Option<&F::Act> {
-        (&*self.data as &dyn Any).downcast_ref::<TypedAct<F>>().map(|it| &it.0)
+        (&*self.data as &dyn Any).downcast_ref::<TypedAct<F>>().map(|typed| &typed.0)
     }
 
     /// Applies `edit` to the data, and recomputes the [`ActInfo`]. *Panics* unless this is an act of the kind `F`.
@@ -91,8 +91,8 @@ impl Act {
 
     /// Returns this act with two nodes in each other's place.
     #[must_use]
-    pub fn swapped(&self, one: &str, other: &str) -> Act {
-        self.data.rename(&links::swap(one, other))
+    pub fn swapped(&self, first: &str, second: &str) -> Act {
+        self.data.rename(&links::swap(first, second))
     }
 
     /// Returns the groups of nodes if this is a partition with a clean split.

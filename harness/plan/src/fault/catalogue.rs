@@ -51,10 +51,10 @@ impl FaultKind {
         let mut generator = SchemaGenerator::default();
         let options = schema::options(self, &mut generator);
         let keys = options["properties"].as_object().into_iter().flatten();
-        let specific = keys.filter(|(name, it)| {
+        let specific = keys.filter(|(name, key)| {
             *name != "lasting"
                 && !schema::TRIGGER_KEYS.contains(&name.as_str())
-                && it.get("const").is_none()
+                && key.get("const").is_none()
         });
         let sorted = specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
         let parameters = sorted.map(|(name, key)| FaultParameter {
@@ -71,15 +71,16 @@ impl FaultKind {
 /// Describes the values that `schema` accepts, such as `list of halves, isolate`.
 fn describe_type(schema: &Value, generator: &SchemaGenerator) -> String {
     let describe = |inner| describe_type(inner, generator);
-    if let Some(name) = schema["$ref"].as_str().and_then(|it| it.rsplit('/').next()) {
+    if let Some(name) = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()) {
         return match name {
             "DurationText" => "duration".to_owned(),
             "Selectors" => "node selectors".to_owned(),
             _ => describe(&generator.definitions()[name]),
         };
     }
-    if let Some(choices) = ["oneOf", "anyOf", "enum"].iter().find_map(|it| schema[it].as_array()) {
-        return choices.iter().filter(|it| it["type"] != "null").map(describe).join(", ");
+    if let Some(choices) = ["oneOf", "anyOf", "enum"].iter().find_map(|key| schema[key].as_array())
+    {
+        return choices.iter().filter(|choice| choice["type"] != "null").map(describe).join(", ");
     }
     if let Some(keys) = schema["properties"].as_object() {
         return format!("{{ {} }}", keys.keys().join(", "));

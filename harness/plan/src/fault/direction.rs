@@ -41,7 +41,7 @@ impl Direction {
         };
         let nodes = links.nodes().into_iter().map(str::to_owned);
         let (peers, selected): (Vec<_>, Vec<_>) =
-            nodes.partition(|it| links.cuts(node, it) || links.cuts(it, node));
+            nodes.partition(|other| links.cuts(node, other) || links.cuts(other, node));
         self.between(&selected, &peers)
     }
 }

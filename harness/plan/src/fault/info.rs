@@ -3,7 +3,7 @@
 
 use sandbox::network::fabric::CLIENTS;
 
-use super::selector::Selector;
+use super::selector::are_fixed;
 use super::{Affected, CommonOptions};
 use crate::configuration::Reconfiguration;
 use crate::grudge::Grudge;
@@ -113,7 +113,7 @@ impl ActInfo {
     /// Returns metadata with only the summary, nodes and links set.
     pub fn new(act: &impl Affected, summary: String) -> ActInfo {
         let linked_nodes = |links: &Grudge| {
-            links.nodes().into_iter().filter(|it| *it != CLIENTS).map(str::to_owned).collect()
+            links.nodes().into_iter().filter(|node| *node != CLIENTS).map(str::to_owned).collect()
         };
         ActInfo {
             summary,
@@ -151,7 +151,6 @@ impl NodeSelection {
         "affects one node at a time, because members carry out one change at a time";
 
     pub(crate) fn validate(self, spec: &CommonOptions, path: &[PathSegment]) -> ValidationResult {
-        let selects_member = spec.nodes.iter().any(|it| Selector::parse(it).state().is_some());
         let (key, why) = match self {
             NodeSelection::Nothing(why) if !spec.nodes.is_empty() => ("nodes", why),
             NodeSelection::Nothing(why)
@@ -162,7 +161,7 @@ impl NodeSelection {
                 ("at-once", why)
             }
             NodeSelection::Spare if !spec.at_once.is_one() => ("at-once", Self::ONE_CHANGE_MESSAGE),
-            NodeSelection::Spare if selects_member => {
+            NodeSelection::Spare if !are_fixed(&spec.nodes) => {
                 ("nodes", "selects a member, but only a spare node can join")
             }
             _ => return Ok(()),

@@ -52,7 +52,7 @@ impl FaultKind {
     /// Whether the fault has an option called `key`.
     pub fn has_option(&self, key: &str) -> bool {
         let schema = (self.schema)(&mut SchemaGenerator::default());
-        schema.get("properties").is_some_and(|it| it.get(key).is_some())
+        schema.get("properties").is_some_and(|keys| keys.get(key).is_some())
     }
 }
 
@@ -66,7 +66,7 @@ impl FaultInfo {
             return Err(error.help("leave out this fault, or `cluster.hosts`"));
         }
         let missing = |fault: &FaultInfo| {
-            fault.requires.iter().copied().find(|it| !suite.cluster.supports(*it))
+            fault.requires.iter().copied().find(|needed| !suite.cluster.supports(*needed))
         };
         let Some(capability) = missing(self) else { return Ok(()) };
         let supported = registry::faults().filter(|kind| missing(&kind.info).is_none());
@@ -139,7 +139,7 @@ impl Visitor<'_> for FaultName {
 
     fn visit_str<E: de::Error>(self, name: &str) -> Result<Self::Value, E> {
         registry::fault(name).ok_or_else(|| {
-            let known = registry::faults().map(|it| it.info.name).join("`, `");
+            let known = registry::faults().map(|kind| kind.info.name).join("`, `");
             E::custom(format!("unknown variant `{name}`, expected one of `{known}`"))
         })
     }

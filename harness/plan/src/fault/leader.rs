@@ -7,7 +7,7 @@ use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
 use super::links::most_affected;
-use super::selector::{NodeBindings, NodeState, Selector, leader_role, require_leader};
+use super::selector::{NodeBindings, NodeState, Selector, are_fixed, leader_role, require_leader};
 use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
 use crate::suite::{PathSegment, Suite, ValidationError, ValidationResult, bail_at};
@@ -34,7 +34,7 @@ impl ResolvedSpec {
     ) -> ValidationResult<ResolvedSpec> {
         let selectors = entry.selector_words();
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
-        if selectors.iter().all(|it| Selector::parse(it).state().is_none()) {
+        if are_fixed(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
             return Ok(ResolvedSpec { spec, follows_leader: false, leader: None, role: None });
         }
@@ -42,14 +42,15 @@ impl ResolvedSpec {
         for (key, list) in spec.selectors() {
             let path = &[path, &[key.into()]].concat();
             role.iter().try_for_each(|role| suite.nodes_of_role(role, path).map(drop))?;
-            list.iter().try_for_each(|it| validate_selector(it, key, &bindings, suite, path))?;
+            list.iter()
+                .try_for_each(|text| validate_selector(text, key, &bindings, suite, path))?;
         }
         if entry.targets_leader_and_others() {
             let (_, nodes) = spec.selectors().swap_remove(0);
             *nodes = bindings.order;
             return Ok(ResolvedSpec { spec, follows_leader: true, leader: None, role });
         }
-        bindings.order.retain(|it| suite.member_names().contains(it));
+        bindings.order.retain(|node| suite.member_names().contains(node));
         if let Some(rng) = rng {
             bindings.order.shuffle(rng);
         }
@@ -78,7 +79,7 @@ fn validate_selector(
         Selector::All if key != "groups" => return Ok(()),
         Selector::All | Selector::Node(_) | Selector::Role(_) => {
             let nodes = bindings.select(std::slice::from_ref(selector), suite, path)?;
-            if !nodes.iter().any(|it| bindings.order.contains(it)) {
+            if !nodes.iter().any(|node| bindings.order.contains(node)) {
                 return Ok(());
             }
             "may include the leader; use `follower`, `followers` or `others`".to_owned()

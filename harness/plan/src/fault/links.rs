@@ -29,12 +29,12 @@ pub struct Impaired {
 }
 
 /// Refuses an impairment that is impossible, or has no effect.
-pub fn validate_impairment(how: &Impairment, path: &[PathSegment]) -> ValidationResult {
-    if *how == Impairment::default() {
+pub fn validate_impairment(impairment: &Impairment, path: &[PathSegment]) -> ValidationResult {
+    if *impairment == Impairment::default() {
         bail_at!(path, "has no effect on packets");
     }
     let path_of = |name: &str| [path, &[name.into()]].concat();
-    how.validate().map_err(|error| ValidationError::at(&path_of(error.part), error.why))
+    impairment.validate().map_err(|error| ValidationError::at(&path_of(error.part), error.why))
 }
 
 /// Shapes of a partition. The seed decides which nodes are on which side.
@@ -66,15 +66,6 @@ impl Shape {
     pub(crate) fn min_nodes(self) -> usize {
         if matches!(self, Shape::Bridge | Shape::MajorityRing) { 3 } else { 2 }
     }
-}
-
-fn require_datacentres(shapes: &[Shape], suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-    let index = shapes.iter().position(|shape| *shape == Shape::Datacentre);
-    let Some(index) = index.filter(|_| suite.cluster.datacentres.len() < 2) else {
-        return Ok(());
-    };
-    Err(ValidationError::at(&[path, &[index.into()]].concat(), "needs at least two data centres")
-        .help("add to the cluster: datacentres: { east: [n1, n2], west: [n3, n4] }"))
 }
 
 /// Returns a random partition of this shape. It avoids isolating a data centre that another fault has destroyed.
@@ -207,7 +198,12 @@ impl LinkSelection<'_> {
             };
             bail_at!(&[path, &[shapes_key.into(), index.into()]].concat(), "{why}");
         }
-        require_datacentres(shapes, suite, &path_of(shapes_key))?;
+        let index = shapes.iter().position(|shape| *shape == Shape::Datacentre);
+        if let Some(index) = index.filter(|_| suite.cluster.datacentres.len() < 2) {
+            let path = [path, &[shapes_key.into(), index.into()]].concat();
+            return Err(ValidationError::at(&path, "needs at least two data centres")
+                .help("add to the cluster: datacentres: { east: [n1, n2], west: [n3, n4] }"));
+        }
         validate_groups(suite, groups, &path_of("groups"))
     }
 
@@ -226,23 +222,21 @@ impl LinkSelection<'_> {
         context: &DrawContext<'_>,
         rng: &mut ChaCha8Rng,
     ) -> Grudge {
-        let all = context.suite.node_names();
+        let (all, unreserved) = (context.suite.node_names(), context.without_reservations());
         match (shape, &self.common.nodes[..]) {
             _ if self.clients => {
                 let mut common = self.common.clone();
                 if common.nodes.is_empty() {
                     common.nodes = context.suite.client_nodes();
                 }
-                let nodes = common.choose_nodes(&context.without_reservations(), rng);
-                self.direction.between(&nodes, &[CLIENTS.to_owned()])
+                self.direction
+                    .between(&common.choose_nodes(&unreserved, rng), &[CLIENTS.to_owned()])
             }
             _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
             _ if let [first, others @ ..] = self.groups => {
                 self.direction.between(first, &others.concat())
             }
-            (None, _) => self
-                .direction
-                .between(&self.common.choose_nodes(&context.without_reservations(), rng), &all),
+            (None, _) => self.direction.between(&self.common.choose_nodes(&unreserved, rng), &all),
             (Some(shape), []) => {
                 self.direction.restrict_partition(draw_partition(shape, context, rng), None)
             }
@@ -255,7 +249,7 @@ impl LinkSelection<'_> {
                 let node = &nodes[rng.random_range(0..nodes.len())];
                 // Draw the shape within the node's role, because a minority only has a meaning among its replicas.
                 let groups = context.suite.groups();
-                let role = groups.into_iter().find(|it| it.contains(node)).map(|it| it.nodes);
+                let role = groups.into_iter().find(|it| it.contains(node)).map(|group| group.nodes);
                 let role =
                     role.filter(|it| shape != Shape::Isolate && it.len() >= shape.min_nodes());
                 let links = draw_shape(shape, &role.unwrap_or(all), rng);
@@ -270,7 +264,7 @@ impl LinkSelection<'_> {
 pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
     let count =
         |node: &str| links.pairs().filter(|(from, to)| *from == node || *to == node).count();
-    links.nodes().into_iter().filter(|it| *it != CLIENTS).rev().max_by_key(|node| count(node))
+    links.nodes().into_iter().filter(|node| *node != CLIENTS).rev().max_by_key(|node| count(node))
 }
 
 /// Returns whether these are links between clients and nodes.
@@ -280,7 +274,7 @@ pub fn includes_clients(links: &Grudge) -> bool {
 
 /// Lists links: `n1 ↔ n2, n1 → n3`, or `n1 n2 → clients`.
 pub fn describe_links(links: &Grudge) -> String {
-    let nodes: Vec<&str> = links.nodes().into_iter().filter(|it| *it != CLIENTS).collect();
+    let nodes: Vec<&str> = links.nodes().into_iter().filter(|node| *node != CLIENTS).collect();
     let has_requests = links.pairs().any(|(from, _)| from == CLIENTS);
     let has_replies = links.pairs().any(|(_, to)| to == CLIENTS);
     match (has_requests, has_replies) {
@@ -292,10 +286,10 @@ pub fn describe_links(links: &Grudge) -> String {
 }
 
 /// Returns a function that swaps two node names.
-pub(crate) fn swap(one: &str, other: &str) -> impl Fn(&str) -> String {
+pub(crate) fn swap(first: &str, second: &str) -> impl Fn(&str) -> String {
     move |node| match node {
-        _ if node == one => other.to_owned(),
-        _ if node == other => one.to_owned(),
+        _ if node == first => second.to_owned(),
+        _ if node == second => first.to_owned(),
         _ => node.to_owned(),
     }
 }

@@ -80,7 +80,7 @@ impl PlannedFault {
                 && reservers.any(|other| other.may_overlap(self.at..self.end()))
         };
         let members: Vec<&String> =
-            snapshot.weights.keys().filter(|it| self.leader.as_ref() != Some(it)).collect();
+            snapshot.weights.keys().filter(|node| self.leader.as_ref() != Some(node)).collect();
         let mut act = self.act.clone();
         for spare in snapshot.spares.keys() {
             let targeted =
@@ -88,7 +88,7 @@ impl PlannedFault {
             let links = act.links.as_ref();
             let is_member = |node: &str| !snapshot.spares.contains_key(node);
             let has_no_effect =
-                links.is_none_or(|it| !it.pairs().any(|(a, b)| is_member(a) && is_member(b)));
+                links.is_none_or(|links| !links.pairs().any(|(a, b)| is_member(a) && is_member(b)));
             let is_free = |node: &&&String| {
                 links.is_some()
                     || !targeted.contains(node)
@@ -97,6 +97,7 @@ impl PlannedFault {
             };
             let free: Vec<&&String> = members.iter().filter(is_free).collect();
             if targeted.contains(spare) && has_no_effect && !free.is_empty() {
+                // The fault's number selects the member, so that a replay makes the same choice.
                 act = act.swapped(spare, free[self.fault as usize % free.len()]);
             }
         }

@@ -18,7 +18,7 @@ impl JsonSchema for FaultSpec {
 
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let faults: Value =
-            registry::faults().map(|it| (it.info.name, options(it, generator))).collect();
+            registry::faults().map(|kind| (kind.info.name, options(kind, generator))).collect();
         let schema = json!({
             "type": "object",
             "minProperties": 1,

@@ -76,6 +76,11 @@ pub(crate) fn refers_to_leader(selector: &str) -> bool {
     )
 }
 
+/// Whether all `selectors` mean the same nodes at any time, unlike `leader` or `first`.
+pub(crate) fn are_fixed(selectors: &[String]) -> bool {
+    selectors.iter().all(|text| Selector::parse(text).state().is_none())
+}
+
 /// Returns the role of the first selector that has the form `leader:ROLE`, `follower:ROLE` and so on.
 pub(crate) fn leader_role(selectors: &[String]) -> Option<&str> {
     selectors.iter().find_map(|selector| match Selector::parse(selector) {
@@ -112,8 +117,9 @@ impl NodeBindings {
     /// Returns bindings in which the first node is the leader. If `selectors` name a role, only its nodes are ordered.
     pub fn new(all: Vec<String>, selectors: &[String], suite: &Suite) -> NodeBindings {
         // An unknown role is reported when its selector is resolved.
-        let role = leader_role(selectors).and_then(|it| suite.nodes_of_role(it, &[]).ok());
-        let order = all.iter().filter(|node| role.as_ref().is_none_or(|it| it.contains(node)));
+        let role = leader_role(selectors).and_then(|name| suite.nodes_of_role(name, &[]).ok());
+        let order =
+            all.iter().filter(|node| role.as_ref().is_none_or(|nodes| nodes.contains(node)));
         NodeBindings { order: order.cloned().collect(), all, ..NodeBindings::default() }
     }
 
@@ -123,7 +129,7 @@ impl NodeBindings {
 
     /// Returns the nodes that can become the new leader.
     pub(crate) fn successors(&self) -> Vec<String> {
-        self.followers().iter().filter(|it| !self.leaders.contains(it)).cloned().collect()
+        self.followers().iter().filter(|node| !self.leaders.contains(node)).cloned().collect()
     }
 
     /// Returns the nodes that `selectors` select, without duplicates.
@@ -167,7 +173,7 @@ impl NodeBindings {
         path: &[PathSegment],
     ) -> ValidationResult<Vec<String>> {
         let (state, role) = match Selector::parse(selector) {
-            Selector::Node(name) if suite.node_names().iter().any(|it| it == name) => {
+            Selector::Node(name) if suite.node_names().iter().any(|node| node == name) => {
                 return Ok(vec![name.to_owned()]);
             }
             Selector::Node(name) => {
@@ -181,8 +187,8 @@ impl NodeBindings {
             Selector::All => return Ok(self.all.clone()),
             Selector::State(state, role) => (state, role),
         };
-        if let Some(nodes) = role.map(|it| suite.nodes_of_role(it, path)).transpose()?
-            && !self.order.iter().all(|it| nodes.contains(it))
+        if let Some(nodes) = role.map(|role| suite.nodes_of_role(role, path)).transpose()?
+            && !self.order.iter().all(|node| nodes.contains(node))
         {
             let message =
                 format!("`{selector}` is in another role than the entry's other selectors");
@@ -195,7 +201,7 @@ impl NodeBindings {
             NodeState::Others => self.order.get(2..),
             NodeState::NewLeader if self.new_leader.is_some() => Some(self.new_leader.as_slice()),
             NodeState::NewLeader => {
-                bail_at!(path, "`new-leader` needs an earlier `await: new-leader`");
+                bail_at!(path, "`new-leader` needs an earlier `await: new-leader`")
             }
         };
         match nodes {

@@ -24,7 +24,7 @@ impl FaultSpec {
 
     /// Returns the options, if this is an entry of the kind `F`.
     pub fn options<F: Fault>(&self) -> Option<&F::Options> {
-        (&*self.0 as &dyn Any).downcast_ref::<TypedOptions<F>>().map(|it| &it.0)
+        (&*self.0 as &dyn Any).downcast_ref::<TypedOptions<F>>().map(|typed| &typed.0)
     }
 
     /// Returns the name used in suites, histories and reports.
@@ -70,7 +70,7 @@ impl FaultSpec {
 
     /// Whether the entry is conditional on a capability that the target lacks, so that the parser drops it.
     pub fn is_skipped(&self, suite: &Suite) -> bool {
-        self.describe().condition.is_some_and(|it| !suite.cluster.supports(it))
+        self.describe().condition.is_some_and(|needed| !suite.cluster.supports(needed))
     }
 
     /// Returns the options that every fault has: its nodes and its timing.
@@ -102,8 +102,8 @@ impl FaultSpec {
     }
 
     /// Draws the acts for one window of time. *Requires* that the selectors are names of nodes.
-    pub fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
-        self.0.draw(cx, rng)
+    pub fn draw(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+        self.0.draw(context, rng)
     }
 
     /// Returns this fault aimed at the first of `nodes`, in the way that its [`Targeting`] specifies.
@@ -173,7 +173,7 @@ trait ErasedOptions: Any + Send + Sync {
     fn equals(&self, other: &FaultSpec) -> bool;
     fn describe(&self) -> OptionsInfo;
     fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult;
-    fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
+    fn draw(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct>;
 }
 
 impl<F: Fault> ErasedOptions for TypedOptions<F> {
@@ -209,9 +209,9 @@ impl<F: Fault> ErasedOptions for TypedOptions<F> {
         F::validate(&self.0, suite, path)
     }
 
-    fn draw(&self, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
+    fn draw(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         let erase =
             |TimedAct { after, lasting, act }| TimedAct { after, lasting, act: Act::new::<F>(act) };
-        F::draw(&self.0, cx, rng).into_iter().map(erase).collect()
+        F::draw(&self.0, context, rng).into_iter().map(erase).collect()
     }
 }

@@ -23,6 +23,16 @@ const PERIOD_MIN: Duration = Duration::from_millis(10);
 ///
 /// If a given field holds node selectors, name it after the struct: `selector: peers` for a list, or `selectors:
 /// groups` for a list of lists. This is a macro because `#[serde(flatten)]` would lose the positions of errors.
+///
+/// ```text
+/// fault_options! {
+///     /// In a suite: `my-fault: { port: 7001, nodes: [n1], every: 2s, lasting: 1s }`.
+///     pub struct MyFaultSpec {
+///         /// The port to block.
+///         port: u16,
+///     }
+/// }
+/// ```
 #[macro_export]
 macro_rules! fault_options {
     ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* } $($selectors:tt)*) => {
@@ -30,6 +40,7 @@ macro_rules! fault_options {
             @open $(#[$about])* #[serde(deny_unknown_fields)] pub struct $name { $($own)* } $($selectors)*
         }
     };
+    // With `@open`, the struct accepts unknown keys, which a custom fault parses itself.
     (
         @open $(#[$about:meta])* pub struct $name:ident { $($own:tt)* }
         $(selector: $list:ident)? $(selectors: $lists:ident)?
@@ -68,7 +79,7 @@ macro_rules! fault_options {
         impl $crate::fault::FaultOptions for $name {
             fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
                 let all = [("nodes", &mut self.nodes) $(, (stringify!($list), &mut self.$list))?].into_iter();
-                all$(.chain(self.$lists.iter_mut().map(|it| (stringify!($lists), it))))?.collect()
+                all$(.chain(self.$lists.iter_mut().map(|list| (stringify!($lists), list))))?.collect()
             }
 
             fn set_timing(&mut self, timing: $crate::fault::FaultTiming) {
@@ -76,7 +87,7 @@ macro_rules! fault_options {
             }
 
             fn common(&self) -> $crate::fault::CommonOptions {
-                $crate::fault::CommonOptions::at(self.timing(), self.nodes.clone(), self.at_once)
+                $crate::fault::CommonOptions::new(self.timing(), self.nodes.clone(), self.at_once)
             }
 
             fn timing(&self) -> $crate::fault::FaultTiming {

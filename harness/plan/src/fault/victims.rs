@@ -53,7 +53,7 @@ impl AtOnce {
 
 impl CommonOptions {
     /// Returns the options of a fault with this timing. If `nodes` is empty, any node may be chosen.
-    pub fn at(timing: FaultTiming, nodes: Vec<String>, at_once: AtOnce) -> CommonOptions {
+    pub fn new(timing: FaultTiming, nodes: Vec<String>, at_once: AtOnce) -> CommonOptions {
         let FaultTiming { every, at, after_operations, lasting } = timing;
         CommonOptions { nodes, at_once, every, at, after_operations, lasting }
     }
@@ -92,15 +92,11 @@ impl CommonOptions {
         let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.of(candidates.len());
-        let is_reserved = |node: &String| {
-            let reserves = |other: &PlannedFault| other.may_reserve(node) && context.meets(other);
-            context.planned.iter().any(reserves)
-        };
-        if context.follows_leader && all.iter().any(is_reserved) {
+        if context.follows_leader && all.iter().any(|node| context.is_reserved(node)) {
             // The leader is not known yet, and may turn out to be a reserved node.
             return Vec::new();
         }
-        let free = shuffled(candidates, rng).into_iter().filter(|node| !is_reserved(node));
+        let free = shuffled(candidates, rng).into_iter().filter(|node| !context.is_reserved(node));
         let mut victims: Vec<String> = free.take(wanted).collect();
         victims.sort_unstable();
         if victims.len() < wanted { Vec::new() } else { victims }
@@ -116,6 +112,11 @@ impl DrawContext<'_> {
     /// Returns `act` with a duration that fills the window.
     pub fn for_whole_period<A>(&self, act: A) -> TimedAct<A> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
+    }
+
+    /// Whether a planned fault may reserve `node` during this window.
+    pub fn is_reserved(&self, node: &String) -> bool {
+        self.planned.iter().any(|other| other.may_reserve(node) && self.meets(other))
     }
 
     /// Whether `other` may overlap this window. Always true if either has `after-operations`, whose start is unknown.

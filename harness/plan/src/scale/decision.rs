@@ -64,7 +64,7 @@ pub struct Autoscaler {
 }
 
 impl Autoscaler {
-    /// Returns a scaler that has seen no load yet.
+    /// Returns an autoscaler that has seen no load yet.
     pub fn new(policy: Policy) -> Autoscaler {
         Autoscaler { policy, high_since: None, low_since: None, last_change: None }
     }
@@ -90,8 +90,8 @@ impl Autoscaler {
 
     fn evaluate(&mut self, now: Duration, load: &ClusterLoad) -> Decision {
         let gauges = self.policy.gauges(load);
-        let is_high = gauges.iter().any(|it| it.value > it.thresholds.grow);
-        let is_low = gauges.iter().all(|it| it.value < it.thresholds.shrink);
+        let is_high = gauges.iter().any(|gauge| gauge.value > gauge.thresholds.grow);
+        let is_low = gauges.iter().all(|gauge| gauge.value < gauge.thresholds.shrink);
         let since = |since: Option<Duration>, is_met: bool| is_met.then(|| since.unwrap_or(now));
         self.high_since = since(self.high_since, is_high);
         self.low_since = since(self.low_since, is_low);
@@ -114,7 +114,7 @@ impl Autoscaler {
             return shrink(load, gauges, reason);
         }
         let values = gauges.iter().map(|gauge| gauge.metric.describe(gauge.value)).join(", ");
-        let high = gauges.iter().find(|it| it.value > it.thresholds.grow);
+        let high = gauges.iter().find(|gauge| gauge.value > gauge.thresholds.grow);
         let (reason, since, limit) = match (high, self.high_since, self.low_since) {
             (Some(Gauge { metric, value, thresholds, .. }), Some(since), _) => {
                 let threshold = metric.threshold(thresholds.grow);

@@ -77,8 +77,7 @@ impl Meter {
 
     /// Records the poll `survey`, taken at the time `at`, and returns the load since the previous poll.
     pub fn add(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
-        let answered = survey.members.iter();
-        let answered = answered.filter_map(|(node, report)| {
+        let answered = survey.members.iter().filter_map(|(node, report)| {
             Some((node.clone(), report.as_ref().ok()?.latencies.clone()))
         });
         let before = self.last_poll.replace((at, answered.collect()));
@@ -93,8 +92,7 @@ impl Meter {
         before: Option<(Duration, BTreeMap<String, Histogram>)>,
     ) -> Result<ClusterLoad, ScalingObstacle> {
         let unknown = |why: String| Err(ScalingObstacle::Unknown(why));
-        let Some((previous_time, before)) = before.filter(|(previous_time, _)| *previous_time < at)
-        else {
+        let Some((previous_time, before)) = before.filter(|(time, _)| *time < at) else {
             return unknown("the first poll of the cluster gives no rates yet".to_owned());
         };
         let (mut latencies, mut fullest_bytes, mut largest_n) = (Histogram::default(), 0, 0);
@@ -138,7 +136,7 @@ fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
     unknown.map(ScalingObstacle::Unknown).or_else(|| {
         let is_rebalancing = |report: &LoadReport| report.is_rebalancing;
         let (node, _) =
-            survey.members.iter().find(|(_, it)| it.as_ref().is_ok_and(is_rebalancing))?;
+            survey.members.iter().find(|(_, report)| report.as_ref().is_ok_and(is_rebalancing))?;
         Some(ScalingObstacle::Changing(format!("{node} has yet to move its keys")))
     })
 }

@@ -1,7 +1,7 @@
 //! Automatic scaling: from the load of a cluster to the decision to add or remove a member.
 //!
 //! ```text
-//! INFO of each member -parse-> LoadReport -Meter::add-> Observation -Scaler::decide-> Decision
+//! INFO of each member -parse-> LoadReport -LoadMeter::observe-> Observation -Autoscaler::decide-> Decision
 //! ```
 //!
 //! This module has no clock and does no I/O. Its callers, `schism scale` and runs of a suite, poll each member with the

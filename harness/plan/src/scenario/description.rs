@@ -47,7 +47,7 @@ impl Trigger {
 
 impl Selection {
     fn list(&self) -> String {
-        self.0.iter().map(|it| format!("`{it}`")).join(", ")
+        self.0.iter().map(|selector| format!("`{selector}`")).join(", ")
     }
 
     /// Returns " on NODES", or an empty string if all nodes are selected.

@@ -110,8 +110,7 @@ impl Fault for Scenario {
         if act.steps.iter().all(|step| step.fault().is_none()) {
             bail_at!(path, "starts no fault");
         }
-        super::validate(&act.steps, act.nodes.clone(), suite)
-            .map_err(|it| ValidationError { path: [path, &it.path].concat(), ..it })
+        super::validate(&act.steps, act.nodes.clone(), suite).map_err(|error| error.within(path))
     }
 
     fn draw(
@@ -120,7 +119,7 @@ impl Fault for Scenario {
         rng: &mut ChaCha8Rng,
     ) -> Vec<TimedAct<Self::Act>> {
         let act = spec.act(context.suite, rng.random::<u32>().into());
-        let all_nodes = CommonOptions::at(spec.timing(), Vec::new(), AtOnce::All);
+        let all_nodes = CommonOptions::new(spec.timing(), Vec::new(), AtOnce::All);
         all_nodes.draw_group_act(context, rng, |_| act)
     }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::configuration::Reconfiguration;
 use crate::fault::schema::TRIGGER_KEYS;
-use crate::fault::selector::{NodeBindings, NodeState, Selector, refers_to_leader};
+use crate::fault::selector::{NodeBindings, NodeState, Selector, are_fixed, refers_to_leader};
 use crate::fault::{DrawContext, FaultPeriod, FaultSpec, FaultTag, TimedAct};
 use crate::seed::Seed;
 use crate::suite::{Suite, ValidationResult, bail_at};
@@ -45,7 +45,7 @@ impl TryFrom<RawStep> for FaultStep {
     fn try_from(raw: RawStep) -> Result<FaultStep, String> {
         let only = raw.clone().pop_first().filter(|_| raw.len() == 1);
         let (kind, mut keys) = only.ok_or("a step must have exactly one fault")?;
-        if let Some(key) = TRIGGER_KEYS.into_iter().find(|it| keys.contains_key(*it)) {
+        if let Some(key) = TRIGGER_KEYS.into_iter().find(|key| keys.contains_key(*key)) {
             return Err(format!("a step has no `{key}`: it begins after the previous step"));
         }
         let label = keys.remove("as").unwrap_or(json!(kind));
@@ -94,8 +94,9 @@ impl FaultStep {
         suite: &Suite,
     ) -> ValidationResult {
         // There are three independent families: fixed nodes, `new-leader`, and positions such as `leader` or `others`.
-        let selector_family =
-            |text: &String| Selector::parse(text).state().map(|it| it == NodeState::NewLeader);
+        let selector_family = |text: &String| {
+            Selector::parse(text).state().map(|state| state == NodeState::NewLeader)
+        };
         let mut bound = self.bind(bindings, suite)?;
         let mut sides = bound.selectors();
         sides.retain(|(_, nodes)| !nodes.is_empty());
@@ -117,7 +118,7 @@ impl FaultStep {
     /// Whether the step names its nodes, so that they are the same in every round.
     pub fn has_fixed_nodes(&self) -> bool {
         let selectors = self.spec.selector_words();
-        !selectors.is_empty() && selectors.iter().all(|it| Selector::parse(it).state().is_none())
+        !selectors.is_empty() && are_fixed(&selectors)
     }
 
     /// Returns the step's change of quorums or weights, if any. It depends on neither the round nor the seed.
@@ -145,7 +146,7 @@ impl FaultStep {
             lasting: spec.timing().lasting,
             after_operations: None,
         };
-        let follows_leader = self.spec.selector_words().iter().any(|it| refers_to_leader(it));
+        let follows_leader = self.spec.selector_words().iter().any(|text| refers_to_leader(text));
         spec.draw(&DrawContext { suite, planned: &[], window, follows_leader }, rng)
     }
 

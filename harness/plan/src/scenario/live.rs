@@ -25,7 +25,7 @@ impl LiveRecording {
     /// Returns `suite` with these steps as its only faults.
     pub fn to_suite(&self, suite: &Suite) -> Suite {
         let mut suite = with_scenario(suite, &self.steps, self.time_limit());
-        if self.steps.iter().all(|it| it.fault().is_none()) {
+        if self.steps.iter().all(|step| step.fault().is_none()) {
             suite.faults.clear();
         }
         suite
@@ -71,12 +71,12 @@ impl Plan {
     /// an empty scenario, at which the schedule pauses. That gets the same seed as in [`LiveRecording::to_suite`].
     pub fn live(suite: &Suite, seed: u64, tags: Vec<FaultTag>) -> Plan {
         let mut plan = Plan::resolve(with_scenario(suite, &[], Duration::from_millis(1)), seed);
-        plan.faults[0].act.edit::<Scenario>(|it| it.live_tags = Some(tags));
+        plan.faults[0].act.edit::<Scenario>(|act| act.live_tags = Some(tags));
         plan
     }
 
     /// Returns the empty scenario, if this plan comes from [`Plan::live`].
     pub fn live_scenario(&self) -> Option<&ScenarioAct> {
-        self.faults.first()?.act.scenario().filter(|it| it.live_tags.is_some())
+        self.faults.first()?.act.scenario().filter(|act| act.live_tags.is_some())
     }
 }

@@ -173,7 +173,7 @@ impl Trigger {
             Trigger::LeaderOf(role) => suite.nodes_of_role(role, &[]),
             Trigger::NewLeaderOf(role) => {
                 let nodes = suite.nodes_of_role(role, &[])?.into_iter();
-                Ok(nodes.filter(|it| !bindings.leaders.contains(it)).collect())
+                Ok(nodes.filter(|node| !bindings.leaders.contains(node)).collect())
             }
             _ => Ok(bindings.successors()),
         }
@@ -207,7 +207,7 @@ impl ScenarioStep {
     }
 
     pub(crate) fn selector_words(&self) -> Vec<String> {
-        let fault_selectors = self.fault().map(|it| it.spec.selector_words());
+        let fault_selectors = self.fault().map(|step| step.spec.selector_words());
         fault_selectors.or_else(|| Some(self.selection()?.0.clone())).unwrap_or_default()
     }
 
@@ -215,7 +215,7 @@ impl ScenarioStep {
     pub fn needs_leader(&self) -> bool {
         matches!(self, ScenarioStep::Await(Trigger::Leader | Trigger::NewLeader))
             || self.awaited_role().is_some()
-            || self.selector_words().iter().any(|it| selector::refers_to_leader(it))
+            || self.selector_words().iter().any(|text| selector::refers_to_leader(text))
     }
 
     /// Returns the role for whose leader this step waits.
@@ -243,17 +243,17 @@ impl ScenarioStep {
 
 /// Returns the bindings for `steps` up to the next `await: leader`, assuming that the first eligible node leads.
 pub fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> NodeBindings {
-    let steps = steps.iter().take_while(|it| **it != ScenarioStep::Await(Trigger::Leader));
+    let steps = steps.iter().take_while(|step| **step != ScenarioStep::Await(Trigger::Leader));
     let selectors: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
     let mut bindings = NodeBindings::new(nodes, &selectors, suite);
     // If the steps begin with a named node of a role that runs a built-in target, as in `kill: { nodes: n4 }`, put that
     // role's nodes first, so that `await: new-leader` refers to them.
-    if let Some(Selector::Node(node)) = selectors.first().map(|it| Selector::parse(it))
-        && selectors.iter().all(|it| Selector::parse(it).state().is_none())
-        && let Some(role) = suite.roles().iter().find(|it| it.contains(node))
+    if let Some(Selector::Node(node)) = selectors.first().map(|text| Selector::parse(text))
+        && selector::are_fixed(&selectors)
+        && let Some(role) = suite.roles().iter().find(|role| role.contains(node))
         && role.ready_made.is_some()
     {
-        bindings.order.sort_by_key(|it| !role.contains(it));
+        bindings.order.sort_by_key(|node| !role.contains(node));
     }
     bindings
 }

@@ -15,17 +15,18 @@ pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Va
     for (index, step) in steps.iter().enumerate() {
         let path = steps!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)
-            .map_err(|it| ValidationError { path: [&path[..], &it.path].concat(), ..it })?;
+            .map_err(|error| error.within(path))?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
             let fresh = super::bindings(&steps[index + 1..], bindings.all, suite);
             bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
         // A kill has its effect at once, but a pause or a partition needs time.
-        if let Some(fault) =
-            step.fault().filter(|it| it.spec.has(FaultTag::CausesTimeouts) && !it.has_duration)
+        if let Some(fault) = step.fault()
+            && fault.spec.has(FaultTag::CausesTimeouts)
+            && !fault.has_duration
         {
             let stop = ScenarioStep::Stop(fault.label.clone());
-            if !steps[index..].iter().take_while(|it| **it != stop).any(ScenarioStep::is_wait) {
+            if !steps[index..].iter().take_while(|step| **step != stop).any(ScenarioStep::is_wait) {
                 bail_at!(
                     path,
                     "would be healed at once; add `lasting`, or a later `sleep` or `await`"
@@ -43,25 +44,28 @@ pub fn validate_step<'s>(
     active: &mut Vec<&'s str>,
     suite: &Suite,
 ) -> ValidationResult {
-    let refuse = |why: &str| ValidationError::at(&[], why);
-    let second_node = |nodes: &[String]| nodes.get(1).cloned().ok_or(refuse("needs a second node"));
+    let invalid = |why: &str| ValidationError::at(&[], why);
+    let second_node =
+        |nodes: &[String]| nodes.get(1).cloned().ok_or(invalid("needs a second node"));
     if step.needs_leader() {
         require_leader(suite, &[])?;
     }
-    step.selection().map(|it| it.nodes(bindings, suite)).transpose().map_err(|it| it.up_to(&[]))?;
+    if let Some(selection) = step.selection() {
+        selection.nodes(bindings, suite).map_err(|error| error.up_to(&[]))?;
+    }
     match step {
         ScenarioStep::Start(fault) => {
-            fault.bind(bindings, suite).map_err(|it| it.below("start"))?;
+            fault.bind(bindings, suite).map_err(|error| error.below("start"))?;
             active.push(&fault.label);
         }
         ScenarioStep::Stop(label) => {
             let message =
                 format!("`{label}` is not among the active faults: [{}]", active.join(", "));
-            let index = active.iter().position(|it| it == label);
-            active.remove(index.ok_or_else(|| refuse(&message))?);
+            let index = active.iter().position(|other| other == label);
+            active.remove(index.ok_or_else(|| invalid(&message))?);
         }
         ScenarioStep::Sleep(time) | ScenarioStep::SleepUpTo(time) if *time > DURATION_MAX => {
-            return Err(refuse("is longer than any run"));
+            return Err(invalid("is longer than any run"));
         }
         ScenarioStep::Await(Trigger::NewLeader) => {
             bindings.new_leader = Some(second_node(&bindings.order)?);
@@ -72,12 +76,12 @@ pub fn validate_step<'s>(
         }
         ScenarioStep::Await(Trigger::Log { pattern, .. }) => {
             Regex::new(pattern)
-                .map_err(|it| refuse(&format!("is not a regular expression: {it}")))?;
+                .map_err(|error| invalid(&format!("is not a regular expression: {error}")))?;
         }
         ScenarioStep::Await(Trigger::File { .. })
             if !suite.cluster.supports(Capability::FileOperations) =>
         {
-            return Err(refuse("file operations are observed only on external targets"));
+            return Err(invalid("file operations are observed only on external targets"));
         }
         _ => {}
     }

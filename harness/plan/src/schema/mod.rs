@@ -44,7 +44,7 @@ fn remove_rust_terms(schema: &mut Schema, link: &Regex) {
         schema.remove("default");
     }
     if let Some(Value::String(text)) = schema.get_mut("description") {
-        let paragraphs: Vec<_> = text.split("\n\n").map(|it| it.replace('\n', " ")).collect();
+        let paragraphs: Vec<_> = text.split("\n\n").map(|part| part.replace('\n', " ")).collect();
         *text = link.replace_all(&paragraphs.join("\n\n"), "$1").replace("`None`", "Absent");
     }
 }

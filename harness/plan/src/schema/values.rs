@@ -67,7 +67,7 @@ schemas! { |generator|
         "properties": {
             "gap": {
                 "description": "The name of the gap, as the report prints it.",
-                "enum": Reason::ALL.iter().filter(|it| it.can_be_waived()).collect::<Vec<_>>(),
+                "enum": Reason::ALL.iter().filter(|reason| reason.can_be_waived()).collect::<Vec<_>>(),
             },
             "nodes": {
                 "description": "Limits the waiver to the gaps of these nodes.",

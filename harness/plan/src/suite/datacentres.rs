@@ -25,7 +25,7 @@ impl Suite {
     /// Returns the data centre and rack of a node. Both are empty if the suite names none.
     pub fn site(&self, node: &str) -> Site {
         let place = |places: &NodesByLocation| {
-            let place = places.iter().find(|(_, nodes)| nodes.iter().any(|it| it == node));
+            let place = places.iter().find(|(_, nodes)| nodes.iter().any(|name| name == node));
             place.map_or_default(|(name, _)| name.clone())
         };
         Site { datacentre: place(&self.cluster.datacentres), rack: place(&self.cluster.racks) }
@@ -44,7 +44,7 @@ impl Suite {
             Placement::Nodes(nodes) => nodes.clone(),
             Placement::Datacentre(name) => {
                 let (nodes, allowed) = (self.cluster.datacentres.get(name), self.client_nodes());
-                nodes.into_iter().flatten().filter(|it| allowed.contains(it)).cloned().collect()
+                nodes.into_iter().flatten().filter(|node| allowed.contains(node)).cloned().collect()
             }
         }
     }
@@ -65,7 +65,7 @@ impl ClusterSpec {
     /// Returns the impairments that last for the whole run, each with its YAML key.
     pub fn permanent_impairments(&self) -> impl Iterator<Item = (&'static str, Impairment)> {
         let all = [("wan", self.wan), ("lan", self.lan)];
-        all.into_iter().filter_map(|(key, how)| Some((key, how?)))
+        all.into_iter().filter_map(|(key, impairment)| Some((key, impairment?)))
     }
 
     /// Removes the last node, and its data centre if it was the last one there.
@@ -85,8 +85,8 @@ impl ClusterSpec {
 /// Divides the `replicas` of a key among the data centres, as evenly as their nodes allow.
 pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeMap<&str, usize> {
     let rounds = datacentres.values().map(Vec::len).max().unwrap_or(0);
-    let turns =
-        (0..rounds).flat_map(|round| datacentres.iter().filter(move |it| round < it.1.len()));
+    let turns = (0..rounds)
+        .flat_map(|round| datacentres.iter().filter(move |centre| round < centre.1.len()));
     let mut counts: BTreeMap<_, _> = datacentres.keys().map(|name| (name.as_str(), 0)).collect();
     for (name, _) in turns.take(replicas) {
         *counts.entry(name).or_default() += 1;
@@ -110,7 +110,7 @@ pub fn validate(suite: &Suite) -> ValidationResult {
         return Err(error.help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
     }
     let mut impairments = cluster.permanent_impairments();
-    impairments.try_for_each(|(key, how)| validate_impairment(&how, steps!["cluster", key]))
+    impairments.try_for_each(|(key, value)| validate_impairment(&value, steps!["cluster", key]))
 }
 
 /// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
@@ -121,7 +121,7 @@ fn validate_places(
 ) -> ValidationResult {
     let mut place_of: BTreeMap<&String, &String> = BTreeMap::new();
     for (name, nodes) in places {
-        let is_plain = name.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+        let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
         if !is_plain || !(1..=64).contains(&name.len()) {
             bail_at!(path, "a name is 1 to 64 of `a-z A-Z 0-9 . _ -`, not {name:?}");
         }

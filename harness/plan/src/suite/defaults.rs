@@ -11,20 +11,21 @@ use crate::targets::{Capability, DEFAULT_PORT, TargetSpec};
 impl Suite {
     /// Unsets the keys that have their default, unless that depends on the target's capabilities.
     pub(super) fn unset_defaults(&mut self) {
-        self.expect_recovery.take_if(|it| *it);
+        self.expect_recovery.take_if(|is_expected| *is_expected);
         if let Some(record) = &mut self.record {
-            record.memory_mb.take_if(|it| *it == vm::RecordOptions::default().memory_mb());
+            record.memory_mb.take_if(|mb| *mb == vm::RecordOptions::default().memory_mb());
         }
         self.timeouts.unset_defaults(self.phases.quiesce);
         self.cluster.unset_store_defaults();
-        self.cluster.target.take_if(|it| *it == TargetSpec::Named(store_options::TARGET.into()));
+        let bundled_store = TargetSpec::Named(store_options::TARGET.into());
+        self.cluster.target.take_if(|spec| *spec == bundled_store);
         // Keep the port if the target inherits one, because then the default value overrides that.
         if let Some(TargetSpec::Described(target)) = &mut self.cluster.target
             && target.like.is_none()
             && target.compose.is_none()
-            && target.roles.iter().all(|it| it.like.is_none())
+            && target.roles.iter().all(|role| role.like.is_none())
         {
-            target.port.take_if(|it| *it == DEFAULT_PORT);
+            target.port.take_if(|port| *port == DEFAULT_PORT);
         }
     }
 }
@@ -33,19 +34,19 @@ impl ClusterSpec {
     /// Unsets the keys whose default depends on the target's capabilities. *Requires* a valid target.
     pub(super) fn unset_defaults_of_target(&mut self) {
         let default = !self.supports(Capability::FileOperations);
-        self.append_holes.take_if(|it| *it == default);
+        self.append_holes.take_if(|value| *value == default);
     }
 
     fn unset_store_defaults(&mut self) {
         let limits = Limits::default();
-        self.reap_every.take_if(|it| *it == Duration::from_millis(limits.reap_every_ms));
-        self.gossip_every.take_if(|it| *it == Duration::from_millis(limits.gossip_every_ms));
-        self.hint_age.take_if(|it| *it == Duration::from_millis(limits.hint_age_ms));
-        self.hint_bytes.take_if(|it| *it == limits.hint_bytes);
-        self.memtable_bytes.take_if(|it| *it == limits.memtable_bytes);
+        self.reap_every.take_if(|time| *time == Duration::from_millis(limits.reap_every_ms));
+        self.gossip_every.take_if(|time| *time == Duration::from_millis(limits.gossip_every_ms));
+        self.hint_age.take_if(|age| *age == Duration::from_millis(limits.hint_age_ms));
+        self.hint_bytes.take_if(|bytes| *bytes == limits.hint_bytes);
+        self.memtable_bytes.take_if(|bytes| *bytes == limits.memtable_bytes);
         let max_siblings = Keyspace::default().siblings_allowed();
         for keyspace in self.keyspaces.values_mut() {
-            keyspace.max_siblings.take_if(|it| *it == max_siblings);
+            keyspace.max_siblings.take_if(|max| *max == max_siblings);
         }
     }
 }

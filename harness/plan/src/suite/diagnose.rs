@@ -87,9 +87,8 @@ fn simplify_message(message: &str) -> String {
             "needs a map of options, even if empty: {}",
         ),
     ];
-    if let Some((place, _)) =
-        message.split_once("failed to parse input in the \"friendly\" duration")
-    {
+    let duration_error = "failed to parse input in the \"friendly\" duration";
+    if let Some((place, _)) = message.split_once(duration_error) {
         return format!("{place}a duration is a number with a unit, such as 500ms, 30s or 2m");
     }
     REPLACEMENTS.iter().fold(message.to_owned(), |text, (rust, plain)| text.replace(rust, plain))
@@ -105,9 +104,7 @@ fn offset(text: &str, line: usize, column: usize) -> usize {
     let start: usize = text.split_inclusive('\n').take(line - 1).map(str::len).sum();
     let rest = text.get(start..).unwrap_or_default();
     let line_text = rest.lines().next().unwrap_or_default();
-    let column_offset =
-        line_text.char_indices().nth(column - 1).map_or(line_text.len(), |(position, _)| position);
-    start + column_offset
+    start + line_text.chars().take(column - 1).map(char::len_utf8).sum::<usize>()
 }
 
 impl fmt::Display for SuiteError {

@@ -175,10 +175,10 @@ pub fn validate(suite: &Suite) -> ValidationResult {
     for (node, host) in hosts {
         let path = steps!["cluster", "hosts", node.as_str()];
         require_known_nodes(suite, std::slice::from_ref(node), path)
-            .map_err(|it| it.up_to(path))?;
+            .map_err(|error| error.up_to(path))?;
         validate_host(host, path)?;
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
-        if let Some((other, _)) = hosts.iter().find(|(name, it)| *name < node && is_same(it)) {
+        if let Some((other, _)) = hosts.iter().find(|(name, host)| *name < node && is_same(host)) {
             let error = ValidationError::at(path, format!("is the host of {other} already"));
             return Err(error.help(
                 "each node needs a host of its own, because partitions separate whole hosts",
@@ -206,7 +206,7 @@ fn validate_host(host: &Host, path: &[PathSegment]) -> ValidationResult {
             bail_at!(&path_of("options"), "belong in the command of `via`");
         }
     }
-    if host.directory.as_ref().is_some_and(|it| !it.starts_with('/') || it.contains('\n')) {
+    if host.directory.as_ref().is_some_and(|path| !path.starts_with('/') || path.contains('\n')) {
         bail_at!(&path_of("directory"), "must be an absolute path on one line");
     }
     Ok(())

@@ -19,8 +19,8 @@ pub const KEYSPACE_PREFIX: &str = "workload-";
 
 /// Strips [`KEYSPACE_PREFIX`] from an entry's keyspace if the suite has that keyspace only without the prefix.
 pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
-    let exists = |name: &str| suite.workloads.iter().any(|it| it.workload.keyspace() == name);
-    for name in suite.known_failures.iter_mut().filter_map(|it| it.keyspace.as_mut()) {
+    let exists = |name: &str| suite.workloads.iter().any(|entry| entry.workload.keyspace() == name);
+    for name in suite.known_failures.iter_mut().filter_map(|entry| entry.keyspace.as_mut()) {
         if !exists(name) && name.strip_prefix(KEYSPACE_PREFIX).is_some_and(exists) {
             name.replace_range(..KEYSPACE_PREFIX.len(), "");
         }
@@ -29,20 +29,20 @@ pub(super) fn strip_keyspace_prefixes(suite: &mut Suite) {
 
 pub(crate) fn validate(suite: &Suite) -> ValidationResult {
     let workloads =
-        || suite.workloads.iter().chain(&suite.explore_workloads).map(|it| &it.workload);
+        || suite.workloads.iter().chain(&suite.explore_workloads).map(|entry| &entry.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {
         let error_at = |key: &str, message: String| {
             ValidationError::at(steps!["known-failures", index, key], message)
         };
-        let has_custom_checkers = workloads().any(|it| {
-            matches!(it, WorkloadSpec::Registered(_)) || !it.checker_commands().is_empty()
+        let has_custom_checkers = workloads().any(|spec| {
+            matches!(spec, WorkloadSpec::Registered(_)) || !spec.checker_commands().is_empty()
         });
-        entry.validate(has_custom_checkers).map_err(|it| error_at(it.key, it.message))?;
+        entry.validate(has_custom_checkers).map_err(|error| error_at(error.key, error.message))?;
         if suite.known_failures[..index].contains(entry) {
             return Err(error_at("reason", "this entry is listed twice".to_owned()));
         }
         let require = |key, noun: &str, names: &[String], choices: BTreeSet<&str>| {
-            names.iter().find(|it| !choices.contains(it.as_str())).map_or(Ok(()), |name| {
+            names.iter().find(|name| !choices.contains(name.as_str())).map_or(Ok(()), |name| {
                 Err(error_at(key, format!("no {noun} of this suite is called `{name}`"))
                     .help(format!("there are: {}", choices.iter().join(", "))))
             })
@@ -50,8 +50,8 @@ pub(crate) fn validate(suite: &Suite) -> ValidationResult {
         let keyspaces = workloads().map(WorkloadSpec::keyspace).collect();
         require("keyspace", "keyspace", entry.keyspace.as_slice(), keyspaces)?;
         let checkers =
-            workloads().flat_map(|it| it.checkers(suite.cluster.nodes, &Budget::default()));
-        let checkers = checkers.map(|it| it.name()).chain(HARNESS_CHECKERS).collect();
+            workloads().flat_map(|spec| spec.checkers(suite.cluster.nodes, &Budget::default()));
+        let checkers = checkers.map(|checker| checker.name()).chain(HARNESS_CHECKERS).collect();
         require("allow-unknown", "checker", &entry.allow_unknown, checkers)?;
     }
     Ok(())
@@ -67,7 +67,7 @@ pub fn validate_without_server(entries: &[KnownFailure]) -> ValidationResult {
             let message = "a test without a server has no anomalies; list a `cause`";
             return Err(error_at("anomaly", message));
         }
-        entry.validate(false).map_err(|it| error_at(it.key, &it.message))?;
+        entry.validate(false).map_err(|error| error_at(error.key, &error.message))?;
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ pub fn validate(suite: &Suite) -> ValidationResult {
     let target = suite.cluster.target();
     let can_compare = !matches!(target.info.protocol, Some(Protocol::S3))
         || target.info.isolated_reads.is_some() && suite.member_names().len() > 1;
-    if can_compare || suite.waive.iter().any(|it| it.gap == Reason::NoLocalReads) {
+    if can_compare || suite.waive.iter().any(|waiver| waiver.gap == Reason::NoLocalReads) {
         return Ok(());
     }
     let index = suite.workloads.iter().position(|entry| entry.workload.demands_local_reads());

@@ -53,7 +53,8 @@ impl Suite {
             .and_then(|()| suite.validate_election_deadline())
             .map_err(|error| SuiteError::meaning(name, text, error))?;
         suite.cluster.unset_defaults_of_target();
-        suite.faults = suite.faults.iter().filter(|it| !it.is_skipped(&suite)).cloned().collect();
+        suite.faults =
+            suite.faults.iter().filter(|fault| !fault.is_skipped(&suite)).cloned().collect();
         references::exempt_names_from_masking(&suite);
         Ok(suite)
     }

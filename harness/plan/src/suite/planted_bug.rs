@@ -25,7 +25,7 @@ impl FromStr for PlantedBug {
     type Err = String;
 
     fn from_str(name: &str) -> Result<PlantedBug, String> {
-        let bug = registry::bugs().into_iter().find(|it| it.name == name);
+        let bug = registry::bugs().into_iter().find(|bug| bug.name == name);
         bug.ok_or_else(|| format!("there is no bug `{name}`; `schism bugs` lists them"))
     }
 }

@@ -81,10 +81,7 @@ impl Rate {
 
     /// Returns the maximum rate over the whole run.
     pub fn highest(&self) -> f64 {
-        match self {
-            Rate::Constant(rate) => *rate,
-            Rate::Ramp(ramp) => ramp.values().copied().fold(0.0, f64::max),
-        }
+        self.rates().into_iter().fold(0.0, f64::max)
     }
 
     fn rates(&self) -> Vec<f64> {
@@ -108,7 +105,7 @@ impl Rate {
             let seconds = end.saturating_sub(now).as_secs_f64();
             let operations = f64::midpoint(rate, end_rate) * seconds;
             if operations >= remaining {
-                // Solves `rate * x + slope / 2 * x * x = left` in a form that allows a slope of zero.
+                // Solves `rate * x + slope / 2 * x * x = remaining` in a form that allows a slope of zero.
                 let slope = (end_rate - rate) / seconds;
                 let root = (rate * rate + 2.0 * slope * remaining).max(0.0).sqrt();
                 return now + Duration::from_secs_f64(2.0 * remaining / (rate + root));

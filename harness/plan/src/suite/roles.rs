@@ -17,8 +17,8 @@ impl Suite {
 
     /// Returns the names of the jobs and other nodes that get no faults.
     pub fn support_names(&self) -> Vec<String> {
-        let groups = self.all_groups().into_iter().filter(|it| !it.receives_faults());
-        groups.flat_map(|it| it.nodes).collect()
+        let groups = self.all_groups().into_iter().filter(|group| !group.receives_faults());
+        groups.flat_map(|group| group.nodes).collect()
     }
 
     /// Returns all node groups, including support nodes and jobs.
@@ -28,13 +28,13 @@ impl Suite {
 
     /// Returns the groups under test that have a name. Most targets have only one unnamed group.
     pub fn roles(&self) -> Vec<NodeGroup> {
-        self.groups().into_iter().filter(|it| !it.name.is_empty()).collect()
+        self.groups().into_iter().filter(|group| !group.name.is_empty()).collect()
     }
 
     /// Returns the nodes that serve clients, in order.
     pub fn client_nodes(&self) -> Vec<String> {
         let mut nodes = self.node_names();
-        for role in self.roles().iter().filter(|it| !it.serves_clients) {
+        for role in self.roles().iter().filter(|role| !role.serves_clients) {
             nodes.retain(|node| !role.nodes.contains(node));
         }
         nodes
@@ -46,11 +46,12 @@ impl Suite {
         path: &[PathSegment],
     ) -> ValidationResult<Vec<String>> {
         let roles = self.roles();
-        roles.iter().find(|it| it.name == name).map(|it| it.nodes.clone()).ok_or_else(|| {
-            let known = roles.iter().map(|it| &it.name).join(", ");
-            ValidationError::at(path, format!("there is no role `{name}`"))
-                .help(format!("cluster.target.roles has [{known}]"))
-        })
+        if let Some(role) = roles.iter().find(|role| role.name == name) {
+            return Ok(role.nodes.clone());
+        }
+        let known = roles.iter().map(|role| &role.name).join(", ");
+        Err(ValidationError::at(path, format!("there is no role `{name}`"))
+            .help(format!("cluster.target.roles has [{known}]")))
     }
 }
 
@@ -58,16 +59,16 @@ impl Suite {
 pub fn validate(suite: &Suite) -> ValidationResult {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
-    roles.iter().try_for_each(|it| validate_image(it, suite))?;
+    roles.iter().try_for_each(|role| validate_image(role, suite))?;
     let path = steps!["cluster", "target", "roles"];
     for (index, role @ NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
         let path_of = |key: &str| [&path[..], steps![index, key]].concat();
         if name.is_empty() && role.receives_faults() && suite.groups().len() > 1
-            || !name.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it))
+            || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
         {
             bail_at!(&path_of("name"), "must consist of letters, digits, `-` and `_`");
         }
-        if !name.is_empty() && roles[..index].iter().any(|it| it.name == *name) {
+        if !name.is_empty() && roles[..index].iter().any(|other| other.name == *name) {
             bail_at!(&path_of("name"), "two roles are named `{name}`");
         }
         if nodes.is_empty() {
@@ -78,18 +79,18 @@ pub fn validate(suite: &Suite) -> ValidationResult {
             continue;
         }
         require_distinct_nodes(suite, nodes, &path_of("nodes"))?;
-        if let Some(node) = nodes.iter().find(|it| !unassigned.contains(it)) {
+        if let Some(node) = nodes.iter().find(|node| !unassigned.contains(node)) {
             bail_at!(&path_of("nodes"), "{node} already has a role");
         }
-        if !suite.member_names().iter().any(|it| nodes.contains(it)) {
+        if !suite.member_names().iter().any(|member| nodes.contains(member)) {
             bail_at!(&path_of("nodes"), "has only spare nodes, which have no members to join");
         }
-        unassigned.retain(|it| !nodes.contains(it));
+        unassigned.retain(|node| !nodes.contains(node));
     }
     if let Some(node) = unassigned.first() {
         bail_at!(path, "{node} has no role");
     }
-    if !roles.iter().any(|it| it.serves_clients) {
+    if !roles.iter().any(|role| role.serves_clients) {
         bail_at!(path, "no role serves clients");
     }
     Ok(())
@@ -109,11 +110,11 @@ fn validate_support_nodes(
     }
     for node in nodes {
         if node.trim_matches('.').is_empty()
-            || !node.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it))
+            || !node.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
         {
             bail_at!(path, "`{node}` cannot name a directory");
         }
-        if all.iter().filter(|it| *it == node).count() > 1 {
+        if all.iter().filter(|other| *other == node).count() > 1 {
             return Err(ValidationError::at(path, format!("there is another node {node}"))
                 .help("`cluster.nodes` counts only the nodes that get faults; lower it, or use another name"));
         }
@@ -139,7 +140,7 @@ pub(crate) fn require_client_nodes(
     nodes: &[String],
     path: &[PathSegment],
 ) -> ValidationResult {
-    match nodes.iter().find(|it| !client_nodes.contains(it)) {
+    match nodes.iter().find(|node| !client_nodes.contains(node)) {
         Some(node) => bail_at!(path, "{node} has a role with `clients: false`"),
         None if nodes.is_empty() => bail_at!(path, "has no node that serves clients"),
         None => Ok(()),
@@ -147,15 +148,15 @@ pub(crate) fn require_client_nodes(
 }
 
 fn validate_image(group: &NodeGroup, suite: &Suite) -> ValidationResult {
-    let refuse =
+    let invalid =
         |key: &str, message| Err(ValidationError::at(steps!["cluster", "target", key], message));
     match (&group.image, &group.volume) {
-        (None, Some(_)) => refuse("volume", "has no effect without `image`"),
+        (None, Some(_)) => invalid("volume", "has no effect without `image`"),
         (Some(_), _) if !suite.cluster.hosts.is_empty() => {
-            refuse("image", "runs only on this machine, not on `cluster.hosts`")
+            invalid("image", "runs only on this machine, not on `cluster.hosts`")
         }
         (_, Some(volume)) if !volume.starts_with('/') || volume.trim_matches('/').is_empty() => {
-            refuse("volume", "must be an absolute path below the root, such as /var/lib/mysql")
+            invalid("volume", "must be an absolute path below the root, such as /var/lib/mysql")
         }
         _ => Ok(()),
     }

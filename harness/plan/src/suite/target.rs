@@ -25,7 +25,7 @@ impl ClusterSpec {
         let mut names = project.nodes();
         if self.spares > 0 {
             // The last nodes are the spares, and only servers can join.
-            names.sort_by_key(|it| project.container(it).kind == compose::Kind::Server);
+            names.sort_by_key(|node| project.container(node).kind == compose::Kind::Server);
         }
         names
     }
@@ -67,9 +67,9 @@ impl ClusterSpec {
     /// Whether the harness needs partitions even without faults: to fence a primary, or to read a replica in isolation.
     pub(crate) fn needs_partitions(&self) -> bool {
         let target = self.target();
-        let mut roles = target.info.groups.iter().filter_map(|it| it.ready_made);
+        let mut roles = target.info.groups.iter().filter_map(|group| group.ready_made);
         target.supports(Capability::Failover)
-            || roles.any(|it| it.has_promote_command)
+            || roles.any(|role| role.has_promote_command)
             || target.info.isolated_reads.is_some()
     }
 
@@ -89,8 +89,8 @@ impl Suite {
     pub fn failover_sets(&self) -> Vec<Vec<String>> {
         let main_set = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
         let mut roles = self.groups();
-        roles.retain(|it| it.ready_made.is_some_and(|target| target.has_promote_command));
-        main_set.into_iter().chain(roles.into_iter().map(|it| it.nodes)).collect()
+        roles.retain(|role| role.ready_made.is_some_and(|target| target.has_promote_command));
+        main_set.into_iter().chain(roles.into_iter().map(|role| role.nodes)).collect()
     }
 }
 
@@ -108,7 +108,7 @@ impl Plan {
         if !LAUNCHERS.contains(&target.info.name.rsplit('/').next().unwrap_or_default()) {
             settings.insert("target".to_owned(), target.info.name.clone());
         }
-        let roles: Vec<_> = self.suite.roles().into_iter().map(|it| it.name).collect();
+        let roles: Vec<_> = self.suite.roles().into_iter().map(|role| role.name).collect();
         if !roles.is_empty() && self.suite.cluster.project().is_none() {
             settings.insert("roles".to_owned(), roles.join(", "));
         }

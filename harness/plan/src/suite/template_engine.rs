@@ -43,7 +43,7 @@ pub(crate) fn render(
     // `~` and filters such as `join` bypass the formatter. If neither the template nor its values contain `True` or
     // `False`, that word in the output must come from a Boolean.
     let source = template.source();
-    let changes_case = ["title", "capitalize"].iter().any(|it| source.contains(it));
+    let changes_case = ["title", "capitalize"].iter().any(|filter| source.contains(filter));
     for word in ["True", "False"] {
         if text.contains(word)
             && !changes_case
@@ -62,7 +62,7 @@ fn lowercase_boolean(value: &Value) -> Value {
 
 /// Whether a string in `values` contains `word`. JSON spells its own Booleans in lower case.
 fn has_text(values: &Value, word: &str) -> bool {
-    serde_json::to_string(values).ok().is_none_or(|it| it.contains(word))
+    serde_json::to_string(values).ok().is_none_or(|json| json.contains(word))
 }
 
 /// Whether `error` means that the instruction limit or the output limit was exceeded.

@@ -56,7 +56,7 @@ pub struct Timeouts {
 impl Suite {
     /// Returns the timeout of the clients that the harness opens for itself.
     pub fn connect_timeout(&self) -> Duration {
-        let workload_timeouts = self.workloads.iter().map(|it| it.timeout);
+        let workload_timeouts = self.workloads.iter().map(|entry| entry.timeout);
         self.timeouts.connect.unwrap_or_else(|| workload_timeouts.fold(one_second(), Duration::max))
     }
 
@@ -79,7 +79,7 @@ impl Suite {
         } else if self.cluster.nodes < 2 {
             Some("with one node")
         } else {
-            let blocks_checks = self.faults.iter().any(|it| it.has(FaultTag::BlocksClients));
+            let blocks_checks = self.faults.iter().any(|fault| fault.has(FaultTag::BlocksClients));
             blocks_checks.then_some("beside a fault that blocks clients, and so the `leader` check")
         }
     }
@@ -139,10 +139,10 @@ impl Timeouts {
     /// Unsets each timeout that has its default. `quiesce` is the length of that phase.
     pub(super) fn unset_defaults(&mut self, quiesce: Duration) {
         let (default, availability_timeout) = (Timeouts::default(), self.availability_timeout());
-        self.setup.take_if(|it| *it == default.setup());
-        self.command.take_if(|it| *it == default.command());
-        self.warm_up.take_if(|it| *it == availability_timeout);
-        self.recovery.take_if(|it| *it == availability_timeout.max(quiesce));
+        self.setup.take_if(|timeout| *timeout == default.setup());
+        self.command.take_if(|timeout| *timeout == default.command());
+        self.warm_up.take_if(|timeout| *timeout == availability_timeout);
+        self.recovery.take_if(|timeout| *timeout == availability_timeout.max(quiesce));
     }
 
     pub(super) fn is_default(&self) -> bool {
@@ -156,7 +156,7 @@ impl Timeouts {
             ["startup", "setup", "command", "connect", "final-reads", "warm-up", "recovery"];
         let timeouts = [startup, setup, command, connect, final_reads, warm_up, recovery];
         for (name, timeout) in names.into_iter().zip(timeouts) {
-            if timeout.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
+            if timeout.is_some_and(|time| time.is_zero() || time > DURATION_MAX) {
                 bail_at!(steps!["timeouts", name], "must be above zero and at most 7 days");
             }
         }

@@ -1,4 +1,4 @@
-//! Semantic validation of a parsed suite (a test definition). `steps!` builds the YAML path that an error points at.
+//! Semantic validation of a parsed suite (a test definition).  Each error has the YAML path of the invalid value.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub fn validate(suite: &Suite) -> ValidationResult {
 
 /// Validates a suite that may have no workloads, as in a plan or in the interactive `schism up`.
 pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
-    let clients = suite.workloads.iter().map(|it| u64::from(it.clients.min(CLIENTS_MAX)));
+    let clients = suite.workloads.iter().map(|entry| u64::from(entry.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
         bail_at!(steps!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
     }
@@ -43,10 +43,10 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
     quorums::validate(suite)?;
     validate_phases(suite)?;
     suite.timeouts.validate()?;
-    if suite.must_elect_within.is_some_and(|it| it.is_zero() || it > DURATION_MAX) {
+    if suite.must_elect_within.is_some_and(|time| time.is_zero() || time > DURATION_MAX) {
         bail_at!(steps!["must-elect-within"], "must be above zero and at most 7 days");
     }
-    if suite.background_work.is_some_and(|it| it > DURATION_MAX) {
+    if suite.background_work.is_some_and(|time| time > DURATION_MAX) {
         bail_at!(steps!["background-work"], "must be at most 7 days");
     }
     if suite.must_recover && !suite.expects_recovery() {
@@ -82,19 +82,13 @@ fn validate_explore_workloads(suite: &Suite) -> ValidationResult {
 
 /// Checks all that is needed to start the cluster.
 pub fn validate_cluster(suite: &Suite) -> ValidationResult {
-    validate_name(&suite.suite)?;
-    validate_target(suite)?;
-    validate_nodes(suite)
-}
-
-/// Checks the name, because it becomes the name of a directory.
-fn validate_name(name: &str) -> ValidationResult {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    if name.is_empty() || !name.chars().all(is_allowed) {
+    let name = &suite.suite;
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)) {
         let message = format!("`{name}` cannot name a run directory");
         return Err(ValidationError::new("suite", message).help("use letters, digits, `-` and `_`"));
     }
-    Ok(())
+    validate_target(suite)?;
+    validate_nodes(suite)
 }
 
 fn validate_target(suite: &Suite) -> ValidationResult {
@@ -106,15 +100,13 @@ fn validate_target(suite: &Suite) -> ValidationResult {
         (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Placement),
         (steps!["bug"], suite.bug.is_some(), PLANTED_BUGS),
     ];
-    if let Some((path, _, needed)) =
-        keys.iter().find(|(_, is_set, it)| *is_set && !target.supports(*it))
-    {
+    let unsupported = keys.iter().find(|(_, is_set, needed)| *is_set && !target.supports(*needed));
+    if let Some((path, _, needed)) = unsupported {
         bail_at!(path, "needs a target with {}, not {name}", needed.description());
     }
     for (index, entry) in suite.workloads.iter().enumerate() {
-        if let Err(error) =
-            workloads::connector(&*entry.workload.build(), &*target.info.driver, &[])
-        {
+        let workload = entry.workload.build();
+        if let Err(error) = workloads::connector(&*workload, &*target.info.driver, &[]) {
             let path = steps!["workloads", index, "workload"];
             let error = ValidationError::at(path, format!("{name}: {error}"));
             return Err(error.help(if suite.cluster.target_overrides().operations.is_empty() {
@@ -176,9 +168,9 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
             );
         }
         spec.validate().map_err(|error| ValidationError::at(path, error.to_string()))?;
-        if matches!(spec.without_command(), WorkloadSpec::TestTemplate(it) if it.is_in_containers())
+        if matches!(spec.without_command(), WorkloadSpec::TestTemplate(test) if test.is_in_containers())
             && (spec != spec.without_command()
-                || suite.all_groups().iter().all(|it| it.image.is_none()))
+                || suite.all_groups().iter().all(|group| group.image.is_none()))
         {
             bail_at!(path, "needs `directory`, or else nodes in images and no `check-command`");
         }
@@ -292,7 +284,7 @@ pub fn require_known_nodes(
     path: &[PathSegment],
 ) -> ValidationResult {
     let known = suite.node_names();
-    let Some(index) = nodes.iter().position(|it| !known.contains(it)) else { return Ok(()) };
+    let Some(index) = nodes.iter().position(|node| !known.contains(node)) else { return Ok(()) };
     let message = format!("there is no node `{}`", nodes[index]);
     Err(ValidationError::at(&[path, &[index.into()]].concat(), message)
         .help(format!("the cluster's nodes are {}", known.join(", "))))

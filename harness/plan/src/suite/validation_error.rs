@@ -30,9 +30,13 @@ impl ValidationError {
 
     /// Prepends `key` to the error's path.
     #[must_use]
-    pub fn below(mut self, key: &str) -> ValidationError {
-        self.path.insert(0, key.into());
-        self
+    pub fn below(self, key: &str) -> ValidationError {
+        self.within(&[key.into()])
+    }
+
+    /// Prepends `parent` to the error's path.
+    pub(crate) fn within(self, parent: &[PathSegment]) -> ValidationError {
+        ValidationError { path: [parent, &self.path].concat(), ..self }
     }
 
     /// Truncates the error's path to the length of `path`, so that it points at an enclosing value.
@@ -50,7 +54,7 @@ impl ValidationError {
     }
 }
 
-/// Builds a path into a document from keys and indices: `steps!["faults", 0, "kill"]`.
+/// Builds a path into a document from keys and indices: `yaml_path!["faults", 0, "kill"]`.
 #[macro_export]
 macro_rules! steps {
     ($($step:expr),*) => { &[$($crate::suite::PathSegment::from($step)),*] };

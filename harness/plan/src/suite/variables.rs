@@ -40,7 +40,7 @@ struct Defaults {
 /// Returns the variables of the suite `text`, with their default values.
 pub fn defaults(file: &str, text: &str) -> Result<VariableValues, SuiteError> {
     let defaults = yaml::parse::<Defaults>(text);
-    defaults.map(|it| it.variables).map_err(|error| SuiteError::syntax(file, text, &error))
+    defaults.map(|parsed| parsed.variables).map_err(|error| SuiteError::syntax(file, text, &error))
 }
 
 /// Returns the suite `text` with its references replaced. `overrides` take precedence over its defaults.
@@ -56,7 +56,7 @@ pub(super) fn expand(
     let mut values = defaults(file, text)?;
     values.extend(overrides.clone());
     for (name, value) in &values {
-        validate(name, value).map_err(|it| SuiteError::meaning(file, text, it))?;
+        validate(name, value).map_err(|error| SuiteError::meaning(file, text, error))?;
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
     let definition = Regex::new(r"\{%[-+]?\s*(?:for|set|with)\s+\(?(\w+(?:\s*,\s*\w+)*)")
@@ -67,9 +67,9 @@ pub(super) fn expand(
     let expanded = yaml::replace_values(text, &mut |section, scalar| {
         let is_setting = !["suite", "about", "variables"].contains(&section);
         let mut added_bytes = 0;
-        let definitions = definition.captures_iter(scalar).filter_map(|it| it.get(1));
+        let definitions = definition.captures_iter(scalar).filter_map(|found| found.get(1));
         let local_names: BTreeSet<&str> =
-            definitions.flat_map(|it| it.as_str().split(',')).map(str::trim).collect();
+            definitions.flat_map(|names| names.as_str().split(',')).map(str::trim).collect();
         let replaced = reference.replace_all(scalar, |found: &Captures<'_>| {
             // Stop expanding at the size limit, because the parser will reject the text anyway.
             let value = values.get(&found[1]).filter(|_| added_bytes <= yaml::BYTES_MAX);
@@ -94,7 +94,7 @@ pub(super) fn expand(
                 unused.remove(*name);
             }
             let bound = template.bind(&values);
-            failure = bound.as_ref().err().map(|it| ValidationError::at(steps![section], it));
+            failure = bound.as_ref().err().map(|why| ValidationError::at(steps![section], why));
             return bound.ok().as_deref().map(to_scalar);
         }
         (replaced != scalar).then(|| to_scalar(&replaced))
@@ -127,14 +127,14 @@ impl<'a> Template<'a> {
         let compiled = engine.template_from_str(text).ok()?;
         let names = compiled.undeclared_variables(false);
         let used = names.iter().filter_map(|name| values.get_key_value(name));
-        let variables: BTreeMap<_, _> = used.map(|(name, it)| (&**name, typed(it))).collect();
+        let variables: BTreeMap<_, _> = used.map(|(name, text)| (&**name, typed(text))).collect();
         let needs_node = names.len() > variables.len();
         (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
     }
 
     /// Renders the template, or else prefixes it with `set` statements. Most rendering errors are left for the target.
     fn bind(&self, values: &VariableValues) -> Result<String, String> {
-        if let Some(name) = self.variables.keys().find(|it| is_ambiguous(&values[**it])) {
+        if let Some(name) = self.variables.keys().find(|name| is_ambiguous(&values[**name])) {
             return Err(format!(
                 "an expression would take {} as text. Spell it as in 0.5, 7 or true, or write \
                  \"{{{{{name}}}}}\" with the quotes for its text",
@@ -147,7 +147,7 @@ impl<'a> Template<'a> {
             }
             result => result.ok(),
         };
-        let is_final = |it: &String| !self.needs_node && !MARKUP.iter().any(|m| it.contains(m));
+        let is_final = |text: &String| !self.needs_node && !MARKUP.iter().any(|m| text.contains(m));
         Ok(rendered.filter(is_final).unwrap_or_else(|| {
             let set = |(name, value)| format!("{{% set {name} = {value} %}}");
             self.variables.iter().map(set).join("") + self.compiled.source()
@@ -157,25 +157,25 @@ impl<'a> Template<'a> {
 
 /// Whether `text` looks like a number or a Boolean, but has a spelling that stays text, such as `0.50` or `False`.
 fn is_ambiguous(text: &str) -> bool {
-    let is_number = text.parse::<f64>().is_ok() && text.contains(|it: char| it.is_ascii_digit());
+    let is_number = text.parse::<f64>().is_ok() && text.contains(|c: char| c.is_ascii_digit());
     typed(text).is_string() && (is_number || text.to_lowercase().parse::<bool>().is_ok())
 }
 
 /// Returns `text` as a number or a Boolean if it is spelled like one. `1.10` and `007` stay text.
 fn typed(text: &str) -> serde_json::Value {
     let value = text.parse::<serde_json::Value>().ok();
-    let value = value.filter(|it| it.is_number() || it.is_boolean());
-    value.filter(|it| it.to_string().as_str() == text).unwrap_or_else(|| text.into())
+    let value = value.filter(|value| value.is_number() || value.is_boolean());
+    value.filter(|value| value.to_string().as_str() == text).unwrap_or_else(|| text.into())
 }
 
 fn validate(name: &str, value: &str) -> ValidationResult {
-    let is_identifier = name.starts_with(|it: char| it.is_ascii_alphabetic())
-        && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+    let is_identifier = name.starts_with(|c: char| c.is_ascii_alphabetic())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     let message = if !is_identifier {
         "a name is a letter, followed by letters, digits or `_`".to_owned()
     } else if TEMPLATE_NAMES.contains(&name) || ["entrypoint", "subject"].contains(&name) {
         "the templates of targets define this name; choose another".to_owned()
-    } else if let Some(markup) = MARKUP.into_iter().find(|it| value.contains(it)) {
+    } else if let Some(markup) = MARKUP.into_iter().find(|markup| value.contains(markup)) {
         format!("a value is plain text, and cannot contain {markup:?}")
     } else if value.len() > VALUE_BYTES_MAX {
         format!("a value has at most {VALUE_BYTES_MAX} bytes")
@@ -190,10 +190,10 @@ fn to_scalar(text: &str) -> String {
     if !typed(text).is_string() {
         return text.to_owned();
     }
-    let escaped = text.chars().map(|it| match it {
-        '"' | '\\' | '\n' => it.escape_default().to_string(),
-        ' '..='~' => it.to_string(),
-        _ => format!("\\U{:08x}", u32::from(it)),
+    let escaped = text.chars().map(|c| match c {
+        '"' | '\\' | '\n' => c.escape_default().to_string(),
+        ' '..='~' => c.to_string(),
+        _ => format!("\\U{:08x}", u32::from(c)),
     });
     format!("\"{}\"", escaped.collect::<String>())
 }

@@ -89,6 +89,6 @@ impl NodeGroup {
 
     /// Whether `node` is in this group.
     pub fn contains(&self, node: &str) -> bool {
-        self.nodes.iter().any(|it| it == node)
+        self.nodes.iter().any(|name| name == node)
     }
 }

@@ -40,7 +40,7 @@ pub struct TargetInfo {
     /// Whether an upgrade calls `launch` again with [`NodeContext::program`]. Otherwise it replaces the executable.
     pub relaunches: bool,
     /// Whether the server is unmodified, and runs in Linux namespaces where clock and disk faults are injected. If not,
-    /// it must accept `--clock` and `--disk-faults`, and connect to its peers at [`Peer::link`](super::Peer).
+    /// it must accept `--clock` and `--disk-faults`, and connect to its peers at [`Peer::link_address`](super::Peer).
     pub needs_sandbox: bool,
     /// Whether its nodes start and detect failures within a second, and need little CPU for an operation. Sweeps
     /// and explorations then use shorter times and higher rates.

@@ -55,7 +55,7 @@ impl MayExit {
     pub fn allows(&self, code: i32) -> bool {
         match self {
             MayExit::Any(is_allowed) => *is_allowed && !CRASH_CODES.contains(&code),
-            MayExit::Codes(codes) => codes.iter().any(|it| i32::from(*it) == code),
+            MayExit::Codes(codes) => codes.iter().any(|allowed| i32::from(*allowed) == code),
         }
     }
 }
@@ -72,10 +72,11 @@ pub fn resolve_dependencies(
     let mut earlier = Dependencies::new();
     for group in groups {
         for node in &group.nodes {
-            let waits = declared(node).map_or(Ok(earlier.clone()), |it| expand_roles(groups, it));
+            let waits =
+                declared(node).map_or(Ok(earlier.clone()), |waits| expand_roles(groups, waits));
             resolved.insert(node.clone(), waits.map_err(|why| format!("{node} depends on {why}"))?);
         }
-        earlier.extend(group.nodes.iter().map(|it| (it.clone(), StartCondition::Ready)));
+        earlier.extend(group.nodes.iter().map(|node| (node.clone(), StartCondition::Ready)));
     }
     require_acyclic(&resolved).map(|()| resolved)
 }
@@ -83,8 +84,8 @@ pub fn resolve_dependencies(
 fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependencies, String> {
     let mut nodes = Dependencies::new();
     for (name, condition) in declared {
-        let owner = groups.iter().find(|it| it.contains(&name));
-        let Some(group) = owner.or(groups.iter().find(|it| it.name == name)) else {
+        let owner = groups.iter().find(|group| group.contains(&name));
+        let Some(group) = owner.or(groups.iter().find(|group| group.name == name)) else {
             return Err(format!("`{name}`, which is neither a role nor a node"));
         };
         if condition == StartCondition::Completed && group.kind != NodeKind::Job {
@@ -93,7 +94,7 @@ fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependen
         if owner.is_some() && condition != StartCondition::Ready {
             nodes.insert(name, condition);
         } else {
-            nodes.extend(group.nodes.iter().map(|it| (it.clone(), condition)));
+            nodes.extend(group.nodes.iter().map(|node| (node.clone(), condition)));
         }
     }
     Ok(nodes)
@@ -102,7 +103,8 @@ fn expand_roles(groups: &[NodeGroup], declared: Dependencies) -> Result<Dependen
 fn require_acyclic(dependencies: &BTreeMap<String, Dependencies>) -> Result<(), String> {
     let mut waiting: BTreeSet<_> = dependencies.keys().collect();
     while !waiting.is_empty() {
-        let can_start = |node: &&String| dependencies[*node].keys().all(|it| !waiting.contains(it));
+        let can_start =
+            |node: &&String| dependencies[*node].keys().all(|other| !waiting.contains(other));
         let Some(next) = waiting.iter().copied().find(can_start) else {
             return Err(format!(
                 "a cycle of dependencies keeps {} from starting; a role without `depends-on` waits for all earlier roles",

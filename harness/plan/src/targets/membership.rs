@@ -109,15 +109,15 @@ impl Change {
 
     /// Whether this change has begun in `view`, or is complete.
     pub fn is_in(&self, view: &View) -> bool {
-        let staying = |name: &String| view.members.get(name).filter(|it| !it.is_leaving);
+        let staying = |name: &String| view.members.get(name).filter(|member| !member.is_leaving);
         match self {
             Change::Join { node, replaces } => {
                 staying(node).is_some() && replaces.as_ref().and_then(staying).is_none()
             }
             Change::Leave { node } => staying(node).is_none(),
-            Change::Remove { node, .. } => staying(node).is_none_or(|it| it.is_dead),
+            Change::Remove { node, .. } => staying(node).is_none_or(|member| member.is_dead),
             Change::Reweigh { node, weight } => {
-                staying(node).is_some_and(|it| it.weight == Some(*weight))
+                staying(node).is_some_and(|member| member.weight == Some(*weight))
             }
         }
     }

@@ -298,7 +298,7 @@ impl Description {
         let inherits_operations = own.operations.is_empty() && has_same_client;
         // Inherit `version` only if `start` still runs `{{program}}`, or it would report another program's version.
         let starts_program =
-            own.start.is_empty() || own.start.iter().any(|it| it.contains("program"));
+            own.start.is_empty() || own.start.iter().any(|word| word.contains("program"));
         let version =
             if own.version.is_empty() && starts_program { base.version } else { own.version };
         Description {

@@ -30,7 +30,7 @@ pub struct NodeContext {
     pub support_nodes: Vec<Peer>,
     /// The build of the server that an upgrade starts in place of the usual one.
     pub program: Option<String>,
-    /// The node's directory within the run's output directory. Unlike `home`, it is always on this machine.
+    /// The node's directory within the run's output directory. Unlike `directory`, it is always on this machine.
     pub local_home: PathBuf,
     /// The `schism` program of this run.
     pub schism: PathBuf,
@@ -47,7 +47,8 @@ pub struct NodeContext {
 impl NodeContext {
     /// Returns the group that this node belongs to.
     pub fn group(&self) -> &NodeGroup {
-        self.groups.iter().find(|it| it.contains(&self.name)).expect("every node is in a group")
+        let group = self.groups.iter().find(|group| group.contains(&self.name));
+        group.expect("every node is in a group")
     }
 
     /// Returns the absolute path of the run directory.
@@ -72,8 +73,8 @@ impl NodeContext {
     ///
     /// Returns an error unless `name` consists of letters, digits and `_`, and `value` has no NUL.
     pub fn export(&self, name: &str, value: &str) -> Result<()> {
-        let is_name = name.starts_with(|it: char| !it.is_ascii_digit())
-            && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+        let is_name = name.starts_with(|c: char| !c.is_ascii_digit())
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         ensure!(
             is_name && !value.contains('\0'),
             "{} exports a variable that is not NAME=value, with letters, digits and `_` in NAME",
@@ -117,7 +118,7 @@ pub struct Launch {
     pub command: Vec<String>,
     /// Further environment variables.
     pub environment: BTreeMap<String, String>,
-    /// Files to write into [`NodeContext::home`] before the first start, by name.
+    /// Files to write into [`NodeContext::directory`] before the first start, by name.
     pub files: BTreeMap<String, String>,
     /// The server's executable, if `command` starts it through a shell. The harness cannot replace it there, so the
     /// target must apply [the suite's `program`](crate::suite::ClusterSpec::program) itself.

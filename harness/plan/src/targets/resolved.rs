@@ -64,22 +64,22 @@ impl ResolvedTarget {
 
     /// Returns the replication factor of `keyspace`, or 0 if the harness cannot know it.
     pub fn replica_count(&self, suite: &Suite, keyspace: &str) -> usize {
-        self.replicas().map_or(suite.cluster.nodes, |it| it.count(suite, keyspace))
+        self.replicas().map_or(suite.cluster.nodes, |replicas| replicas.count(suite, keyspace))
     }
 
     /// Returns an error if this machine lacks something that a run needs.
     pub fn check_prerequisites(&self) -> Result<()> {
-        self.info.environment.as_ref().map_or(Ok(()), |it| it.check_prerequisites())
+        self.info.environment.as_ref().map_or(Ok(()), |clients| clients.check_prerequisites())
     }
 
     /// Checks that the fault `restart` can upgrade `nodes` to another executable.
     pub fn validate_upgrade(&self, nodes: &[String]) -> Result<(), &'static str> {
         let groups =
-            self.info.groups.iter().filter(|it| nodes.iter().any(|node| it.contains(node)));
-        if !groups.clone().all(|it| it.uses_program) {
+            self.info.groups.iter().filter(|group| nodes.iter().any(|node| group.contains(node)));
+        if !groups.clone().all(|group| group.uses_program) {
             return Err("needs a target that has a `program`, and starts it as `{{program}}`");
         }
-        if !groups.map(|it| &it.program).all_equal() {
+        if !groups.map(|group| &group.program).all_equal() {
             return Err("would replace different programs; select one role with `nodes`");
         }
         Ok(())
@@ -111,7 +111,8 @@ impl TargetCache {
         spec: Option<&TargetSpec>,
         nodes: Vec<String>,
     ) -> ValidationResult<Arc<ResolvedTarget>> {
-        if let Some(last) = self.entry().filter(|it| it.spec.as_ref() == spec && it.nodes == nodes)
+        if let Some(last) =
+            self.entry().filter(|last| last.spec.as_ref() == spec && last.nodes == nodes)
         {
             return Ok(Arc::clone(&last.target));
         }

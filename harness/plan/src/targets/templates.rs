@@ -74,12 +74,12 @@ impl From<&NodeContext> for TemplateVariables {
             addresses: None,
         };
         let peers = |is_spare: bool| {
-            node.nodes.iter().filter(move |it| it.is_spare == is_spare).map(member)
+            node.nodes.iter().filter(move |peer| peer.is_spare == is_spare).map(member)
         };
         let mut all = node.nodes.iter().chain(&node.support_nodes);
         TemplateVariables {
             node: node.name.clone(),
-            number: all.position(|it| it.name == node.name).unwrap_or_default() + 1,
+            number: all.position(|peer| peer.name == node.name).unwrap_or_default() + 1,
             ip: node.address.ip(),
             port: node.address.port(),
             home: node.home.clone(),
@@ -102,7 +102,7 @@ impl TemplateVariables {
     /// Adds a dummy member for each node of `groups`, so that validation also accepts names other than `n1`, `n2`, ….
     #[must_use]
     pub fn with_nodes_of(mut self, groups: &[NodeGroup]) -> TemplateVariables {
-        for node in groups.iter().flat_map(|it| &it.nodes) {
+        for node in groups.iter().flat_map(|group| &group.nodes) {
             self.members.push(TemplateNode { node: node.clone(), ip: self.ip, addresses: None });
         }
         self
@@ -111,17 +111,18 @@ impl TemplateVariables {
     /// If roles run separate clusters, keeps only the nodes of this node's cluster, and renumbers it among them.
     #[must_use]
     pub fn scoped_to_own_cluster(mut self, groups: &[NodeGroup]) -> TemplateVariables {
-        let group_of = |node: &str| groups.iter().find(|it| it.contains(node));
-        let has_subclusters = groups.iter().any(|it| it.ready_made.is_some());
+        let group_of = |node: &str| groups.iter().find(|group| group.contains(node));
+        let has_subclusters = groups.iter().any(|group| group.ready_made.is_some());
         let Some(own) = group_of(&self.node).filter(|_| has_subclusters) else { return self };
+        let is_own_cluster = |group: &NodeGroup| group.shares_target_with(own);
         for nodes in [&mut self.members, &mut self.spares, &mut self.support_nodes] {
-            nodes.retain(|it| group_of(&it.node).is_none_or(|group| group.shares_target_with(own)));
+            nodes.retain(|peer| group_of(&peer.node).is_none_or(is_own_cluster));
         }
         if own.ready_made.is_some() {
             self.members.append(&mut self.support_nodes);
         }
         let mut all = self.members.iter().chain(&self.spares).chain(&self.support_nodes);
-        self.number = all.position(|it| it.node == self.node).unwrap_or_default() + 1;
+        self.number = all.position(|other| other.node == self.node).unwrap_or_default() + 1;
         self
     }
 
@@ -130,10 +131,9 @@ impl TemplateVariables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
         // A template may name a node that only larger clusters have.
-        let members: Vec<_> = (1..=NODES_MAX)
-            .map(|it| TemplateNode { node: format!("n{it}"), ip, addresses: addresses.cloned() })
-            .collect();
-        let number = members.iter().position(|it| it.node == node).unwrap_or_default() + 1;
+        let member = |node| TemplateNode { node, ip, addresses: addresses.cloned() };
+        let members: Vec<_> = (1..=NODES_MAX).map(|number| member(format!("n{number}"))).collect();
+        let number = members.iter().position(|member| member.node == node).unwrap_or_default() + 1;
         TemplateVariables {
             node,
             number,
@@ -160,8 +160,8 @@ impl Templates {
                 .map(|it| context! { node => &it.node, ip => Serde(it.ip), port => group.port })
                 .collect::<Value>()
         };
-        let named = groups.iter().filter(|it| !it.name.is_empty());
-        let roles = Value::from_pairs(named.map(|it| (it.name.as_str(), members_of(it))));
+        let named = groups.iter().filter(|group| !group.name.is_empty());
+        let roles = Value::from_pairs(named.map(|group| (group.name.as_str(), members_of(group))));
         let group = groups.iter().find(|it| it.contains(&variables.node)).unwrap_or(&groups[0]);
         let variables = variables.scoped_to_own_cluster(groups);
 
@@ -201,7 +201,7 @@ impl Templates {
     /// Renders `text`. An error points at `field`.
     pub fn text(&self, field: &str, text: &str) -> ValidationResult<String> {
         let template = self.environment.template_from_str(text);
-        template.and_then(|it| render(&it, self.variables.clone())).map_err(|error| {
+        template.and_then(|template| render(&template, self.variables.clone())).map_err(|error| {
             ValidationError::at(steps!["target", field], describe_error(self, text, &error))
         })
     }
@@ -228,7 +228,7 @@ fn describe_error(
 ) -> String {
     let known = TEMPLATE_NAMES.join(", ");
     let template = environment.template_from_str(text);
-    let named = template.map_or_default(|it| it.undeclared_variables(false));
+    let named = template.map_or_default(|template| template.undeclared_variables(false));
     let is_unknown = |name: &&String| variables.get_attr(name).is_ok_and(|it| it.is_undefined());
     if let Some(name) = named.iter().filter(is_unknown).min().filter(|_| !is_limit_exceeded(error))
     {

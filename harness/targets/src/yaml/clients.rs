@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use plan::suite::{Suite, ValidationError, ValidationResult};
+use plan::suite::{Load, Suite, ValidationError, ValidationResult};
 use plan::targets::templates::CLIENTS_DIRECTORY;
 use plan::targets::{Description, LoginSpec, NodeContext};
 use plan::{Plan, registry};
@@ -36,7 +36,8 @@ static CLIENTS_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
 const PYMYSQL_WITH_RSA: &str = "'pymysql[rsa]'";
 
 fn runs_in_python(script: &str) -> bool {
-    Command::new("python3").args(["-c", script]).output().is_ok_and(|it| it.status.success())
+    let output = Command::new("python3").args(["-c", script]).output();
+    output.is_ok_and(|output| output.status.success())
 }
 
 /// Whether `target` uses `{{clients}}` outside its `client` key, such as in its health checks or its setup.
@@ -65,10 +66,10 @@ fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static
 impl YamlTarget {
     /// Returns an error if a workload of `suite` needs a client, and the target has none.
     pub(super) fn require_client(&self, suite: &Suite) -> ValidationResult {
-        let mut workloads = suite.workloads.iter().map(|it| it.workload.build());
-        if self.client == NO_CLIENT
-            && workloads.any(|it| it.own_operations().and_then(|it| it.connector(&[])).is_none())
-        {
+        let needs_client = |entry: &Load| {
+            entry.workload.build().own_operations().and_then(|own| own.connector(&[])).is_none()
+        };
+        if self.client == NO_CLIENT && suite.workloads.iter().any(needs_client) {
             let message =
                 "names no `client`: redis, etcd, postgres, or { command: [python3, client.py] }";
             return Err(ValidationError::new("cluster.target", message));
@@ -88,11 +89,11 @@ impl YamlTarget {
 
     /// Whether an image or a program is named MariaDB. Follows links, because Debian's `mysqld` links to `mariadbd`.
     fn runs_mariadb(&self) -> bool {
-        self.role_descriptions.iter().chain([&self.description]).any(|it| {
-            let path =
-                it.program.as_ref().and_then(|it| find_program(it.as_ref())?.canonicalize().ok());
-            let name = it.image.clone().or(path.map(|it| it.display().to_string()));
-            name.is_some_and(|it| it.contains("mariadb"))
+        self.role_descriptions.iter().chain([&self.description]).any(|target| {
+            let path = target.program.as_ref().and_then(|name| find_program(name.as_ref()));
+            let path = path.and_then(|path| path.canonicalize().ok());
+            let name = target.image.clone().or(path.map(|path| path.display().to_string()));
+            name.is_some_and(|name| name.contains("mariadb"))
         })
     }
 

@@ -33,11 +33,11 @@ impl YamlTarget {
             if role.like.is_some() && is_variable(&format!("_{prefix}")) {
                 templates.insert(format!("SCHISM_{prefix}_NODES"), "{{addresses}}".to_owned());
             }
-            let is_member = |node: &str| role.nodes.iter().any(|it| it == node);
+            let is_member = |node: &str| role.nodes.iter().any(|name| name == node);
             let strings =
-                self.render_for(&templates, variables, &is_member).map_err(|mut it| {
-                    it.path.splice(1..1, ["roles".into(), index.into()]);
-                    it
+                self.render_for(&templates, variables, &is_member).map_err(|mut error| {
+                    error.path.splice(1..1, ["roles".into(), index.into()]);
+                    error
                 })?;
             role_values
                 .extend(strings.into_iter().map(|(name, value)| (prefix.clone(), name, value)));
@@ -60,17 +60,18 @@ impl YamlTarget {
         variables: &TemplateVariables,
         is_member: &dyn Fn(&str) -> bool,
     ) -> ValidationResult<Strings> {
-        if let Some(name) = templates.keys().find(|it| !is_variable(it)) {
+        if let Some(name) = templates.keys().find(|name| !is_variable(name)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
             let path = steps!["target", "connection", name.as_str()];
             return Err(ValidationError::at(path, message));
         }
         let nodes = variables.members.iter().chain(&variables.support_nodes);
-        let nodes = nodes.filter(|it| is_member(&it.node)).collect_vec();
+        let nodes = nodes.filter(|member| is_member(&member.node)).collect_vec();
         let Some(first) = nodes.first().filter(|_| !templates.is_empty()) else {
             return Ok(Strings::new());
         };
-        let addresses = nodes.iter().map(|it| SocketAddr::new(it.ip, self.port_of(&it.node)));
+        let addresses =
+            nodes.iter().map(|member| SocketAddr::new(member.ip, self.port_of(&member.node)));
         let address_variables = context! {
             ip => Serde(first.ip),
             port => self.port_of(&first.node),
@@ -84,6 +85,6 @@ impl YamlTarget {
 }
 
 fn is_variable(name: &str) -> bool {
-    name.starts_with(|it: char| !it.is_ascii_digit())
-        && name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_')
+    name.starts_with(|c: char| !c.is_ascii_digit())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }

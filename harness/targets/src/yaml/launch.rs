@@ -16,12 +16,11 @@ impl YamlTarget {
         let groups = self.node_groups(std::slice::from_ref(&variables.node));
         let members = variables.clone().scoped_to_own_cluster(&groups).members.len();
         let replicas = self.description_of(&variables.node).replicas;
-        let replicas = replicas.map_or(members, |it| it.min(members));
+        let replicas = replicas.map_or(members, |count| count.min(members));
         // An error is ignored here, because `validate_templates` has already reported it.
         let connection = self.has_ready_made_roles().then(|| self.render_connection(&variables));
-        let mut datacentres = variables.datacentres.iter();
-        let datacentre =
-            datacentres.find(|it| it.1.contains(&variables.node)).map_or("", |it| it.0);
+        let own = variables.datacentres.iter().find(|(_, nodes)| nodes.contains(&variables.node));
+        let datacentre = own.map_or("", |(name, _)| name);
         let replicas_by_datacentre = spread_replicas(&variables.datacentres, replicas);
         let placement = context! { replicas, datacentre, replicas_by_datacentre };
         let templates = Templates::new(&groups, variables).with(placement);
@@ -77,7 +76,7 @@ impl YamlTarget {
 
 /// Renders the launch. Also renders the templates that are used only later, to report their errors early.
 fn render(templates: &Templates, target: &Description) -> ValidationResult<Launch> {
-    if target.stop_timeout.is_some_and(|it| it.is_zero()) {
+    if target.stop_timeout.is_some_and(|timeout| timeout.is_zero()) {
         return Err(ValidationError::new("target.stop-timeout", "must be greater than zero"));
     }
     let restart = target.restart.unwrap_or_default();

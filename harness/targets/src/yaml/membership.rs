@@ -25,12 +25,12 @@ impl YamlTarget {
         else {
             return Ok(());
         };
-        let refuse = |message| Err(ValidationError::new("target.membership", message));
+        let invalid = |message| Err(ValidationError::new("target.membership", message));
         if list.is_empty() || remove.is_empty() {
-            return refuse("needs the commands `list` and `remove`");
+            return invalid("needs the commands `list` and `remove`");
         }
         if *min_members == Some(0) {
-            return refuse("`min-members` must be at least 1");
+            return invalid("`min-members` must be at least 1");
         }
         let templates = self.templates(self.example_variables(node));
         templates.command("membership", list)?;
@@ -43,15 +43,17 @@ impl YamlTarget {
             self.templates(node.into()).command("membership", &self.commands(node)?.list)?;
         let output = node.machine.run(&command, node.timeouts.command()).await?;
         // Names may contain hyphens, but servers also add prefixes, as in `etcd-n1`. So only unknown tokens are split.
-        let tokens = output.split(|it: char| !it.is_ascii_alphanumeric() && !"._-".contains(it));
-        let is_node = |word: &str| node.nodes.iter().any(|it| it.name == word);
+        let tokens = output.split(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c));
+        let is_node = |word: &str| node.nodes.iter().any(|peer| peer.name == word);
         let mut words: Vec<_> = tokens.clone().collect();
-        words.extend(tokens.filter(|it| !is_node(it)).flat_map(|it| it.split(['_', '-'])));
-        let listed = node.nodes.iter().filter(|it| {
-            words.contains(&it.name.as_str())
-                || words.contains(&it.address.ip().to_string().as_str())
+        words.extend(
+            tokens.filter(|token| !is_node(token)).flat_map(|token| token.split(['_', '-'])),
+        );
+        let listed = node.nodes.iter().filter(|peer| {
+            words.contains(&peer.name.as_str())
+                || words.contains(&peer.address.ip().to_string().as_str())
         });
-        let view = View { lacks_epoch: true, ..View::new(0, listed.map(|it| it.name.clone())) };
+        let view = View { lacks_epoch: true, ..View::new(0, listed.map(|peer| peer.name.clone())) };
         ensure!(
             view.has_member(&node.name),
             "`membership.list` does not print the node's own name or IP address"
@@ -72,7 +74,7 @@ impl YamlTarget {
             Change::Leave { node } | Change::Remove { node, .. } => (remove, node),
             Change::Reweigh { .. } => unreachable!("`reweigh` requires keyspaces"),
         };
-        let index = via.nodes.iter().position(|it| it.name == *subject);
+        let index = via.nodes.iter().position(|peer| peer.name == *subject);
         let index = index.expect("plans name only nodes of the cluster");
         let variables =
             TemplateVariables { node: subject.clone(), number: index + 1, ..via.into() };
@@ -100,13 +102,13 @@ impl MembershipApi for YamlTarget {
         _: Duration,
     ) -> Result<(), ChangeError> {
         let command = self.next_command(via, change).await;
-        let command = command.map_err(|it| ChangeError::Refused(format!("{it:#}")))?;
+        let command = command.map_err(|error| ChangeError::Refused(format!("{error:#}")))?;
         if command.is_empty() {
             return Ok(());
         }
         // A failed command is indeterminate, because the members may still commit the change.
         via.run(&command, via.timeouts.command())
             .await
-            .map_err(|it| ChangeError::Indeterminate(format!("{it:#}")))
+            .map_err(|error| ChangeError::Indeterminate(format!("{error:#}")))
     }
 }

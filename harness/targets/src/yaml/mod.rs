@@ -1,6 +1,6 @@
 //! Runs a system under test from a YAML `Description`: templates for its commands and files, health checks, and a
 //! client. The key `like` inherits from a built-in ("ready-made") target, the *base*. *Roles* are named groups of nodes
-//! with their own keys. A server's *standing* is its leadership and replication position.
+//! with their own keys.
 
 pub mod clients;
 mod connection;
@@ -63,17 +63,16 @@ impl YamlTarget {
         }
         let name = overrides.like.as_ref().or(server_name(overrides));
         let mut description = overrides.over(base.map_or_default(ReadyMadeTarget::description));
-        let refuse = |message| Err(ValidationError::new("cluster.target", message));
+        let invalid = |message| Err(ValidationError::new("cluster.target", message));
         if !description.has_command() && description.roles.is_empty() {
-            return refuse(
+            return invalid(
                 "needs `start`, the command that starts a server, or `like`, a built-in target",
             );
         }
         if !description.promote.is_empty() {
-            if overrides.membership.is_some()
-                || overrides.roles.iter().any(|it| it.membership.is_some() && it.like.is_none())
-            {
-                return refuse(
+            let mut own_roles = overrides.roles.iter().filter(|role| role.like.is_none());
+            if overrides.membership.is_some() || own_roles.any(|role| role.membership.is_some()) {
+                return invalid(
                     "`membership` cannot be combined with `promote`: a failover counts on a majority of fixed members",
                 );
             }
@@ -90,7 +89,7 @@ impl YamlTarget {
             }
         }
         let role_descriptions = ready_made::describe_roles(&description, &role_bases);
-        let tested = description.roles.iter().position(|it| it.kind() == NodeKind::Tested);
+        let tested = description.roles.iter().position(|role| role.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&role_descriptions[index])));
         let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (overrides.compose.clone(), base.copied());
@@ -99,15 +98,16 @@ impl YamlTarget {
 
     fn list_capabilities(&self) -> Vec<Capability> {
         let reports_position = self.client.has_standing();
+        let has_program = self.node_descriptions().iter().any(|keys| keys.program.is_some());
         let capabilities = [
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
             (Capability::Digests, reports_position),
             // A write is logged before it is acknowledged, so equal log positions mean that no replication is pending.
             (Capability::BackgroundWork, reports_position),
-            (Capability::Upgrade, self.node_descriptions().iter().any(|it| it.program.is_some())),
+            (Capability::Upgrade, has_program),
         ];
-        capabilities.into_iter().filter_map(|(it, has_it)| has_it.then_some(it)).collect()
+        capabilities.into_iter().filter_map(|(name, is_met)| is_met.then_some(name)).collect()
     }
 
     fn repair_command(&self) -> &[String] {
@@ -149,7 +149,7 @@ fn has_client(node: &NodeContext) -> bool {
 
 fn validate_replicas(description: &Description, client: &Protocol) -> ValidationResult {
     let fail = |key: &str, message| ValidationError::at(steps!["cluster", "target", key], message);
-    let is_per_request = description.quorums.as_ref().is_some_and(|it| it.per_request);
+    let is_per_request = description.quorums.as_ref().is_some_and(|quorums| quorums.per_request);
     match (description.replicas, description.isolated_reads) {
         _ if is_per_request && !matches!(client, Protocol::Command(_)) => {
             Err(fail("quorums", "`per-request` needs a client with a `command`"))
@@ -170,10 +170,10 @@ fn server_name(description: &Description) -> Option<&String> {
 impl Target for YamlTarget {
     fn describe(&self, nodes: &[String]) -> TargetInfo {
         let own_ports = self.example_nodes().map(|node| self.port_of(node));
-        let other_ports = self.node_descriptions().iter().flat_map(|it| &it.other_ports);
+        let other_ports = self.node_descriptions().iter().flat_map(|keys| &keys.other_ports);
         let mut groups = self.node_groups(nodes);
         for group in &mut groups {
-            group.uses_program = group.nodes.first().is_some_and(|it| self.starts_program(it));
+            group.uses_program = group.nodes.first().is_some_and(|node| self.starts_program(node));
         }
         let Description { program, actions, marks, replicas, quorums, .. } = &self.description;
         TargetInfo {
@@ -204,15 +204,15 @@ impl Target for YamlTarget {
             launch.environment =
                 self.connection(node)?.into_iter().chain(launch.environment).collect();
         }
-        Ok(Launch { install: base.or(self.base).map(|it| it.install.to_owned()), ..launch })
+        Ok(Launch { install: base.or(self.base).map(|base| base.install.to_owned()), ..launch })
     }
 
     fn validate(&self, suite: &Suite) -> ValidationResult {
         self.require_client(suite)?;
         self.validate_roles()
             .and_then(|()| self.validate_templates())
-            .and_then(|()| self.example_nodes().try_for_each(|it| self.validate_membership(it)))
-            .map_err(|it| it.below("cluster"))?;
+            .and_then(|()| self.example_nodes().try_for_each(|node| self.validate_membership(node)))
+            .map_err(|error| error.below("cluster"))?;
         let marks = self.description.validate_marks();
         marks.map_err(|message| ValidationError::new("cluster.target.marks", message))
     }
@@ -222,7 +222,7 @@ impl Target for YamlTarget {
             return self.set_up_role(suite, nodes).await;
         }
         let mut sorted = nodes.to_vec();
-        sorted.sort_by_key(|it| it.group().ready_made.is_some());
+        sorted.sort_by_key(|node| node.group().ready_made.is_some());
         self.run_setup(&self.description.setup, suite, &sorted).await?;
         let serving = nodes.iter().filter(|it| it.group().serves_clients).cloned().collect_vec();
         self.prepare_for_clients(suite, &serving).await?;
@@ -251,7 +251,7 @@ impl Target for YamlTarget {
     }
 
     fn membership(&self) -> Option<&dyn MembershipApi> {
-        self.node_descriptions().iter().any(|it| it.membership.is_some()).then_some(self)
+        self.node_descriptions().iter().any(|keys| keys.membership.is_some()).then_some(self)
     }
 }
 
@@ -267,7 +267,7 @@ impl ClientEnvironment for YamlTarget {
     fn check_prerequisites(&self) -> Result<()> {
         self.login().map_err(anyhow::Error::msg)?;
         let mut bases =
-            self.role_bases.iter().flatten().filter(|it| clients::uses_python_clients(it));
+            self.role_bases.iter().flatten().filter(|base| clients::uses_python_clients(base));
         let missing = bases.find_map(clients::missing_driver);
         let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
         bail!("the client needs python3 with {package}: pip install {package}")
@@ -311,8 +311,8 @@ impl Replicas for YamlTarget {
             return Err(error);
         }
         let replica = self.client_of(node).replica_standing(node.address, timeout).await?;
-        let position = replica.as_ref().map(|it| it.received);
-        let digests = replica.into_iter().map(|it| (it.group, it.progress)).collect();
+        let position = replica.as_ref().map(|state| state.received);
+        let digests = replica.into_iter().map(|state| (state.group, state.progress)).collect();
         Ok(ReplicaState { busy: None, digests, position })
     }
 

@@ -27,7 +27,7 @@ const DATATYPES: [(&str, Datatype); 11] = [
 
 pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> ValidationResult {
     let known = DATATYPES.map(|(name, _)| name);
-    let Some(name) = operations.keys().find(|it| !known.contains(&it.as_str())) else {
+    let Some(name) = operations.keys().find(|name| !known.contains(&name.as_str())) else {
         return Ok(());
     };
     let path = steps!["cluster", "target", "operations", name.as_str()];
@@ -52,12 +52,12 @@ struct RestrictedDriver {
 
 impl Driver for RestrictedDriver {
     fn supports(&self, datatype: Datatype, f: &Function) -> bool {
-        let key = DATATYPES.iter().find(|(_, it)| *it == datatype);
+        let key = DATATYPES.iter().find(|(_, known)| *known == datatype);
         let mut declared =
             key.and_then(|(name, _)| self.operations.get(*name)).into_iter().flatten();
         // The client protocol spells `read-replica` with an underscore.
         let wanted = f.name().replace('_', "-");
-        self.client.supports(datatype, f) && declared.any(|it| it.replace('_', "-") == wanted)
+        self.client.supports(datatype, f) && declared.any(|name| name.replace('_', "-") == wanted)
     }
 
     fn connector(&self, operations: &Operations) -> Arc<dyn Connector> {

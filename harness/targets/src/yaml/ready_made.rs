@@ -16,7 +16,7 @@ use super::{ReadyMadeTarget, YamlTarget};
 /// Returns the target that each role names in `like`.
 pub(super) fn find_bases(target: &Description) -> ValidationResult<Vec<Option<ReadyMadeTarget>>> {
     let roles = target.roles.iter().enumerate();
-    roles.map(|(index, role)| find_base(role).map_err(|it| refuse(index, "like", it))).collect()
+    roles.map(|(index, role)| find_base(role).map_err(|why| refuse(index, "like", why))).collect()
 }
 
 fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
@@ -33,16 +33,17 @@ fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
 
 /// Returns the built-in target `name`, or the reason why it cannot be the base of a role.
 pub fn find_role_base(name: &str) -> Result<ReadyMadeTarget, String> {
-    let has_no_roles = |it: &&ReadyMadeTarget| it.description().roles.is_empty();
+    let has_no_roles = |target: &&ReadyMadeTarget| target.description().roles.is_empty();
     let why = match registry::built_in(name) {
         Some(base) if has_no_roles(&base) => return Ok(*base),
         Some(_) => format!("{name} has roles of its own"),
-        None if registry::target_names().iter().any(|it| it == name) => {
+        None if registry::target_names().iter().any(|known| known == name) => {
             format!("{name} is not defined in YAML")
         }
         None => format!("there is no target `{name}`"),
     };
-    let known = registry::ready_made().iter().filter(has_no_roles).map(|it| it.name).join(", ");
+    let known =
+        registry::ready_made().iter().filter(has_no_roles).map(|target| target.name).join(", ");
     Err(format!("{why}; these can share a cluster: {known}"))
 }
 
@@ -57,18 +58,19 @@ pub(super) fn select_client_role(
 ) -> ValidationResult {
     let roles = &target.roles;
     // A role without a base can serve clients only if the suite names a client, or the role sets `clients: true`.
-    let also_serves_clients = |it: &NodeRole| {
-        it.serves_clients() && (target.client.is_some() || it.clients == Some(true))
+    let also_serves_clients = |role: &NodeRole| {
+        role.serves_clients() && (target.client.is_some() || role.clients == Some(true))
     };
-    let ready_made = || roles.iter().enumerate().filter(|(_, it)| it.like.is_some());
-    let chosen = ready_made().find(|(_, it)| it.serves_clients());
+    let ready_made = || roles.iter().enumerate().filter(|(_, role)| role.like.is_some());
+    let chosen = ready_made().find(|(_, role)| role.serves_clients());
     let default =
-        ready_made().find(|(_, it)| it.kind() == NodeKind::Tested && it.clients.is_none());
+        ready_made().find(|(_, role)| role.kind() == NodeKind::Tested && role.clients.is_none());
     let Some((index, role)) = chosen.or(default.filter(|_| !roles.iter().any(also_serves_clients)))
     else {
         return Ok(());
     };
-    if let Some(other) = roles.iter().find(|it| also_serves_clients(it) && !std::ptr::eq(*it, role))
+    if let Some(other) =
+        roles.iter().find(|other| also_serves_clients(other) && !std::ptr::eq(*other, role))
     {
         let message = format!(
             "`{}` serves clients too, and a checker would take both for one database",
@@ -82,7 +84,7 @@ pub(super) fn select_client_role(
         return Err(refuse(index, "like", message));
     }
     let Description { client, operations, replicas, isolated_reads, repair, .. } =
-        bases[index].map_or_default(|it| it.description());
+        bases[index].map_or_default(|base| base.description());
     let rest = Description::default();
     *target =
         target.over(Description { replicas, isolated_reads, repair, client, operations, ..rest });
@@ -108,9 +110,9 @@ pub(super) fn describe_roles(
 
 /// Returns the name of a cluster with ready-made roles, such as `postgres + api`.
 pub(super) fn name(target: &Description) -> Option<String> {
-    let tested = target.roles.iter().filter(|it| it.kind() == NodeKind::Tested);
-    let names = || tested.map(|it| it.like.as_ref().unwrap_or(&it.name)).unique().join(" + ");
-    target.roles.iter().any(|it| it.like.is_some()).then(names)
+    let tested = target.roles.iter().filter(|role| role.kind() == NodeKind::Tested);
+    let names = || tested.map(|role| role.like.as_ref().unwrap_or(&role.name)).unique().join(" + ");
+    target.roles.iter().any(|role| role.like.is_some()).then(names)
 }
 
 impl YamlTarget {
@@ -130,9 +132,9 @@ impl YamlTarget {
 
     /// Whether a role that receives faults has a base whose client can report the leader.
     pub(super) fn has_role_reporting_leader(&self) -> bool {
-        self.ready_made_roles().any(|(role, it)| {
+        self.ready_made_roles().any(|(role, description)| {
             role.kind() == NodeKind::Tested
-                && it.client.as_ref().is_some_and(Protocol::has_standing)
+                && description.client.as_ref().is_some_and(Protocol::has_standing)
         })
     }
 

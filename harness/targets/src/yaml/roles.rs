@@ -17,18 +17,18 @@ impl YamlTarget {
             let role = self.description.roles.get(index);
             let membership = description.membership.as_ref();
             NodeGroup {
-                name: role.map_or_default(|it| it.name.clone()),
-                nodes: role.map_or(nodes, |it| &it.nodes).to_vec(),
+                name: role.map_or_default(|role| role.name.clone()),
+                nodes: role.map_or(nodes, |role| &role.nodes).to_vec(),
                 kind: role.map_or(NodeKind::Tested, NodeRole::kind),
                 port: Some(description.port.unwrap_or(DEFAULT_PORT)),
                 serves_clients: role.is_none_or(NodeRole::serves_clients),
                 changes_members: membership.is_some(),
-                min_members: membership.and_then(|it| it.min_members).unwrap_or(2),
+                min_members: membership.and_then(|commands| commands.min_members).unwrap_or(2),
                 image: description.image.clone(),
                 volume: description.volume.clone(),
                 uses_program: true,
                 program: description.program.clone(),
-                ready_made: role.and_then(|it| it.like.as_ref()).map(|_| ReadyMadeRole {
+                ready_made: role.and_then(|role| role.like.as_ref()).map(|_| ReadyMadeRole {
                     has_standing: description.client.as_ref().is_some_and(Protocol::has_standing),
                     has_promote_command: !description.promote.is_empty(),
                 }),
@@ -38,7 +38,7 @@ impl YamlTarget {
     }
 
     pub(super) fn role_index(&self, node: &str) -> Option<usize> {
-        self.description.roles.iter().position(|role| role.nodes.iter().any(|it| it == node))
+        self.description.roles.iter().position(|role| role.nodes.iter().any(|name| name == node))
     }
 
     /// Returns the settings of `node`: those of its role, or else of the target.
@@ -48,17 +48,14 @@ impl YamlTarget {
 
     /// Returns the settings of each role, or else those of the target.
     pub(super) fn node_descriptions(&self) -> &[Description] {
-        if self.role_descriptions.is_empty() {
-            std::slice::from_ref(&self.description)
-        } else {
-            &self.role_descriptions
-        }
+        let roles = &self.role_descriptions[..];
+        if roles.is_empty() { std::slice::from_ref(&self.description) } else { roles }
     }
 
     /// Returns one node of each role, or `n1` if there are no roles, for validating templates.
     pub(super) fn example_nodes(&self) -> impl Iterator<Item = &str> {
         let roles = &self.description.roles;
-        let firsts = roles.iter().filter_map(|it| it.nodes.first()).map(String::as_str);
+        let firsts = roles.iter().filter_map(|role| role.nodes.first()).map(String::as_str);
         firsts.chain(roles.is_empty().then_some("n1"))
     }
 
@@ -67,7 +64,7 @@ impl YamlTarget {
     }
 
     pub(super) fn validate_roles(&self) -> ValidationResult {
-        if let Some(index) = self.role_descriptions.iter().position(|it| !it.has_command()) {
+        if let Some(index) = self.role_descriptions.iter().position(|keys| !keys.has_command()) {
             let message = "needs `start`, because the target has none";
             return Err(ValidationError::at(steps!["target", "roles", index], message));
         }
@@ -80,12 +77,12 @@ impl YamlTarget {
             }
         }
         if !self.description.promote.is_empty()
-            && roles.iter().filter(|it| it.serves_clients()).count() > 1
+            && roles.iter().filter(|role| role.serves_clients()).count() > 1
         {
             let message = "cannot be combined with `promote` if several serve clients, because those nodes share one primary";
             return Err(ValidationError::new("target.roles", message));
         }
-        if roles.iter().any(|it| it.depends_on.is_some()) {
+        if roles.iter().any(|role| role.depends_on.is_some()) {
             resolve_dependencies(&self.node_groups(&[]), &|node| self.dependencies_of(node))
                 .map_err(|message| ValidationError::new("target.roles", message))?;
         }

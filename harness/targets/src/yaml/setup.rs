@@ -30,16 +30,16 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
     let output = node.machine.run(command, limit).await.map_err(|error| {
         // The error quotes the command's output, so exported values, which may be secrets, must be masked.
         let message = format!("{error:#}");
-        for (_, variable) in message.lines().filter_map(|it| it.split_once(EXPORT_PREFIX)) {
+        for (_, variable) in message.lines().filter_map(|line| line.split_once(EXPORT_PREFIX)) {
             // Under `sh -x`, the value may be in quotes, and appears in other lines too.
             let (name, value) = variable.split_once('=').unwrap_or_default();
             secrets::add_secret(name, value.trim_matches('\''));
         }
         let lines: Vec<_> =
-            message.lines().filter_map(|it| it.split(EXPORT_PREFIX).next()).collect();
+            message.lines().filter_map(|line| line.split(EXPORT_PREFIX).next()).collect();
         anyhow!(secrets::mask(&lines.join("\n")))
     })?;
-    for variable in output.lines().filter_map(|it| it.strip_prefix(EXPORT_PREFIX)) {
+    for variable in output.lines().filter_map(|line| line.strip_prefix(EXPORT_PREFIX)) {
         let (name, value) = variable.split_once('=').unwrap_or_default();
         node.export(name, value)?;
     }
@@ -49,7 +49,7 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
 impl YamlTarget {
     /// If `nodes` belong to a role, runs the setup of the built-in target that it is `like`, and then the role's own.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
-        let Some(index) = nodes.first().and_then(|it| self.role_index(&it.name)) else {
+        let Some(index) = nodes.first().and_then(|node| self.role_index(&node.name)) else {
             return Ok(());
         };
         let set_up = async {
@@ -73,9 +73,10 @@ impl YamlTarget {
     ) -> Result<()> {
         let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
         let command = self.templates(node.into()).command("setup", setup)?;
-        let may_be_early = nodes.iter().any(|it| {
-            self.description_of(&it.name).ready.is_none()
-                && (matches!(self.protocol_of(&it.name), Protocol::Command(_)) || !has_client(it))
+        let may_be_early = nodes.iter().any(|node| {
+            self.description_of(&node.name).ready.is_none()
+                && (matches!(self.protocol_of(&node.name), Protocol::Command(_))
+                    || !has_client(node))
         });
         if may_be_early {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
@@ -100,7 +101,7 @@ impl YamlTarget {
         let Ok(connector) = workloads::connector(&*config.workload.build(), &client, &[]) else {
             return;
         };
-        for node in nodes.iter().filter(|it| it.group().serves_clients) {
+        for node in nodes.iter().filter(|node| node.group().serves_clients) {
             while let Err(error) = connector.connect(node.address, suite.connect_timeout()).await
                 && BrokenClient::of(&error).is_none()
             {
@@ -144,9 +145,7 @@ impl YamlTarget {
     pub(super) async fn require_cas(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let uses_cas =
             |config: &&Load| config.workload.build().describe().operations.contains(&Function::Cas);
-        let Some(config) = suite.workloads.iter().find(uses_cas) else {
-            return Ok(());
-        };
+        let Some(config) = suite.workloads.iter().find(uses_cas) else { return Ok(()) };
         let limit = suite.timeouts.startup.unwrap_or(PREPARE_TIMEOUT);
         let deadline = Instant::now() + limit;
         let mut reason = "no node answered".to_owned();
