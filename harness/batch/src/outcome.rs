@@ -29,24 +29,26 @@ pub struct RunOutcome {
 
 /// Returns each distinct pair of checker and anomaly type in `findings` as a signature, in order of appearance.
 pub fn kinds(findings: &[Finding]) -> Vec<Signature> {
-    let symptoms = Symptom::all(findings, None, None).into_iter().map(|it| it.signature);
-    symptoms.map(|it| Signature::new(&it.checker, &it.anomaly)).unique().collect()
+    let symptoms = Symptom::all(findings, None, None).into_iter().map(|symptom| symptom.signature);
+    symptoms.map(|kind| Signature::new(&kind.checker, &kind.anomaly)).unique().collect()
 }
 
 impl RunOutcome {
     /// Returns the verdict that remains if the suite's known failures are ignored.
     pub fn conclusion(&self) -> Verdict {
-        self.known.as_ref().map_or(self.verdict, |it| it.conclusion)
+        self.known.as_ref().map_or(self.verdict, |known| known.conclusion)
     }
 
-    /// Returns the findings without the known failures.
+    /// Returns the findings that remain if the suite's known failures are ignored.
     pub fn unlisted(&self) -> Vec<Finding> {
-        self.known.as_ref().map_or_else(|| self.findings.clone(), |it| it.unlisted(&self.findings))
+        let Some(known) = &self.known else { return self.findings.clone() };
+        known.unlisted(&self.findings)
     }
 
     /// Returns the anomalies found by the checker `name`.
     pub fn anomalies_of(&self, name: &str) -> &[Anomaly] {
-        let is_violated = |it: &&Finding| it.checker == name && it.verdict() == Verdict::Invalid;
+        let is_violated =
+            |finding: &&Finding| finding.checker == name && finding.verdict() == Verdict::Invalid;
         self.findings.iter().find(is_violated).map_or(&[], |finding| &finding.anomalies)
     }
 }

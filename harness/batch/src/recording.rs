@@ -1,6 +1,6 @@
 //! Runs a plan's cluster in a QEMU guest that records the execution, or replays such a recording deterministically.
 //!
-//! The guest returns an [`Ending`]: how the run ended. The history is checked afterwards, on the host.
+//! The guest reports how the run ended: complete, interrupted or failed. The history is checked afterwards, on the host.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ impl vm::Console for GuestConsole<'_> {
     }
 }
 
-/// Runs and records the cluster in a guest. Only setup errors are returned; later ones are part of the [`Ending`].
+/// Runs and records the cluster in a guest. Only setup errors are returned; later ones are in the outcome.
 pub fn record(
     plan: &Plan,
     directory: &RunDirectory,
@@ -45,7 +45,7 @@ pub fn record(
     let mut options = plan.suite.record.clone().unwrap_or_default();
     // The guest expands the plan's references to environment variables again, so it needs those variables.
     let text = references::to_yaml(plan)?;
-    options.environment.extend(secrets::references(&text).into_iter().map(|it| it.name));
+    options.environment.extend(secrets::references(&text).into_iter().map(|var| var.name));
     let uses_relays = network_mode == NetworkMode::Relays;
     let run = vm::Run {
         directory: directory.path(),
@@ -66,19 +66,19 @@ pub fn replay(
     run_guest(observer, |console| recording.replay(directory.path(), stop, console))
 }
 
-/// Installs the signal handlers, and calls `run`. Its error is stored in the returned `Ending`.
+/// Installs the signal handlers, and calls `run`. Its error is stored in the returned outcome.
 fn run_guest(
     observer: &dyn RunObserver,
     run: impl FnOnce(&GuestConsole<'_>) -> Result<Ending>,
 ) -> Ending {
     let result = watch_signals().and_then(|()| run(&GuestConsole(observer)));
-    let mut ending = result.unwrap_or_else(|error| Ending {
+    let mut outcome = result.unwrap_or_else(|error| Ending {
         error: Some(format_error_chain(&error)),
         ..Ending::default()
     });
     // With findings present, the host does not run the plan's checker commands, which belong in the guest.
-    ending.command_findings.get_or_insert_default();
-    ending
+    outcome.command_findings.get_or_insert_default();
+    outcome
 }
 
 /// Runs the cluster and the plan's checker commands, inside the guest.
@@ -88,13 +88,13 @@ pub fn run_in_guest(
     network_mode: NetworkMode,
 ) -> Result<()> {
     let network_mode = format!("{} in QEMU", network_mode.enter()?.network_mode);
-    let mut ending =
+    let mut outcome =
         run_cluster(plan, directory, network_mode, &ProgressDisplay::new(plan.faults.len()), None);
-    // Checker commands may read files that the run has written, which exist only in the guest.
-    if ending.origin.is_some() && !checking::commands(plan).is_empty() {
+    // Checker commands may read files that exist only in the guest. A cluster that never started has no history.
+    if outcome.origin.is_some() && !checking::commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
-        ending.command_findings =
+        outcome.command_findings =
             Some(checking::run_checker_commands(plan, &history, &directory.history()));
     }
-    vm::guest::finish(&ending)
+    vm::guest::finish(&outcome)
 }

@@ -36,11 +36,10 @@ pub(super) fn for_node(plan: &Plan, node: &NodeContext) -> store::Config {
 fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
     let members = suite.member_names();
     let is_spare = !members.contains(&node.name);
-    let known = node.nodes.iter().filter(|it| is_spare || members.contains(&it.name));
+    let known = node.nodes.iter().filter(|peer| is_spare || members.contains(&peer.name));
     known.map(|peer| member(suite, peer)).collect()
 }
 
-/// Returns the entry of `peer` in a list of members.
 pub(super) fn member(suite: &Suite, peer: &Peer) -> store::Member {
     let (Site { datacentre, rack }, weight) = (suite.site(&peer.name), suite.weight(&peer.name));
     let member = store::Member::new(&peer.name, peer.address, peer.link);
@@ -63,7 +62,7 @@ fn default_keyspace(plan: &Plan) -> store::Keyspace {
     store::Keyspace { r: store::Level::Quorum, w: store::Level::Quorum, ..defaults }
 }
 
-/// Returns the limits of a node: the defaults, with the values of the suite.
+/// Returns a node's limits: the defaults, overridden by the suite. To "reap" is to garbage-collect tombstones.
 fn limits(spec: &ClusterSpec) -> store::Limits {
     let defaults = store::Limits::default();
     let ms = |every: Option<Duration>| every.map(|every| every.as_millis() as u64);

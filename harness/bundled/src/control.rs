@@ -75,7 +75,6 @@ pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<
     }
 }
 
-/// Returns the reply of a node to `INFO`.
 pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result<String> {
     let Reply::Bulk(text) = request(node, &["INFO"], timeout).await? else {
         bail!("INFO did not return a string")

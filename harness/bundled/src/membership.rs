@@ -46,7 +46,6 @@ impl MembershipApi for BundledStore {
     }
 }
 
-/// Asks the member at `address` to begin `change`.
 pub(crate) async fn request(
     address: Endpoint,
     change: &Change,
@@ -67,18 +66,19 @@ pub(crate) async fn request(
 }
 
 fn view_of(map: &ClusterMap) -> View {
-    let members = map.members.iter().map(|it| {
-        let weight = map.change.as_ref().map_or(Some(it.weight), |change| {
-            change.to.iter().find(|(node, _)| node.as_str() == it.node).map(|(_, weight)| *weight)
+    let members = map.members.iter().map(|entry| {
+        let weight = map.change.as_ref().map_or(Some(entry.weight), |change| {
+            let planned = change.to.iter().find(|(node, _)| node.as_str() == entry.node);
+            planned.map(|(_, weight)| *weight)
         });
         let member = Member {
             is_leaving: weight.is_none(),
-            is_dead: map.dead.iter().any(|dead| dead.as_str() == it.node),
-            token_seed: it.token_seed.clone(),
+            is_dead: map.dead.iter().any(|dead| dead.as_str() == entry.node),
+            token_seed: entry.token_seed.clone(),
             weight,
             ..Member::default()
         };
-        (it.node.clone(), member)
+        (entry.node.clone(), member)
     });
     let phase = map.change.as_ref().map(|change| change.phase.to_string());
     View { epoch: map.epoch, members: members.collect(), phase, ..View::default() }
@@ -107,13 +107,13 @@ fn classify(error: &RequestError) -> ChangeError {
     let is_definite = match error {
         RequestError::Unsent(_) => true,
         // An undecided change may still take effect, because members that voted for it keep their votes.
-        RequestError::Refused(why) => {
-            !why.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
+        RequestError::Refused(reason) => {
+            !reason.trim_start_matches("ERR ").starts_with(ChangeOfMembers::UNDECIDED)
         }
         RequestError::Timeout | RequestError::Lost(_) | RequestError::Garbled(_) => false,
     };
-    let why = error.to_string();
-    if is_definite { ChangeError::Refused(why) } else { ChangeError::Indeterminate(why) }
+    let reason = error.to_string();
+    if is_definite { ChangeError::Refused(reason) } else { ChangeError::Indeterminate(reason) }
 }
 
 #[cfg(test)]
@@ -141,7 +141,7 @@ mod tests {
         let reweigh = Change::Reweigh { node: "n1".to_owned(), weight: 2 };
         let found = |map: &View| {
             [join(None), join(Some("n2")), leave.clone(), remove.clone(), reweigh.clone()]
-                .map(|it| it.is_in(map))
+                .map(|entry| entry.is_in(map))
         };
         assert_eq!(found(&map("")), [true, false, false, false, false]);
         assert_eq!(found(&map("dead: [n3]")), [true, false, false, true, false]);

@@ -25,7 +25,6 @@ impl TestHooks for NodeHooks {
     }
 }
 
-/// A wall clock for the store that a control file skews.
 #[derive(Debug)]
 struct SkewedClock(ClockReader);
 

@@ -108,7 +108,7 @@ impl Target for BundledStore {
 
 impl ClientEnvironment for BundledStore {
     fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        let member = node.nodes.iter().find(|it| !it.is_spare).context("it has no member")?;
+        let member = node.nodes.iter().find(|peer| !peer.is_spare).context("it has no member")?;
         Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
     }
 }
@@ -127,7 +127,8 @@ impl Replicas for BundledStore {
 
     fn count(&self, suite: &Suite, keyspace: &str) -> usize {
         let keyspace = suite.cluster.keyspaces.get(keyspace);
-        keyspace.map_or(1, |it| Configuration::initial(suite).replicas(it.n).iter().sum())
+        keyspace
+            .map_or(1, |keyspace| Configuration::initial(suite).replicas(keyspace.n).iter().sum())
     }
 
     fn inspector(&self) -> Option<&dyn Inspector> {
@@ -141,5 +142,5 @@ impl Replicas for BundledStore {
 
 /// Returns the bugs that `schism node --bug` can plant.
 pub fn bugs() -> Vec<PlantedBug> {
-    Bug::ALL.iter().map(|it| PlantedBug { name: it.name(), about: it.story() }).collect()
+    Bug::ALL.iter().map(|bug| PlantedBug { name: bug.name(), about: bug.story() }).collect()
 }

@@ -20,16 +20,16 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
         return Err(ValidationError::at(steps!["cluster", "timeout"], "must be greater than zero"));
     }
     for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
-        if let Some(time) = time.filter(|it| !(TIMER_MIN..=DURATION_MAX).contains(it)) {
+        if let Some(time) = time.filter(|time| !(TIMER_MIN..=DURATION_MAX).contains(time)) {
             let message = format!("must be between {TIMER_MIN:?} and a week, not {time:?}");
             return Err(ValidationError::at(steps!["cluster", key], message));
         }
     }
-    if let Some(every) = cluster.gossip_every
-        && !GOSSIP_EVERY_MS.contains(&(every.as_millis() as u64))
+    if let Some(interval) = cluster.gossip_every
+        && !GOSSIP_EVERY_MS.contains(&(interval.as_millis() as u64))
     {
         let (min, max) = GOSSIP_EVERY_MS.into_inner();
-        let message = format!("must be from {min}ms to {max}ms, not {every:?}");
+        let message = format!("must be from {min}ms to {max}ms, not {interval:?}");
         return Err(ValidationError::at(steps!["cluster", "gossip-every"], message));
     }
     if cluster.memtable_bytes == Some(0) {
@@ -42,15 +42,15 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
                 format!("a keyspace's name is a prefix of keys, without `:`, not `{name}`");
             return Err(ValidationError::at(steps!["cluster", "keyspaces"], message));
         }
-        if let Some((field, why)) = keyspace.contradictions().into_iter().next() {
+        if let Some((field, reason)) = keyspace.contradictions().into_iter().next() {
             let path = steps!["cluster", "keyspaces", name.as_str(), field];
-            return Err(ValidationError::at(path, why));
+            return Err(ValidationError::at(path, reason));
         }
     }
     validate_atomicity(suite)?;
     validate_expiry(suite)?;
     let placement_check = Configuration::initial(suite).check();
-    placement_check.map_err(|why| why.below(steps!["cluster", "keyspaces"]))
+    placement_check.map_err(|reason| reason.below(steps!["cluster", "keyspaces"]))
 }
 
 /// Rejects the workload option `expiry` on a keyspace that would refuse every expiry command.
@@ -79,9 +79,9 @@ fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
             Datatype::Register => info.operations.contains(&Function::Cas),
             other => matches!(other, Datatype::Counter | Datatype::Lock),
         };
-        let is_atomic = suite.cluster.keyspaces.get(info.keyspace).is_none_or(|it| {
-            it.policy == Policy::Consensus
-                || (suite.cluster.nodes == 1 && it.policy != Policy::Siblings)
+        let is_atomic = suite.cluster.keyspaces.get(info.keyspace).is_none_or(|keyspace| {
+            keyspace.policy == Policy::Consensus
+                || (suite.cluster.nodes == 1 && keyspace.policy != Policy::Siblings)
         });
         if needs_atomicity && !is_atomic {
             let message = format!("`{}` needs policy `consensus`", info.name);

@@ -159,7 +159,7 @@ fn run_command_line() -> u8 {
     let matches = help::grouped(Arguments::command())
         .after_help(format!("{EXIT_CODES}\nManual: {}", help::manual_location()))
         .try_get_matches();
-    let arguments = match matches.and_then(|it| Arguments::from_arg_matches(&it)) {
+    let arguments = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
         Ok(arguments) => arguments,
         Err(error) if store_cli::has_credentials(&error) => {
             print_error("error: an address is HOST:PORT; log in with --user and --password-file");

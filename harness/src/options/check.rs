@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use clap::Args;
 use plan::words::duration_or_seconds;
-use run::pipeline::TimeBudget;
 
 const TIME_BUDGET: Duration = Duration::from_mins(1);
 
@@ -27,10 +26,6 @@ impl Default for CheckerOptions {
 }
 
 impl CheckerOptions {
-    pub(crate) fn start(self) -> TimeBudget {
-        TimeBudget::start(self.time_budget)
-    }
-
     /// Formats the time budget as a flag with a leading space, for a repro command. It is empty for the default.
     pub(crate) fn flags(self) -> String {
         if self.time_budget == TIME_BUDGET {

@@ -14,7 +14,6 @@ use store_cli::{Failure, bail_usage};
 
 use super::compose;
 
-/// Returns the text of an embedded suite or of a file.
 pub(crate) fn read_suite_text(name: &str) -> Result<String> {
     match EmbeddedSuite::named(name) {
         Some(embedded) => Ok(embedded.text.to_owned()),

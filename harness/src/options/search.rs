@@ -13,7 +13,7 @@ use super::execution::ExecutorOptions;
 use crate::output::{Reporter, ResultOptions};
 
 #[derive(Debug, Args)]
-#[command(mut_arg("jobs", |it| it.default_value("2")))]
+#[command(mut_arg("jobs", |arg| arg.default_value("2")))]
 pub(crate) struct SearchOptions {
     #[command(flatten)]
     execution: ExecutorOptions,

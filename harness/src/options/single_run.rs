@@ -47,7 +47,8 @@ pub(crate) fn execute(
 ) -> Result<u8, Failure> {
     print_run_header(plan, directory, repro);
     if !is_recorded {
-        return with_pipeline(plan, directory, repro, checkers, |it| it.execute(network_mode));
+        let work = |pipeline: &Pipeline<'_>| pipeline.execute(network_mode);
+        return with_pipeline(plan, directory, repro, checkers, work);
     }
     let outcome =
         recording::record(plan, directory, network_mode, &Terminal).map_err(Failure::harness)?;
@@ -67,26 +68,26 @@ pub(crate) fn check_run(
     checkers: CheckerOptions,
     progress: Option<Arc<ProgressDisplay>>,
 ) -> Result<u8, Failure> {
-    with_pipeline(plan, directory, repro, checkers, |it| it.check(outcome, progress))
+    with_pipeline(plan, directory, repro, checkers, |pipeline| pipeline.check(outcome, progress))
 }
 
-/// Builds the pipeline and passes it to `work`. `repeat` is the repro command.
 fn with_pipeline(
     plan: &Plan,
     directory: &RunDirectory,
-    repeat: &str,
+    repro: &str,
     checkers: CheckerOptions,
     work: impl FnOnce(&Pipeline<'_>) -> anyhow::Result<Verdict>,
 ) -> Result<u8, Failure> {
     let pipeline = Pipeline {
         plan,
         directory,
-        repeat,
+        repeat: repro,
         time_budget: checkers.time_budget,
         is_child: is_child(),
         observer: &Terminal,
         on_checked: &|summary, findings| {
-            print_verdict(summary, findings, directory, checkers.verbose).map_err(|it| it.error)
+            print_verdict(summary, findings, directory, checkers.verbose)
+                .map_err(|failure| failure.error)
         },
     };
     work(&pipeline).map(exit_code).map_err(Failure::harness)

@@ -35,12 +35,12 @@ pub(crate) fn buffer_stdout() {
 /// Stops buffering, and prints or discards the buffered text.
 pub(crate) fn end_buffering(should_print: bool) -> Result<(), Failure> {
     let texts = buffered_text().take().filter(|_| should_print);
-    texts.iter().flatten().try_for_each(|it| print_text(it))
+    texts.iter().flatten().try_for_each(|text| print_text(text))
 }
 
 /// Turns off all colours, also those of `--help`, under `TERM=dumb`. `anstream` alone keeps them if `CI` is set.
 pub(crate) fn respect_dumb_terminal() {
-    if std::env::var_os("TERM").is_some_and(|it| it == "dumb") {
+    if std::env::var_os("TERM").is_some_and(|term| term == "dumb") {
         ColorChoice::Never.write_global();
     }
 }

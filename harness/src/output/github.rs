@@ -21,7 +21,7 @@ use super::failure::failure_text;
 const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;
 
 fn is_active() -> bool {
-    std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true") && !is_child()
+    std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true") && !is_child()
 }
 
 pub(crate) fn publish_result(report: &Report) {
@@ -73,7 +73,7 @@ pub(crate) fn suite_path_in_repo(source: &str) -> Option<String> {
 
 /// Appends `report` to the job summary, or only `headline` if earlier commands of the step have left too little room.
 fn add_to_summary(report: &str, headline: &str) {
-    let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|it| !it.is_empty()) else {
+    let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty()) else {
         return;
     };
     let texts = [

@@ -59,7 +59,7 @@ pub(crate) fn manual_location() -> String {
     // The manual is beside the program in a release archive, in `share/doc` in a Python wheel, or in the source tree.
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let roots = [beside.to_owned(), beside.join("../share/doc/schism"), source];
-    let root = roots.iter().find(|it| it.join("docs/guides/tutorial.md").is_file());
+    let root = roots.iter().find(|root| root.join("docs/guides/tutorial.md").is_file());
     let page = root.and_then(|root| root.join("README.md").canonicalize().ok());
     let hint = "README.md and docs/ in the source of schism";
     page.map_or(hint.to_owned(), |page| page.display().to_string())

@@ -17,11 +17,13 @@ pub(crate) fn command_line() -> String {
 /// Returns [`command_line`] with `options` inserted before any `--`. Secrets in `--set` values become references.
 pub(crate) fn command_line_with(options: &[String]) -> String {
     let mut args = std::env::args_os().skip(1).collect_vec();
-    let end = args.iter().take_while(|it| *it != "--").count();
+    let end = args.iter().take_while(|arg| *arg != "--").count();
     for i in 0..end {
         let arg = args[i].to_string_lossy().into_owned();
         let pair = arg.strip_prefix("--set=").or((i > 0 && args[i - 1] == "--set").then_some(&arg));
-        if let Some((pair, (name, value))) = pair.and_then(|it| Some((it, it.split_once('=')?))) {
+        if let Some((pair, (name, value))) =
+            pair.and_then(|pair| Some((pair, pair.split_once('=')?)))
+        {
             args[i] = arg.replacen(pair, &assignment(name, value), 1).into();
         }
     }
@@ -33,7 +35,7 @@ pub(crate) fn command_line_with(options: &[String]) -> String {
 /// Registers the secrets in `./.env` and in this process's arguments, so that all output masks them.
 pub(crate) fn register_secrets() {
     secrets::add_env_file(".env".as_ref());
-    let args = std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned());
+    let args = std::env::args_os().skip(1).map(|arg| arg.to_string_lossy().into_owned());
     secrets::add_arguments(&args.collect_vec());
 }
 
@@ -47,7 +49,8 @@ pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
     let mut args = args.map(|arg| {
         let arg = arg.to_string_lossy();
         // A comma needs no quotes, and lists are easier to read without them.
-        let is_plain = arg.split(',').all(|it| shlex::try_quote(it).is_ok_and(|same| same == it));
+        let is_plain =
+            arg.split(',').all(|item| shlex::try_quote(item).is_ok_and(|same| same == item));
         if is_plain {
             arg.to_string()
         } else {

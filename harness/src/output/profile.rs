@@ -6,12 +6,10 @@ use super::console::print_error;
 
 pub(crate) const IS_OPTIMIZED: bool = !matches!(env!("SCHISM_OPT_LEVEL").as_bytes(), b"0");
 
-/// Warns that latencies and throughput say little, unless this binary is optimized.
 pub(crate) fn warn_if_unoptimized() {
     warn("the latencies and throughput that it measures are not representative");
 }
 
-/// Warns that a large history takes long, unless this binary is optimized.
 pub(crate) fn warn_about_large_history() {
     warn("it checks large histories many times more slowly");
 }

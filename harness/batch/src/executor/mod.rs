@@ -54,8 +54,10 @@ pub struct Executor {
     /// Added to each plan. A waiver accepts a reason that would otherwise make the verdict unknown.
     waivers: Vec<checker::Waiver>,
     deadline: Option<Instant>,
+    /// Why and when the executor was stopped.
     stopped: Arc<OnceLock<(Cancelled, Instant)>>,
     peak_jobs: Arc<AtomicUsize>,
+    /// What the runs so far have checked, and what they left unchecked.
     scope: Arc<Mutex<Scope>>,
 }
 
@@ -107,7 +109,7 @@ impl Executor {
         self.stopped.get().copied()
     }
 
-    /// Calls [`Executor::for_each_with_status`] with a status line that counts the tasks.
+    /// Does `work` for each task in a thread, and shows a status line. See [`Executor::for_each_with_status`].
     pub fn for_each<T: Send, R: Send>(
         &self,
         tasks: impl Iterator<Item = T>,
@@ -159,8 +161,9 @@ impl Executor {
                     let (result, task) = thread.join().unwrap_or_else(|panic| resume_unwind(panic));
                     // The task may have ended because it saw a stop first.
                     self.poll_stop(&mut errors);
-                    let report =
-                        |it| on_result(task, it).inspect_err(|_| self.stop(Cancelled::Failure));
+                    let report = |value| {
+                        on_result(task, value).inspect_err(|_| self.stop(Cancelled::Failure))
+                    };
                     errors.extend(result.and_then(report).err());
                     ended += 1;
                 }

@@ -68,6 +68,7 @@ impl Job {
         // The prefix keeps a relative path from being taken for an option.
         let file = Path::new(".").join(directory).join("plan.yaml");
         write_yaml(plan, &file)?;
+        // `--repeat` passes the repro command to the child.
         let arguments =
             vec!["replay".into(), file.into(), format!("--repeat={repro_command}").into()];
         Ok(Job { program: None, arguments, directory: directory.to_owned() })
@@ -101,7 +102,7 @@ impl Job {
         if exit.code().is_none() {
             self.wait_for_descendants();
         }
-        let had_light_load = load.is_some_and(|it| it.is_light());
+        let had_light_load = load.is_some_and(|load| load.is_light());
         Ok(ProcessOutput { had_light_load, ..self.read_output(exit, stop, started.elapsed()) })
     }
 

@@ -49,15 +49,16 @@ impl ServerLoad {
         if self.usage.is_empty() {
             return;
         }
-        let rate = |count: fn(&Usage) -> u64| {
+        let rate = |counter: fn(&Usage) -> u64| {
             let added = self.usage.iter().map(|(process, now)| {
-                count(now).saturating_sub(before.get(process).map_or(0, count))
+                counter(now).saturating_sub(before.get(process).map_or(0, counter))
             });
             added.sum::<u64>() as f64 / seconds
         };
 
-        let is_light = rate(|it| it.cpu_ms) / 1000.0 <= CPUS_MAX.min(cpus() as f64 * SHARE_MAX)
-            && rate(|it| it.written_bytes) <= WRITES_MAX;
+        let is_light = rate(|usage| usage.cpu_ms) / 1000.0
+            <= CPUS_MAX.min(cpus() as f64 * SHARE_MAX)
+            && rate(|usage| usage.written_bytes) <= WRITES_MAX;
         self.is_light = Some(is_light && self.is_light != Some(false));
     }
 
@@ -67,7 +68,7 @@ impl ServerLoad {
 }
 
 fn servers(run_pid: i32) -> BTreeMap<i32, Usage> {
-    let arguments = |pid| Process::new(pid).and_then(|it| it.cmdline()).ok();
+    let arguments = |pid| Process::new(pid).and_then(|process| process.cmdline()).ok();
     let harness = arguments(run_pid);
     let usage = |server: &Stat| {
         let io = Process::new(server.pid).and_then(|process| process.io());

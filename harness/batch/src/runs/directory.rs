@@ -59,7 +59,7 @@ pub fn ensure_unused(directory: &Path, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Whether `directory` only records a usage error. Nothing was tested then, so the record may be overwritten.
+/// Whether all recorded invocations (`calls`) were usage errors. Nothing was tested, so the record may be replaced.
 fn has_only_usage_error(directory: &Path) -> bool {
     let text = decoding::read(directory.join(BatchRecord::FILE)).unwrap_or_default();
     let record = BatchRecord::parse(&String::from_utf8_lossy(&text), directory);
@@ -84,11 +84,11 @@ pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
         };
         // The nodes' directories are skipped: they may be large, and belong to other users.
         let is_node_files = path.ends_with("nodes")
-            && path.parent().is_some_and(|it| has(it, "plan.yaml") || has(it, Bench::FILE));
+            && path.parent().is_some_and(|dir| has(dir, "plan.yaml") || has(dir, Bench::FILE));
         path.is_dir()
             && !is_run()
             && !is_node_files
-            && path.canonicalize().is_ok_and(|it| seen.insert(it))
+            && path.canonicalize().is_ok_and(|real| seen.insert(real))
     };
     let is_cycle_or_dangling_link = |error: &walkdir::Error| {
         error.loop_ancestor().is_some()

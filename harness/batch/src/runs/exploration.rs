@@ -24,7 +24,7 @@ pub struct ExplorationShard {
     pub shard: Shard,
 }
 
-/// An exploration that `schism merge` has combined from the states of its shards.
+/// An exploration that `schism merge` has combined from the states of its shards. `Run` is the type of a test case.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct MergedExploration {
     /// The directory with the merged `explore.json`.

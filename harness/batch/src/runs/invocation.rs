@@ -65,8 +65,8 @@ pub enum InvocationEnd {
 impl Invocation {
     pub(super) fn start(arguments: String) -> Invocation {
         let current_dir = std::env::current_dir().unwrap_or_default();
-        let in_repository =
-            std::env::var_os("GITHUB_WORKSPACE").and_then(|it| current_dir.strip_prefix(it).ok());
+        let in_repository = std::env::var_os("GITHUB_WORKSPACE")
+            .and_then(|root| current_dir.strip_prefix(root).ok());
         Invocation {
             started: Timestamp::now(),
             arguments,
@@ -86,8 +86,9 @@ impl Invocation {
     }
 
     pub(super) fn shard(&self) -> Shard {
-        let exploration_shard = self.exploration.as_ref().map(|it| it.shard);
-        self.selection.as_ref().map(|it| it.shard).or(exploration_shard).unwrap_or(Shard::WHOLE)
+        let exploration_shard = self.exploration.as_ref().map(|part| part.shard);
+        let batch_shard = self.selection.as_ref().map(|selection| selection.shard);
+        batch_shard.or(exploration_shard).unwrap_or(Shard::WHOLE)
     }
 
     /// Returns its test cases, unless one of the `merged` explorations replaces them. If it ran to completion, its
@@ -105,19 +106,19 @@ impl Invocation {
     /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
     pub(super) fn was_rerun_in(&self, all: &[Invocation]) -> bool {
         let arguments_of =
-            |it: &Invocation| shlex::split(&it.arguments).map(without_results_option);
-        let is_rerun = |it: &Invocation| {
-            it.ending == InvocationEnd::Complete
-                && it.started > self.started
-                && it.working_directory == self.working_directory
-                && arguments_of(it).is_some_and(|it| Some(it) == arguments_of(self))
+            |call: &Invocation| shlex::split(&call.arguments).map(without_results_option);
+        let is_rerun = |later: &Invocation| {
+            later.ending == InvocationEnd::Complete
+                && later.started > self.started
+                && later.working_directory == self.working_directory
+                && arguments_of(later).is_some_and(|words| Some(words) == arguments_of(self))
         };
         self.ending == InvocationEnd::Interrupted && all.iter().any(is_rerun)
     }
 
     /// Returns an error message if this is a complete shard of an exploration whose `explore.json` was not `merged`.
     pub(super) fn missing_state(&self, merged: &[MergedExploration]) -> Option<String> {
-        let is_shard = self.exploration.as_ref().is_some_and(|it| it.shard != Shard::WHOLE);
+        let is_shard = self.exploration.as_ref().is_some_and(|part| part.shard != Shard::WHOLE);
         let has_state = is_shard && self.ending == InvocationEnd::Complete;
         (has_state && !self.is_merged_into(merged))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
@@ -140,17 +141,18 @@ impl Invocation {
                 Some(old) => Some(current.join(run.directory.as_ref()?.strip_prefix(old).ok()?)),
             });
             for (number, attempt) in (1..).zip(&mut run.retried) {
-                let moved = moved.as_ref().map(|it| attempt_directory(it, number));
-                attempt.directory = moved.filter(|it| it.is_dir());
+                let moved = moved.as_ref().map(|path| attempt_directory(path, number));
+                attempt.directory = moved.filter(|path| path.is_dir());
             }
-            run.directory = moved.filter(|it| it.is_dir());
+            run.directory = moved.filter(|path| path.is_dir());
         }
     }
 
     /// Whether its runs are part of one of the `merged` explorations.
     pub(super) fn is_merged_into(&self, merged: &[MergedExploration]) -> bool {
         let shard = self.exploration.as_ref();
-        shard.is_some_and(|own| merged.iter().any(|it| it.calls.contains(&own.id)))
+        shard
+            .is_some_and(|own| merged.iter().any(|exploration| exploration.calls.contains(&own.id)))
     }
 
     /// Returns why its results are incomplete. `None` if its runs already show that, or a retry in `all` replaces it.
@@ -163,14 +165,14 @@ impl Invocation {
             Complete, FailFast, Failed, Interrupted, TimeLimit, Unfinished, WrongUsage,
         };
 
-        let completes_shard = |it: &Invocation| {
-            let both = it.exploration.as_ref().zip(self.exploration.as_ref());
-            it.ending == Complete && both.is_some_and(|(other, own)| own.is_same_shard(other))
+        let completes_shard = |retry: &Invocation| {
+            let both = retry.exploration.as_ref().zip(self.exploration.as_ref());
+            retry.ending == Complete && both.is_some_and(|(other, own)| own.is_same_shard(other))
         };
-        let is_retry = |it: &Invocation| {
-            it.arguments == self.arguments
-                && it.working_directory == self.working_directory
-                && it.started > self.started
+        let is_retry = |later: &Invocation| {
+            later.arguments == self.arguments
+                && later.working_directory == self.working_directory
+                && later.started > self.started
         };
         let reason = match self.ending {
             Complete | TimeLimit | FailFast => return None,
@@ -189,7 +191,7 @@ impl Invocation {
     pub(super) fn is_copy_of(&self, other: &Invocation) -> bool {
         (self.started, &self.arguments, &self.selection, &self.exploration, self.ending)
             == (other.started, &other.arguments, &other.selection, &other.exploration, other.ending)
-            && self.runs.iter().map(|it| it.status).eq(other.runs.iter().map(|it| it.status))
+            && self.runs.iter().map(|run| run.status).eq(other.runs.iter().map(|run| run.status))
     }
 
     pub(super) fn kept_run_count(&self) -> usize {
@@ -199,8 +201,8 @@ impl Invocation {
 
 /// Removes `--results` from the arguments of an invocation.
 pub fn without_results_option<W: AsRef<OsStr>>(mut arguments: Vec<W>) -> Vec<W> {
-    let mut options = arguments.iter().map(AsRef::as_ref).take_while(|it| *it != "--");
-    if let Some(index) = options.position(|it| it.as_encoded_bytes().starts_with(b"--results")) {
+    let mut options = arguments.iter().map(AsRef::as_ref).take_while(|arg| *arg != "--");
+    if let Some(index) = options.position(|arg| arg.as_encoded_bytes().starts_with(b"--results")) {
         let length = if arguments[index].as_ref() == "--results" { 2 } else { 1 };
         arguments.drain(index..arguments.len().min(index + length));
     }

@@ -48,7 +48,7 @@ pub struct Batch {
     pub suites: BTreeMap<String, BatchSuite>,
     /// The suites, seeds and shard to run.
     pub selection: Selection,
-    /// The results directory, which must have been locked with [`claim`].
+    /// The results directory, which must have been locked.
     pub directory: PathBuf,
     /// Starts and stops the runs.
     pub executor: Executor,
@@ -93,7 +93,8 @@ pub enum BatchEvent<'e> {
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped. `compare_run` may change each result while the run's files exist.
+    /// Runs the batch until it is complete or stopped, and adds each run to `recorder.invocation`, this process's entry in
+    /// the record. `compare_run` compares a run with its snapshot (golden file), and may change its status.
     /// Fails, and stops the active runs, if the record cannot be saved or the remote hosts are down.
     pub fn execute(
         &self,
@@ -123,8 +124,8 @@ impl Batch {
                 let is_host_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
                 host_errors = if is_host_error { host_errors + 1 } else { 0 };
                 recorder.call.runs[index] = run;
-                let reviewed = compare_run(&mut recorder.call.runs[index]);
-                self.finish_run(recorder, index).and(reviewed)?;
+                let compared = compare_run(&mut recorder.call.runs[index]);
+                self.finish_run(recorder, index).and(compared)?;
                 on_event(BatchEvent::RunEnded(&recorder.call.runs[index]));
                 ensure!(
                     host_errors < HOST_ERRORS_MAX,
@@ -164,20 +165,20 @@ impl Batch {
 
     /// Executes the `unfinished` run with its retries, and returns the last attempt.
     fn run(&self, unfinished: &Run) -> Run {
-        let Run { suite, seed, repeat, .. } = unfinished;
+        let Run { suite, seed, repeat: repro_command, .. } = unfinished;
         let plan = Plan::resolve(self.suites[suite].suite.clone(), *seed);
         let directory = run_directory(&self.directory, suite, *seed);
         let mut retried = Vec::new();
         loop {
-            let output =
-                Job::from_plan(&plan, &directory, repeat).and_then(|it| self.executor.run(&it));
-            let wait_to_retry = retried.len() < self.retries.into()
+            let output = Job::from_plan(&plan, &directory, repro_command)
+                .and_then(|job| self.executor.run(&job));
+            let should_retry = retried.len() < self.retries.into()
                 && self.executor.stopped().is_none()
-                && output.as_ref().is_ok_and(|it| self.is_transient(suite, it));
+                && output.as_ref().is_ok_and(|output| self.is_transient(suite, output));
             let mut run = unfinished.clone();
             fill_in_result(&mut run, output, self.keep);
             let number = retried.len() + 1;
-            if !wait_to_retry || self.archive_attempt(&mut run, &directory, number).is_err() {
+            if !should_retry || self.archive_attempt(&mut run, &directory, number).is_err() {
                 return Run { retried, ..run };
             }
             retried.push(Run { details: String::new(), ..run });
@@ -228,7 +229,6 @@ impl Batch {
     }
 }
 
-/// Sets the status and the message of `run` from the output of its process.
 fn fill_in_result(run: &mut Run, output: Result<ProcessOutput>, keep: KeepPolicy) {
     let output = match output {
         Ok(output) => output,

@@ -35,7 +35,7 @@ impl Location {
     }
 
     fn path(&self) -> &Path {
-        let is_same = absolute(&self.named).is_ok_and(|it| it == self.absolute);
+        let is_same = absolute(&self.named).is_ok_and(|path| path == self.absolute);
         if is_same { &self.named } else { &self.absolute }
     }
 }
@@ -69,12 +69,12 @@ impl BatchRecorder {
         self.save()
     }
 
-    /// Returns the directory that was passed to [`BatchRecorder::claim`], if any.
+    /// Returns the locked results directory, if there is one.
     pub fn claimed(&self) -> Option<&Path> {
         self.claimed.as_ref().map(|(location, _)| location.path())
     }
 
-    /// Returns the claimed directory, or else the shared one.
+    /// Returns the results directory, or else the command's output directory.
     pub fn directory(&self) -> Option<&Path> {
         self.claimed().or(self.shared.as_ref().map(Location::path))
     }
@@ -99,12 +99,12 @@ impl BatchRecorder {
         BatchRecord { calls, ..BatchRecord::default() }
     }
 
-    /// Saves the record, and its reports in a claimed directory.
+    /// Saves the record, and its reports in the results directory.
     pub(super) fn save(&self) -> Result<()> {
         self.save_with_reports(|_| false)
     }
 
-    /// Saves the record and its reports. A shared directory gets only the reports whose path is `wanted`.
+    /// Saves the record and its reports. The output directory gets only the reports whose path is `wanted`.
     pub fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
         if let Some(directory) = self.claimed() {
             self.record_in(directory).save(directory, |_| true)?;

@@ -25,7 +25,7 @@ struct Attempt<'r> {
     invocation: Option<&'r Invocation>,
 }
 
-/// The attempt that counts for each suite, seed and set of variables.
+/// The attempt that counts for each `((suite, seed), values of the suite's variables)`.
 type CountedAttempts<'r> = BTreeMap<((&'r str, u64), &'r VariableValues), Attempt<'r>>;
 
 /// The shards of one batch or exploration that a merged record lacks.
@@ -37,30 +37,32 @@ struct MissingShards<'r, T> {
 }
 
 impl BatchRecord {
-    /// Combines the results of all invocations.
+    /// Combines the results of all invocations (`calls`).
     pub fn report(&self) -> Report {
-        let selections = self.calls.iter().filter_map(|it| it.selection.as_ref());
-        let missing_shards = find_missing_shards(selections.filter(|_| self.merged), |it| {
-            ((&it.suites, it.seeds, &it.variables), it.shard)
+        let selections = self.calls.iter().filter_map(|call| call.selection.as_ref());
+        let missing_shards = find_missing_shards(selections.filter(|_| self.merged), |batch| {
+            ((&batch.suites, batch.seeds, &batch.variables), batch.shard)
         });
         let counted = choose_attempts(&self.calls, &missing_shards);
-        let batch_runs = counted.iter().map(|(&((suite, _), _), &it)| (suite.to_owned(), it));
+        let batch_runs =
+            counted.iter().map(|(&((suite, _), _), &attempt)| (suite.to_owned(), attempt));
         let (mut suites, mut attempts) = (BTreeMap::<String, Totals>::new(), Vec::new());
         for (subject, attempt) in batch_runs.chain(self.test_cases()) {
             suites.entry(subject).or_default().add(attempt.status);
             attempts.push(attempt);
         }
-        let mut runs = attempts.iter().filter_map(|it| it.run).cloned().collect_vec();
+        let mut runs = attempts.iter().filter_map(|attempt| attempt.run).cloned().collect_vec();
         runs.sort_by_key(|run| Status::IN_ORDER.iter().position(|&status| status == run.status));
 
         let problems = self.problems(&missing_shards);
         let conclusion = conclude(&attempts, &problems);
         let shard = self.calls.first().map(Invocation::shard);
-        let shard = shard.filter(|&it| !self.merged && it != Shard::WHOLE).map(String::from);
+        let shard = shard.filter(|&shard| !self.merged && shard != Shard::WHOLE).map(String::from);
         let mut notes = describe_early_ends(&counted);
         notes.extend(describe_retries(&self.calls));
-        let summaries = self.explorations.iter().filter_map(|it| it.cases.last());
-        notes.extend(summaries.map(|it| format!("Exploration of {}: {}", it.suite, it.message)));
+        for summary in self.explorations.iter().filter_map(|merged| merged.cases.last()) {
+            notes.push(format!("Exploration of {}: {}", summary.suite, summary.message));
+        }
 
         let mut report = Report { conclusion, shard, suites, runs, problems, notes };
         required::check_required_failures(self, &mut report);
@@ -75,7 +77,8 @@ impl BatchRecord {
             let cases = invocation.unmerged_cases(&self.explorations).filter(counts);
             cases.map(move |run| (run, Some(invocation)))
         });
-        let explored = self.explorations.iter().flat_map(|it| &it.cases).map(|run| (run, None));
+        let explored =
+            self.explorations.iter().flat_map(|merged| &merged.cases).map(|run| (run, None));
         of_invocations.chain(explored).map(|(run, invocation)| {
             (run.subject(), Attempt { status: run.status, run: Some(run), invocation })
         })
@@ -86,21 +89,25 @@ impl BatchRecord {
         let mut problems = Vec::new();
         for missing in missing_shards {
             let Selection { suites, seeds, variables, .. } = missing.sibling;
-            let values = variables.iter().map(|(name, it)| format!(", {name}={it}")).join("");
+            let values = variables.iter().map(|(name, value)| format!(", {name}={value}")).join("");
             let suites = suites.iter().join(", ");
             problems.push(missing.describe(&format!("seeds {seeds} of {suites}{values}")));
         }
         problems.extend(self.unread.clone());
         let invocations = || self.calls.iter();
         if self.merged {
-            let shards = invocations().filter_map(|it| it.exploration.as_ref());
-            for missing in find_missing_shards(shards, |it| ((&it.name, &it.round), it.shard)) {
+            let shards = invocations().filter_map(|call| call.exploration.as_ref());
+            for missing in
+                find_missing_shards(shards, |part| ((&part.name, &part.round), part.shard))
+            {
                 let name = &missing.sibling.name;
                 problems.push(missing.describe(&format!("exploration of {name}")));
             }
-            problems.extend(invocations().filter_map(|it| it.missing_state(&self.explorations)));
+            problems
+                .extend(invocations().filter_map(|call| call.missing_state(&self.explorations)));
         }
-        problems.extend(invocations().filter_map(|it| it.problem(&self.calls, &self.explorations)));
+        problems
+            .extend(invocations().filter_map(|call| call.problem(&self.calls, &self.explorations)));
         problems
     }
 }
@@ -158,7 +165,8 @@ fn conclude(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
         Conclusion::Incomplete
     } else if any(Conclusion::Unknown) {
         Conclusion::Unknown
-    } else if any(Conclusion::Passed) && attempts.iter().all(|it| it.status != Status::Valid)
+    } else if any(Conclusion::Passed)
+        && attempts.iter().all(|attempt| attempt.status != Status::Valid)
         || attempts.iter().any(Attempt::is_accepted_unknown)
     {
         Conclusion::Passed
@@ -170,7 +178,7 @@ fn conclude(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
 impl Attempt<'_> {
     /// Whether the verdict was unknown, and the run passed only because its snapshot (stored expected result) says so.
     fn is_accepted_unknown(&self) -> bool {
-        self.status == Status::Passed && self.run.is_some_and(|it| !it.reasons.is_empty())
+        self.status == Status::Passed && self.run.is_some_and(|run| !run.reasons.is_empty())
     }
 
     fn conclusion(&self) -> Conclusion {
@@ -203,13 +211,14 @@ fn find_missing_shards<'r, T, K: Ord>(
         let all = || MissingShards { sibling, shard_count: count, numbers: (1..=count).collect() };
         groups.entry((key, count)).or_insert_with(all).numbers.remove(&number);
     }
-    groups.into_values().filter(|it| !it.numbers.is_empty()).collect()
+    groups.into_values().filter(|group| !group.numbers.is_empty()).collect()
 }
 
 impl<T> MissingShards<'_, T> {
     /// Returns the sentence that reports these shards as missing. `work` names the batch or exploration.
     fn describe(&self, work: &str) -> String {
-        let shards = self.numbers.iter().map(|it| format!("{it}/{}", self.shard_count)).join(", ");
+        let shards =
+            self.numbers.iter().map(|number| format!("{number}/{}", self.shard_count)).join(", ");
         match self.numbers.len() {
             1 => format!("Shard {shards} is missing ({work})."),
             _ => format!("Shards {shards} are missing ({work})."),
@@ -219,10 +228,10 @@ impl<T> MissingShards<'_, T> {
 
 /// Returns a sentence for each shard that left runs undone, with the reason.
 fn describe_early_ends(counted: &CountedAttempts<'_>) -> Vec<String> {
-    let undone =
-        counted.values().filter(|it| matches!(it.status, Status::CutShort | Status::NotStarted));
-    let ends: BTreeSet<_> =
-        undone.filter_map(|it| it.invocation).map(|it| (it.shard(), it.ending)).collect();
+    let is_undone = |status| matches!(status, Status::CutShort | Status::NotStarted);
+    let undone = counted.values().filter(|attempt| is_undone(attempt.status));
+    let invocations = undone.filter_map(|attempt| attempt.invocation);
+    let ends: BTreeSet<_> = invocations.map(|call| (call.shard(), call.ending)).collect();
     let describe = |(shard, ending): (Shard, InvocationEnd)| {
         let subject =
             if shard == Shard::WHOLE { "The batch".to_owned() } else { format!("Shard {shard}") };
@@ -243,7 +252,8 @@ fn describe_early_ends(counted: &CountedAttempts<'_>) -> Vec<String> {
 }
 
 fn describe_retries(invocations: &[Invocation]) -> Option<String> {
-    let batches = invocations.iter().filter_map(|it| Some((it.selection.as_ref()?, &it.runs)));
+    let batches =
+        invocations.iter().filter_map(|call| Some((call.selection.as_ref()?, &call.runs)));
     let runs = batches.flat_map(|(selection, runs)| {
         runs.iter().map(move |run| (&run.suite, run.seed, &selection.variables))
     });

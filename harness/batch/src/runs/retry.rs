@@ -14,11 +14,12 @@ pub(super) fn is_transient(
 ) -> bool {
     let is_environmental = |reason| match reason {
         // Every fault must have run fully. One that did not may have waited in vain for the server to elect a leader.
-        Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|it| {
-            it.begin.is_some()
-                && it.incomplete().is_none()
-                && (it.took_effect || missed_by_chance(it, faults))
+        Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|fault| {
+            fault.begin.is_some()
+                && fault.incomplete().is_none()
+                && (fault.took_effect || missed_by_chance(fault, faults))
         }),
+        // The harness got too little CPU time, or ran out of time for the reads at the end of the run.
         Reason::Starved | Reason::FinalReadsCutShort => had_light_load,
         _ => false,
     };
@@ -29,7 +30,8 @@ pub(super) fn is_transient(
 /// Whether `fault` had no effect by chance, and not because the server had hung. That is so if the same fault took
 /// effect later on the same nodes, or if it is a user's command, which reports its effect itself.
 fn missed_by_chance(fault: &FaultWindow, all: &[FaultWindow]) -> bool {
-    let identity = |it: &FaultWindow| (it.kind.clone(), it.nodes.clone(), it.description.clone());
+    let identity =
+        |fault: &FaultWindow| (fault.kind.clone(), fault.nodes.clone(), fault.description.clone());
     let mut later_hits = all.iter().filter(|other| other.took_effect && other.begin > fault.begin);
     fault.kind == "command" || later_hits.any(|later| identity(later) == identity(fault))
 }

@@ -51,7 +51,8 @@ impl Shard {
 
     /// Returns how many runs in the range `numbers` (run numbers counted from 1, not seeds) belong to this shard.
     pub fn count_runs_in(self, numbers: Seeds) -> u64 {
-        let skipped = numbers.iter().take_while(|it| !self.has_run(it.wrapping_sub(1))).count();
+        let skipped =
+            numbers.iter().take_while(|number| !self.has_run(number.wrapping_sub(1))).count();
         (numbers.count() - skipped as u64).div_ceil(self.count.into())
     }
 }

@@ -15,8 +15,8 @@ use workloads::{Invocation, elements};
 
 /// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
 pub(super) trait RespMapping: Clone + Send + Sync + 'static {
-    /// Carries out `invocation`. An error says which [`FailedStep`] failed, because only some steps can
-    /// have had an effect.
+    /// Executes `invocation`, and returns the value with its version, if it has one. An error says which
+    /// [`FailedStep`] failed, because only some steps can have had an effect.
     fn execute(
         &mut self,
         connection: &mut Connection,
@@ -39,7 +39,6 @@ impl From<RequestError> for FailedStep {
     }
 }
 
-/// Opens clients that use the mapping `M`.
 pub(super) struct RespConnector<M>(pub(super) M);
 
 struct RespClient<M> {

@@ -33,7 +33,7 @@ impl RespMapping for ObjectMapping {
             &["owner", "lease_ms"].map(|name| fields::number(value, name).unwrap_or(0).to_string());
         let result = match (f, value) {
             (Function::Read, _) => {
-                Value::Int(read(connection, key).await?.map_or(0, |it| integer(&it)))
+                Value::Int(read(connection, key).await?.map_or(0, |text| integer(&text)))
             }
             (Function::Add, Value::Int(amount)) => {
                 request_integer(connection, &["INCRBY", key, &amount.to_string()]).await?;

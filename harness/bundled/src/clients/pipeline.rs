@@ -27,7 +27,7 @@ impl RespMapping for PipelineMapping {
         match invocation {
             Invocation { f: Function::ReadReplica, key, .. } => {
                 let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
-                let value = values.first().map(|it| Value::Text(text(&Reply::bulk(it))));
+                let value = values.first().map(|bytes| Value::Text(text(&Reply::bulk(bytes))));
                 Ok((value.unwrap_or(Value::Nil), Some(version)))
             }
             Invocation { key, value: Value::Text(commands), .. } => {
@@ -57,7 +57,8 @@ impl RespMapping for PipelineMapping {
 fn requests(key: &str, commands: &str) -> Vec<Vec<String>> {
     let is_key = |word: &str| matches!(word.as_bytes(), [b'a'..=b'z']);
     let expand = |word| if is_key(word) { format!("{key}/{word}") } else { word.to_owned() };
-    commands.split(Pipelines::SEPARATOR).map(|it| it.split(' ').map(expand).collect()).collect()
+    let commands = commands.split(Pipelines::SEPARATOR);
+    commands.map(|command| command.split(' ').map(expand).collect()).collect()
 }
 
 fn text(reply: &Reply) -> String {

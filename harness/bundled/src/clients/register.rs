@@ -31,6 +31,7 @@ pub(super) struct RegisterMapping {
 }
 
 impl RegisterMapping {
+    /// With `long_values`, pads the number with filler text, so that values are large.
     fn encode(&self, number: i64) -> String {
         if self.options.long_values { filler::fill(number) } else { number.to_string() }
     }

@@ -25,6 +25,7 @@ const REMEMBERED_MAX: usize = 1000;
 
 #[derive(Clone)]
 pub(super) struct SetMapping {
+    /// `adds` says where an add gets its context: from a read (`AfterRead`), the last write (`Chained`), or nowhere.
     pub(super) options: ClientOptions,
     /// With `Adds::Chained`, the context and elements of the last write of each key. They replace the next add's read.
     pub(super) written: BTreeMap<String, (Vec<u8>, BTreeSet<i64>)>,

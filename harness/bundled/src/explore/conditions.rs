@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 const NO_CONDITION_WEIGHT: usize = 5;
 
 /// May add each condition whose kind of fault `suite` does not have yet. `victim` is the node whose clock is skewed.
+/// `choices` is the random source. It records each choice under a name and a label, for the report.
 pub(super) fn add(
     suite: &mut Suite,
     victim: &str,
@@ -39,12 +40,12 @@ pub(super) fn add(
         ("fsyncs of a node", "disk", slow_disks),
     ];
     for (name, kind, variants) in conditions {
-        let is_new = suite.faults.iter().all(|it| it.kind() != kind);
+        let is_new = suite.faults.iter().all(|fault| fault.kind() != kind);
         let possible = variants
             .into_iter()
             .map(|(label, options)| (label, whole_phase_fault(kind, options, suite.phases.faults)))
-            .filter(|(_, it)| is_new && is_allowed(it))
-            .map(|(label, it)| (label, with_first(suite, it)))
+            .filter(|(_, fault)| is_new && is_allowed(fault))
+            .map(|(label, fault)| (label, with_first(suite, fault)))
             .filter(|(_, suite)| faults::is_schedulable(suite));
         let unchanged = std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT);
         *suite = choices.labelled(name, unchanged.chain(possible));

@@ -35,7 +35,8 @@ struct Quorums {
     overlap: bool,
 }
 
-/// Draws a suite within the limits of `space`. This is the `SuiteGenerator` of `schism explore`.
+/// Generates a suite within the user's limits, `space`. `choices` is the random source, which records each choice
+/// under a name: `one_of` and `choose` pick an item, and `one_in(name, n)` is true with probability 1/n.
 pub fn draw_suite(space: &SearchSpace, choices: &mut Choices) -> Suite {
     let counts = if space.nodes.is_empty() { &NODE_COUNTS } else { &space.nodes[..] };
     let members = *choices.one_of("nodes", counts);
@@ -96,7 +97,7 @@ fn add_unsynced_power_loss(suite: &mut Suite, quorums: Quorums, choices: &mut Ch
     suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
     let mut candidates =
         scenarios::applicable(suite, &[choices.one_of("victim", suite.node_names())]);
-    candidates.retain(|it| it.spec.has(FaultTag::InterceptsDisk));
+    candidates.retain(|scenario| scenario.spec.has(FaultTag::InterceptsDisk));
     scenarios::add(suite, &candidates, choices);
 }
 
@@ -115,12 +116,15 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
 
 fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices: &mut Choices) {
     let without_faults = suite.clone();
-    let is_allowed = |it: &FaultSpec| space.allows(it) && survives(&without_faults, quorums, it);
-    let candidates = faults::catalogue().into_iter().chain(replication_change(suite, quorums));
-    let candidates: Vec<FaultCandidate> = candidates
-        .filter(|it| is_allowed(&it.spec) && faults::can_add(suite, &it.spec))
-        .map(|it| FaultCandidate { weight: it.weight * weight_factor(quorums, &it.spec), ..it })
-        .collect();
+    let is_allowed =
+        |fault: &FaultSpec| space.allows(fault) && survives(&without_faults, quorums, fault);
+    let catalogue = faults::catalogue().into_iter().chain(replication_change(suite, quorums));
+    let mut candidates = catalogue.collect_vec();
+    candidates.retain(|fault| is_allowed(&fault.spec) && faults::can_add(suite, &fault.spec));
+    for fault in candidates.iter_mut().filter(|fault| fault.spec.has(FaultTag::CausesTimeouts)) {
+        // Sloppy quorums are only exercised by faults that cause timeouts.
+        fault.weight *= if quorums.is_sloppy { 3 } else { 1 };
+    }
     let members = suite.cluster.nodes - suite.cluster.spares;
     let victim = choices.one_of("victim", suite.node_names().into_iter().take(members));
     let scenarios =
@@ -145,8 +149,9 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<FaultCandidate> 
         return Vec::new();
     }
     let mut candidates = scenarios::applicable(suite, &[]);
-    candidates
-        .retain(|it| !it.spec.has(FaultTag::InterceptsDisk) && survives(suite, quorums, &it.spec));
+    candidates.retain(|scenario| {
+        !scenario.spec.has(FaultTag::InterceptsDisk) && survives(suite, quorums, &scenario.spec)
+    });
     candidates
 }
 
@@ -215,11 +220,6 @@ fn replication_change(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option
     })
 }
 
-/// Returns the multiplier for the weight of `fault`. Sloppy quorums are only exercised by faults that cause timeouts.
-fn weight_factor(quorums: Quorums, fault: &FaultSpec) -> usize {
-    if quorums.is_sloppy && fault.has(FaultTag::CausesTimeouts) { 3 } else { 1 }
-}
-
 /// Whether `fault` can take effect, and a correct store satisfies the properties of `suite` under it.
 fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let cluster = &suite.cluster;
@@ -227,8 +227,9 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     // An isolated member answers reads with R=1 from a copy that gets no more writes.
     let reads_stale_copy =
         fault.has(FaultTag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
-    let uses_clocks =
-        cluster.keyspaces.iter().any(|(name, it)| it.policy == Policy::Lww || name == "lock");
+    let uses_lww = cluster.keyspaces.values().any(|keyspace| keyspace.policy == Policy::Lww);
+    let uses_clocks = uses_lww || cluster.keyspaces.contains_key("lock");
+    // A fault with one of these tags needs the condition beside it.
     let conditions = [
         (FaultTag::SkewsClock, !uses_clocks),
         (FaultTag::InterceptsDisk, is_synced),

@@ -93,6 +93,7 @@ const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
     ),
 ];
 
+/// Adds one to three workloads, and perhaps an atomic one. `choices` is the random source, which names each choice.
 pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let Quorums { n, r, w, is_sloppy, overlap } = quorums;
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
@@ -105,7 +106,8 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
             (false, 0) => kind.properties.contains(&LostWrites),
             (false, _) => kind.workload != "pipeline",
         };
-        let candidates = WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|it| (it.0, it));
+        let candidates =
+            WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|entry| (entry.0, entry));
         let (name, kind) = choices.labelled(&format!("workload#{slot}"), candidates);
         deletes |= kind.deletes;
         let policy = match kind.policies {
@@ -128,7 +130,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
     }
     let are_majorities =
-        [r, w].iter().all(|it| [Level::Quorum, Level::from(n / 2 + 1)].contains(it));
+        [r, w].iter().all(|level| [Level::Quorum, Level::from(n / 2 + 1)].contains(level));
     if are_majorities && !is_sloppy && choices.one_in("conditional writes", 2) {
         deletes |= add_atomic_workload(suite, quorums, choices);
     }

@@ -1,9 +1,9 @@
 //! The fault `crash-at`: crashes a node at a named point in its storage code, such as after a log record was written
 //! and before it is synced, or after the fsync and before the write is acknowledged.
 //!
-//! A kill from outside rarely hits such a point. Here the harness instructs the node's file layer ([`Orders`]) to kill
-//! the process at the point. The node stays down until the fault ends. With `power-loss` it also loses unsynced writes.
-//! It then pauses at the point instead, and `poll` kills it without letting its connections send FIN or RST.
+//! A kill from outside rarely hits such a point. Here the harness instructs the node's file layer to kill the process
+//! at the point. The node stays down until the fault ends. With `power-loss` it also loses unsynced writes. It then
+//! pauses at the point instead, and `poll` kills it without letting its connections send FIN or RST.
 //!
 //! Every write passes through the log. Tables, manifests and new logs are written when a memtable is full (64 MiB by
 //! default), which a run of a few minutes never reaches: their points need a suite with smaller memtables.

@@ -60,7 +60,7 @@ pub(crate) async fn create(config: Config, keys: &[String]) -> Result<()> {
 /// `config`) and stops, so the cluster keeps dialling these addresses. `node_dir` has the log of the node under test.
 pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<StopLeftover> {
     let mut config = new_cluster(config);
-    let tested = config.members.iter().find(|it| it.node == config.node);
+    let tested = config.members.iter().find(|member| member.node == config.node);
     let tested = tested.context("the node is not among its members")?.clone();
     let route = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     route.connect(tested.peer)?;
@@ -107,7 +107,7 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
 
     let log = node_dir.join("node.log");
     let count_mentions =
-        move || std::fs::read_to_string(&log).map(|it| it.matches(LEFTOVER_PREFIX).count());
+        move || std::fs::read_to_string(&log).map(|text| text.matches(LEFTOVER_PREFIX).count());
     let before = count_mentions()?;
     Ok(Box::pin(async move {
         drop(stop);

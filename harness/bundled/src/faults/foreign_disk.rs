@@ -13,7 +13,7 @@ use super::foreign_cluster;
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// A node that is started on another cluster's data directory.
+/// The nemesis that starts a node on another cluster's data directory. Its act (planned injection) names the node.
 pub struct ForeignDisk {
     node: String,
     is_injected: bool,
@@ -69,7 +69,7 @@ impl Nemesis for ForeignDisk {
         let start = cx.cluster.start_and_watch(node).await?.remove(&self.node);
         cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
         let outcome = match start {
-            Some(StartOutcome::Refused(why)) => format!("refused: {why}"),
+            Some(StartOutcome::Refused(reason)) => format!("refused: {reason}"),
             Some(StartOutcome::Runs) => "it started, and answers".to_owned(),
             _ => "neither answered nor refused".to_owned(),
         };

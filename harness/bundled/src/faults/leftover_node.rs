@@ -11,7 +11,7 @@ use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// The nemesis that wipes and isolates a node, and runs the earlier cluster that connects to it.
+/// The nemesis that wipes and isolates a node, and runs the earlier cluster. Its act (planned injection) names the node.
 pub struct LeftoverNode {
     node: String,
     stop_leftover: Option<StopLeftover>,
@@ -62,6 +62,7 @@ impl Nemesis for LeftoverNode {
             return Ok(());
         }
         let all = cx.cluster.plan.suite.node_names();
+        // A `Grudge`, as in Jepsen, lists the links to cut.
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
         let mut disk = cx.cluster.disk(&self.node)?;
         disk.erase()?;

@@ -20,7 +20,7 @@ fault_options! {
     pub struct SwapSpec {}
 }
 
-/// The nemesis that swaps the data directories of two nodes.
+/// The nemesis that swaps the data directories of two nodes. Its act (planned injection) is their names.
 pub struct SwapDisks {
     nodes: Vec<String>,
     /// Whether a node refused to start, so that an operator would notice the mistake.
@@ -98,7 +98,7 @@ impl Nemesis for SwapDisks {
         self.swap(&mut cx)?;
         cx.evidence.set_effective(true);
         let starts = cx.cluster.start_and_watch(&self.nodes).await?;
-        self.has_refused = starts.values().any(|it| matches!(it, StartOutcome::Refused(_)));
+        self.has_refused = starts.values().any(|start| matches!(start, StartOutcome::Refused(_)));
         let outcome: BTreeMap<String, String> =
             starts.into_iter().map(|(node, start)| (node, describe(start))).collect();
         cx.evidence.note_each("with the other's disk", &outcome);
@@ -121,7 +121,9 @@ impl Nemesis for SwapDisks {
 fn describe(start: StartOutcome) -> String {
     match start {
         StartOutcome::Runs => "it started, and answers".to_owned(),
-        StartOutcome::Refused(why) => format!("refused to start on another node's disk: {why}"),
+        StartOutcome::Refused(why) => {
+            format!("refused to start on another node's disk: {why}")
+        }
         StartOutcome::Unknown => "neither answered nor refused".to_owned(),
     }
 }

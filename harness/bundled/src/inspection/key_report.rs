@@ -21,9 +21,11 @@ pub(super) struct NodeReply {
 
 /// Builds the report. It shows the key's replicas as the first answering node sees them, and any differing view.
 pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
-    let states: Vec<&KeyState> = replies.iter().filter_map(|it| it.state.as_ref().ok()).collect();
+    let states: Vec<&KeyState> =
+        replies.iter().filter_map(|reply| reply.state.as_ref().ok()).collect();
     let Some(KeyState { placement, .. }) = states.first().copied() else {
-        let error = |it: &NodeReply| Some(format!("{}: {:#}", it.node, it.state.as_ref().err()?));
+        let error =
+            |reply: &NodeReply| Some(format!("{}: {:#}", reply.node, reply.state.as_ref().err()?));
         bail!("no node answers ({})", replies.iter().filter_map(error).join("; "));
     };
     let KeyPlacement { keyspace, settings, position, replicas, fallbacks, .. } = placement;
@@ -34,8 +36,8 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
         format!("preference list: {}{then}{}", replicas.join(" "), fallbacks.join(" ")),
     ];
     let actors = Actors::of(&states);
-    let width = replies.iter().map(|it| it.node.len()).max().unwrap_or(0);
-    let rank = |node: &str| replicas.iter().chain(fallbacks).position(|it| it == node);
+    let width = replies.iter().map(|reply| reply.node.len()).max().unwrap_or(0);
+    let rank = |node: &str| replicas.iter().chain(fallbacks).position(|name| name == node);
     let mut nodes = Map::new();
     let in_ring_order =
         replies.iter().sorted_by_key(|reply| rank(&reply.node).unwrap_or(usize::MAX));
@@ -56,7 +58,7 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
         nodes.insert(node.clone(), json);
     }
     Ok(KeyReport {
-        text: lines.iter().map(|it| escape_except(it, &[])).join("\n"),
+        text: lines.iter().map(|line| escape_except(line, &[])).join("\n"),
         json: json!({ "key": key, "placement": placement, "nodes": nodes }),
     })
 }
@@ -67,14 +69,14 @@ struct Actors<'a>(BTreeSet<&'a str>);
 impl<'a> Actors<'a> {
     fn of(states: &[&'a KeyState]) -> Actors<'a> {
         let records =
-            states.iter().copied().flat_map(|it| it.record.iter().chain(it.hints.values()));
-        Actors(records.flat_map(|it| it.clock.keys()).map(String::as_str).collect())
+            states.iter().flat_map(|&state| state.record.iter().chain(state.hints.values()));
+        Actors(records.flat_map(|record| record.clock.keys()).map(String::as_str).collect())
     }
 
     fn name(&self, actor: &str) -> String {
         let node = actor.split('/').next().unwrap_or(actor);
-        let mut for_node = self.0.iter().filter(|it| it.split('/').next() == Some(node));
-        match for_node.position(|it| *it == actor) {
+        let mut for_node = self.0.iter().filter(|known| known.split('/').next() == Some(node));
+        match for_node.position(|known| *known == actor) {
             None | Some(0) => node.to_owned(),
             Some(index) => format!("{node}#{}", index + 1),
         }
@@ -87,9 +89,9 @@ impl<'a> Actors<'a> {
 
     fn render(&self, record: &RecordState) -> String {
         let quote = |text: &String| format!("\"{}\"", text.replace('"', "\\\""));
-        let mut values = record.values.iter().map(|it| {
-            let value = it.value.as_ref().map_or_else(|| "tombstone".to_owned(), quote);
-            format!("{value} @{}", self.format_counters(&it.written, ","))
+        let mut values = record.values.iter().map(|sibling| {
+            let value = sibling.value.as_ref().map_or_else(|| "tombstone".to_owned(), quote);
+            format!("{value} @{}", self.format_counters(&sibling.written, ","))
         });
         let values =
             if record.values.is_empty() { "no value".to_owned() } else { values.join(" | ") };
@@ -100,10 +102,10 @@ impl<'a> Actors<'a> {
     }
 
     fn rows(&self, state: &KeyState, shown: &KeyPlacement) -> Vec<String> {
-        let mut rows: Vec<String> = state.record.iter().map(|it| self.render(it)).collect();
-        rows.extend(
-            state.hints.iter().map(|(owner, it)| format!("hint for {owner}: {}", self.render(it))),
-        );
+        let mut rows: Vec<String> = state.record.iter().map(|record| self.render(record)).collect();
+        for (owner, hint) in &state.hints {
+            rows.push(format!("hint for {owner}: {}", self.render(hint)));
+        }
         if rows.is_empty() {
             rows.push("nothing".to_owned());
         }

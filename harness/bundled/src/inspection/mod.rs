@@ -38,7 +38,7 @@ impl Inspector for BundledStore {
     async fn peer_view(&self, node: &NodeContext, timeout: Duration) -> Result<PeerView> {
         let info = control::info(node.address, timeout).await?;
         let names = |field: &str| {
-            let list = info.lines().find_map(|it| it.strip_prefix(field)).unwrap_or_default();
+            let list = info.lines().find_map(|line| line.strip_prefix(field)).unwrap_or_default();
             list.split_terminator(',').map(str::to_owned).collect()
         };
         Ok(PeerView {

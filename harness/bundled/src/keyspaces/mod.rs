@@ -35,12 +35,12 @@ impl Keyspaces for BundledStore {
 
     fn configuration(&self, node: &NodeContext) -> Result<Configuration> {
         let store::Config { keyspaces, members, .. } = read_config(node)?;
-        let site = |it: &store::Member| {
-            let (datacentre, rack) = (it.datacentre.clone(), it.rack.clone());
-            (it.node.clone(), configuration::Site { datacentre, rack })
+        let site = |member: &store::Member| {
+            let (datacentre, rack) = (member.datacentre.clone(), member.rack.clone());
+            (member.node.clone(), configuration::Site { datacentre, rack })
         };
         let sites = members.iter().map(site).collect();
-        let seed = |it: &store::Member| Some((it.node.clone(), it.token_seed.clone()?));
+        let seed = |member: &store::Member| Some((member.node.clone(), member.token_seed.clone()?));
         let seeds = members.iter().filter_map(seed).collect();
         let weights = members.into_iter().map(|member| (member.node, member.weight)).collect();
         Ok(Configuration { keyspaces, weights, sites, seeds })
@@ -88,10 +88,11 @@ pub(crate) fn read_config(node: &NodeContext) -> Result<store::Config> {
     yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
+/// Builds the ring from each node's weight, site (data centre and rack) and the seed of its tokens.
 fn ring(Configuration { weights, sites, seeds, .. }: &Configuration) -> Ring {
     let id = |node: &str| NodeId::new(node).expect("nodes are named n1, n2, …");
-    let sites = sites.iter().map(|(node, it)| {
-        (id(node), Site { datacentre: it.datacentre.clone(), rack: it.rack.clone() })
+    let sites = sites.iter().map(|(node, site)| {
+        (id(node), Site { datacentre: site.datacentre.clone(), rack: site.rack.clone() })
     });
     let seeds = seeds.iter().map(|(node, seed)| (id(node), seed.clone())).collect();
     let weights = weights.iter().map(|(node, weight)| (id(node), *weight));

@@ -79,8 +79,8 @@ impl ScaleController {
         for member in &map.members {
             let configured = self.policy.nodes.get(&member.node);
             if let Some(client) = configured.filter(|address| **address != member.client) {
-                let (node, real) = (&member.node, member.client_address());
-                bail!("the policy has {node} at {client}, but the member {node} is at {real}");
+                let (node, actual) = (&member.node, member.client_address());
+                bail!("the policy has {node} at {client}, but the member {node} is at {actual}");
             }
         }
         Ok(())
@@ -113,12 +113,12 @@ impl ScaleController {
     fn poll_joining(&mut self, map: &ClusterMap, survey: &mut LoadSurvey) -> Result<()> {
         let Some(joining) = &mut self.joining else { return Ok(()) };
         let event = match joining.poll(map)? {
-            JoinProgress::Joining(why) => {
-                survey.change.get_or_insert(why);
+            JoinProgress::Joining(reason) => {
+                survey.change.get_or_insert(reason);
                 return Ok(());
             }
             JoinProgress::Joined => "has joined".to_owned(),
-            JoinProgress::Failed(why) => why,
+            JoinProgress::Failed(reason) => reason,
         };
         self.log.record_event(&joining.node, &event)?;
         self.joining = None;
@@ -135,7 +135,7 @@ impl ScaleController {
                 self.joining = Some(joining);
                 self.log.record_event(node, &format!("was started, and joins at {client}"))
             }
-            Err(why) => self.log.record_event(node, &format!("was not started: {why:#}")),
+            Err(reason) => self.log.record_event(node, &format!("was not started: {reason:#}")),
         }
     }
 
@@ -149,12 +149,12 @@ impl ScaleController {
             let endpoint = self.options.endpoint(member.client_address());
             match membership::request(endpoint, &leave, CHANGE_TIMEOUT).await {
                 Ok(()) => return self.log.record_event(&node, "leaves"),
-                Err(ChangeError::Refused(why)) => refusal = why,
-                Err(ChangeError::Indeterminate(why)) => indeterminate = Some(why),
+                Err(ChangeError::Refused(reason)) => refusal = reason,
+                Err(ChangeError::Indeterminate(reason)) => indeterminate = Some(reason),
             }
         }
         let event = match indeterminate {
-            Some(why) => format!("was asked to leave, and may still do so: {why}"),
+            Some(reason) => format!("was asked to leave, and may still do so: {reason}"),
             None => format!("cannot leave now: {refusal}"),
         };
         self.log.record_event(&node, &event)

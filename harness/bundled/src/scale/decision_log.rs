@@ -30,7 +30,6 @@ pub fn is_decision_log(path: &Path) -> bool {
 }
 
 impl DecisionLog {
-    /// Opens the log file, and creates it with its directory if it does not exist.
     pub(super) fn open(path: &Path, print: fn(&str) -> Result<()>) -> Result<DecisionLog> {
         let log = open_for_append(path);
         let log = log.with_context(|| format!("failed to open {}", path.display()))?;

@@ -98,7 +98,6 @@ impl JoiningNode {
     }
 }
 
-/// Returns the members of `map`, for templates.
 fn members(map: &ClusterMap) -> Vec<TemplateNode> {
     let members = map.members.iter().map(|member| TemplateNode {
         node: member.node.clone(),
@@ -113,14 +112,14 @@ fn members(map: &ClusterMap) -> Vec<TemplateNode> {
 
 /// Renames the directory that a node has left from an earlier time as a member, because it has to join with an
 /// empty one. Only the last such directory is kept.
-fn archive_directory(home: &Path) -> Result<()> {
-    if !home.exists() {
+fn archive_directory(node_dir: &Path) -> Result<()> {
+    if !node_dir.exists() {
         return Ok(());
     }
-    let old = home.with_extension("old");
+    let old = node_dir.with_extension("old");
     let removed = if old.exists() { fs::remove_dir_all(&old) } else { Ok(()) };
-    let renamed = removed.and_then(|()| fs::rename(home, &old));
-    renamed.with_context(|| format!("failed to rename {} to {}", home.display(), old.display()))
+    let renamed = removed.and_then(|()| fs::rename(node_dir, &old));
+    renamed.with_context(|| format!("failed to rename {} to {}", node_dir.display(), old.display()))
 }
 
 pub(super) fn open_for_append(path: &Path) -> io::Result<File> {

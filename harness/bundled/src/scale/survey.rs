@@ -35,7 +35,8 @@ pub(crate) async fn collect(
     };
     let reports = map.members.iter().map(async |member| {
         let info = control::info(options.endpoint(member.client_address()), REQUEST_TIMEOUT).await;
-        let report = info.map_err(|why| format!("{why:#}")).and_then(|it| LoadReport::parse(&it));
+        let report =
+            info.map_err(|error| format!("{error:#}")).and_then(|info| LoadReport::parse(&info));
         (member.node.clone(), report)
     });
     let members = join_all(reports).await.into_iter().collect();

@@ -54,7 +54,7 @@ impl SelftestRow {
     }
 
     pub(super) fn count_controls(&self, verdict: Verdict) -> usize {
-        self.controls.iter().filter(|it| **it == verdict).count()
+        self.controls.iter().filter(|control| **control == verdict).count()
     }
 }
 

@@ -27,7 +27,7 @@ fn cells(row: &SelftestRow) -> [String; 8] {
     let trials = row.found.len() + row.missed;
     let or_none = |cell: Option<String>| cell.unwrap_or_else(|| "-".to_owned());
     let seconds = |per_mille| {
-        let took = row.quantile(|it| it.took, per_mille);
+        let took = row.quantile(|cost| cost.took, per_mille);
         or_none(took.map(|took| format!("{:.1}", took.as_secs_f64())))
     };
     [
@@ -35,8 +35,8 @@ fn cells(row: &SelftestRow) -> [String; 8] {
         format!("{}/{trials}", row.found.len()),
         seconds(500),
         seconds(950),
-        or_none(row.quantile(|it| it.operations, 500).map(|it| it.to_string())),
-        or_none(row.quantile(|it| it.counterexample_ops, 500).map(|it| it.to_string())),
+        or_none(row.quantile(|cost| cost.operations, 500).map(|count| count.to_string())),
+        or_none(row.quantile(|cost| cost.counterexample_ops, 500).map(|count| count.to_string())),
         expected_checker(row.bug),
         controls(row),
     ]
@@ -45,7 +45,8 @@ fn cells(row: &SelftestRow) -> [String; 8] {
 /// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there are any.
 fn controls(row: &SelftestRow) -> String {
     let count = |verdict| row.count_controls(verdict);
-    let others = [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|it| count(*it) > 0);
+    let others =
+        [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|verdict| count(*verdict) > 0);
     let others = others.map(|verdict| format!(", {} {verdict}", count(verdict)));
     format!("{}/{} valid{}", count(Verdict::Valid), row.controls.len(), others.collect::<String>())
 }

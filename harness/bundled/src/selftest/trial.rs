@@ -18,7 +18,6 @@ const SEED_STRIDE: u64 = 1_000_000;
 pub(super) struct SelftestTrial {
     pub(super) bug: Bug,
     pub(super) seed: u64,
-    /// Whether this is the control run, without the bug.
     pub(super) is_control: bool,
 }
 
@@ -91,6 +90,7 @@ impl SearchProgress for TrialProgress {
         self.operations += outcome.operations;
         let (runs, took, operations) = (runs + 1, self.took, self.operations);
         let checker = expected_checker(self.trial.bug);
+        // An anomaly's `witness` is its counterexample: the operations that show it.
         let sizes = outcome.anomalies_of(&checker).iter().map(|anomaly| anomaly.witness.len());
         self.report = match sizes.min() {
             _ if self.trial.is_control => TrialReport::Control(outcome.verdict),
@@ -106,7 +106,6 @@ impl SearchProgress for TrialProgress {
     }
 }
 
-/// Returns the checker that must find `bug`.
 pub(super) fn expected_checker(bug: Bug) -> String {
     suite_of(bug).found_by.expect("the embedded suite of a bug has `found-by`")
 }

@@ -21,7 +21,7 @@ To plant a bug in a suite of your own, write `bug: NAME`.";
 
 pub(crate) fn bugs(arguments: &BugsArguments) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(true)?;
-    let is_requested = |bug: &&bundled::Bug| arguments.bug.is_none_or(|it| it == **bug);
+    let is_requested = |bug: &&bundled::Bug| arguments.bug.is_none_or(|wanted| wanted == **bug);
     for bug in bundled::Bug::ALL.iter().filter(is_requested) {
         print_text(&format!("{bug}\n  {}\n  {}\n", bug.story(), bug.source()))?;
     }

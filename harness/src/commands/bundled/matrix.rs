@@ -7,6 +7,7 @@ use std::time::Instant;
 use anyhow::Context;
 use checker::Verdict;
 use clap::Args;
+use itertools::Itertools as _;
 use results::UPGRADE_HELP;
 use results::batch::Run;
 use results::sweep::Heading;
@@ -32,8 +33,8 @@ limit was reached, 255 the harness failed.";
 
 /// Arguments of `schism matrix`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("runs", |it| it.default_value("runs/matrix")))]
-#[command(mut_arg("seeds", |it| it.default_value("3")))]
+#[command(after_help = EXAMPLES, mut_arg("runs", |arg| arg.default_value("runs/matrix")))]
+#[command(mut_arg("seeds", |arg| arg.default_value("3")))]
 pub(crate) struct MatrixArguments {
     /// File with predictions of your own; if omitted, the built-in ci/suites/matrix.yaml
     file: Option<PathBuf>,
@@ -65,14 +66,15 @@ fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
     require_known(rows, &matrix.configurations, "row")?;
     require_known(columns, &matrix.faults, "column")?;
     let selects = |names: &[String], name: &String| names.is_empty() || names.contains(name);
-    let is_selected = |it: &Cell| selects(rows, &it.configuration) && selects(columns, &it.fault);
-    let indexes = (0..matrix.cells.len()).filter(|&it| is_selected(&matrix.cells[it])).collect();
+    let is_selected =
+        |cell: &Cell| selects(rows, &cell.configuration) && selects(columns, &cell.fault);
+    let indexes = matrix.cells.iter().positions(is_selected).collect();
     Ok((matrix, indexes))
 }
 
 fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let (matrix, mut indexes) = select(arguments)?;
-    let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
+    let name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
     indexes.retain(|&index| !matrix.cells[index].predictions.is_empty());
     if indexes.is_empty() {
         bail_usage!(
@@ -81,13 +83,14 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     }
     let started = Instant::now();
     let search = arguments.search.start(reporter)?;
+    // A tally counts the verdicts of one cell's runs.
     let (tallies, result) = run_cells(&search, &matrix, &indexes, print_error);
     for tally in tallies.values() {
         let cell = tally.cell;
         reporter.add(Run {
             message: describe_mismatches(tally).join("\n"),
             duration_ms: tally.took.as_millis() as u64,
-            directory: Some(search.runs.join(&cell.suite.suite)).filter(|it| it.exists()),
+            directory: Some(search.runs.join(&cell.suite.suite)).filter(|dir| dir.exists()),
             ..reporter.case(&name, &cell.title(), tally.agreement())
         });
     }
@@ -117,9 +120,8 @@ fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     Table::parse(&name, &text)?.compose_predicted()
 }
 
-/// Returns an error for the first of the `requested` names that is not among the `headings`.
 fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Result<(), Failure> {
-    let known: Vec<&str> = headings.iter().map(|it| it.name.as_str()).collect();
+    let known: Vec<&str> = headings.iter().map(|heading| heading.name.as_str()).collect();
     if let Some(name) = requested.iter().find(|name| !known.contains(&name.as_str())) {
         let known = known.join(", ");
         bail_usage!("there is no {kind} `{name}`; available: {known}\nhelp: {UPGRADE_HELP}");
@@ -127,7 +129,6 @@ fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Resu
     Ok(())
 }
 
-/// Prints the suites of `cells` as separate YAML documents.
 fn print_suites<'m>(cells: impl Iterator<Item = &'m Cell>) -> Result<u8, Failure> {
     for (index, cell) in cells.enumerate() {
         let text = serde_yaml::to_string(&cell.suite);

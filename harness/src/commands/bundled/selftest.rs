@@ -28,8 +28,8 @@ run was invalid, 2 a control run was unknown or the time limit was reached, 255 
 
 /// Arguments of `schism selftest`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("runs", |it| it.default_value("runs/selftest")))]
-#[command(mut_arg("seeds", |it| it.default_value("20")))]
+#[command(after_help = EXAMPLES, mut_arg("runs", |arg| arg.default_value("runs/selftest")))]
+#[command(mut_arg("seeds", |arg| arg.default_value("20")))]
 pub(crate) struct SelftestArguments {
     /// Test only these bugs (see `schism bugs`); if omitted, all
     bugs: Vec<Bug>,

@@ -33,8 +33,8 @@ open, 254 wrong usage, or --good is bad or --bad is good, 255 one of those two c
 
 /// Arguments of `schism bisect`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("2")))]
-#[command(mut_arg("seeds", |it| it.conflicts_with("seed")))]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("2")))]
+#[command(mut_arg("seeds", |arg| arg.conflicts_with("seed")))]
 pub(crate) struct BisectArguments {
     /// Suite (file or name of an embedded one), or a plan to replay
     what: String,
@@ -69,6 +69,7 @@ pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
 }
 
 fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
+    // `what` names a plan or a suite.
     let document = match read_plan(arguments.what.as_ref()) {
         Ok(_) if arguments.execution.seeds.is_some() => {
             bail_usage!("a plan has its own seed: use --times, not --seeds");
@@ -130,7 +131,7 @@ fn search(
         format!("{} is the first bad build", first.display())
     } else {
         let head = "Builds without a verdict were skipped. The first bad build is one of:";
-        let names = itertools::join(candidates.iter().map(|it| it.display()), "\n  ");
+        let names = itertools::join(candidates.iter().map(|build| build.display()), "\n  ");
         format!("{head}\n  {names}")
     };
     let ambiguity = (candidates.len() > 1).then(|| checker::Reason::NotExercised.because(&answer));

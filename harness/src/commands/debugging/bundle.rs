@@ -35,22 +35,21 @@ pub(crate) struct BundleArguments {
 }
 
 pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
-    let includes: Result<Vec<_>> = arguments.include.iter().map(|it| resolve_include(it)).collect();
-    let reproduction = RecordedRun::open(&arguments.run, UnpackLocation::Temporarily)?;
-    let name = reproduction.bundle_name()?;
-    let secret_scanner = reproduction.screen()?;
-    let mut bundle = reproduction.files(&includes.map_err(Failure::usage)?, arguments.recording)?;
+    let includes = arguments.include.iter().map(|path| {
+        ensure!(path.exists(), "--include: {} does not exist", path.display());
+        Ok(std::path::absolute(path)?)
+    });
+    let includes: Result<Vec<_>> = includes.collect();
+    let recorded = RecordedRun::open(&arguments.run, UnpackLocation::Temporarily)?;
+    let name = recorded.bundle_name()?;
+    let secret_scanner = recorded.screen()?;
+    let mut bundle = recorded.files(&includes.map_err(Failure::usage)?, arguments.recording)?;
     if !arguments.include_secrets {
         bundle.withhold_secrets(&secret_scanner).map_err(Failure::usage)?;
     }
     let out = arguments.out.clone().unwrap_or_else(|| format!("{name}.tar.gz").into());
     write(&bundle, &name, &out).map_err(Failure::usage)?;
     print_text(&format!("Bundle  {}", out.display())).map(|()| 0)
-}
-
-fn resolve_include(path: &Path) -> Result<PathBuf> {
-    ensure!(path.exists(), "--include: {} does not exist", path.display());
-    Ok(std::path::absolute(path)?)
 }
 
 fn write(bundle: &Bundle, name: &str, out: &Path) -> Result<()> {

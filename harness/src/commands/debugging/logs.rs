@@ -63,7 +63,7 @@ pub(crate) struct LogsArguments {
 /// Parses seconds (`12.5`) or a duration (`500ms`), which may be negative, into nanoseconds.
 fn parse_time(text: &str) -> Result<i64, String> {
     let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let seconds = text.parse().ok().and_then(|it| Duration::try_from_secs_f64(it).ok());
+    let seconds = text.parse().ok().and_then(|number| Duration::try_from_secs_f64(number).ok());
     let time = seconds.map_or_else(|| plan::words::duration(text), Ok)?;
     Ok(sign * i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
 }
@@ -120,11 +120,11 @@ impl LogsArguments {
     ) -> Result<Filter> {
         ensure!(self.to.is_none() || self.from <= self.to, "--from is after --to");
         let nodes = events.nodes();
-        if let Some(node) = self.node.iter().find(|it| !nodes.contains(&it.as_str())) {
+        if let Some(node) = self.node.iter().find(|node| !nodes.contains(&node.as_str())) {
             ensure!(nodes.is_empty(), "there is no node {node}; there are {}", nodes.join(", "));
         }
         if let Some(key) = &self.key {
-            let example = history.operations().iter().find_map(|it| it.key.as_deref());
+            let example = history.operations().iter().find_map(|op| op.key.as_deref());
             let example = example.unwrap_or("register:0");
             ensure!(
                 events.has_key(key),

@@ -1,5 +1,5 @@
 //! `schism report`: checks a finished run again and rewrites its reports. It also accepts a bundle (an archived run)
-//! and a crash state (the files left by a simulated crash). `RecordedRun` stands for any of these inputs.
+//! and a crash state (the files left by a simulated crash). A *finding* is the result of one checker.
 
 use std::path::PathBuf;
 
@@ -9,7 +9,7 @@ use clap::Args;
 use results::batch::Status;
 use results::printable::one_line;
 use run::checking;
-use run::pipeline::write_reports;
+use run::pipeline::{TimeBudget, write_reports};
 use store_cli::{Failure, bail_usage};
 
 use crate::options::{CheckerOptions, RecordedRun, UnpackLocation};
@@ -40,13 +40,13 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
         if arguments.snapshot.is_given() {
             buffer_stdout();
         }
-        let reproduction =
+        let recorded =
             RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs()))?;
         // Registers the run's secrets, so that the new reports mask them too.
-        let scanner = reproduction.screen()?;
-        let verdict = match reproduction.findings_without_history() {
-            Some(findings) => report_findings(&reproduction, &findings, reporter),
-            None => report_history(&reproduction, &scanner, arguments, reporter),
+        let scanner = recorded.screen()?;
+        let verdict = match recorded.findings_without_history() {
+            Some(findings) => report_findings(&recorded, &findings, reporter),
+            None => report_history(&recorded, &scanner, arguments, reporter),
         };
         verdict.map(exit_code)
     });
@@ -54,20 +54,20 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
 }
 
 fn report_history(
-    reproduction: &RecordedRun,
+    recorded: &RecordedRun,
     scanner: &results::artifact::Screen,
     arguments: &ReportArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
-    let directory = reproduction.directory()?;
+    let directory = recorded.directory()?;
     if let Some(name) = scanner.forgotten_secret_in(&directory.history()).map_err(Failure::usage)? {
         bail_usage!(
             "the history holds the secret {name}, which new reports would show. Export it, or use `schism check`, \
              which leaves the reports as they are"
         );
     }
-    let plan = reproduction.load_plan_for_check()?;
-    let checker_command = reproduction.required_checker_command(&plan);
+    let plan = recorded.load_plan_for_check()?;
+    let checker_command = recorded.required_checker_command(&plan);
     if let Some(command) = checker_command.filter(|_| !arguments.run_checkers) {
         let command = one_line(&command.to_string(), 2_000);
         bail_usage!(
@@ -78,14 +78,14 @@ fn report_history(
     let hint =
         || format!("this run never completed; `schism check {source}` checks what it recorded");
     let mut info = results::load_info(&directory).with_context(hint).map_err(Failure::usage)?;
-    if reproduction.is_from_bundle() {
-        info.repeat = reproduction.replay_command();
+    if recorded.is_from_bundle() {
+        info.repeat = recorded.replay_command();
     }
     let history = checking::read_history(&directory.history()).map_err(Failure::harness)?;
-    let budget = arguments.checkers.start();
+    let budget = TimeBudget::start(arguments.checkers.time_budget);
     let mut findings =
-        reproduction.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
-    reproduction.merge_saved_violations(&mut findings);
+        recorded.recheck(&plan, &history, arguments.run_checkers, budget.budget())?;
+    recorded.merge_saved_violations(&mut findings);
     let summary =
         write_reports(&directory, &info, &plan, &history, &findings).map_err(Failure::harness)?;
     print_verdict(&summary, &findings, &directory, arguments.checkers.verbose)?;
@@ -99,14 +99,14 @@ fn report_history(
 
 /// Reports saved findings whose history is missing. Only the JUnit file can be written without a history.
 fn report_findings(
-    reproduction: &RecordedRun,
+    recorded: &RecordedRun,
     findings: &[Finding],
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {
-    let (suite, _) = reproduction.suite_and_seed()?;
-    let path = reproduction.directory()?.junit();
+    let (suite, _) = recorded.suite_and_seed()?;
+    let path = recorded.directory()?.junit();
     let junit = results::junit_of_findings(&suite, 0, findings).map_err(Failure::harness)?;
     results::write_report(&path, junit.as_bytes()).map_err(Failure::harness)?;
     print_with_report_path(&(results::findings_text(findings, &[], style()) + "\n"), &path)?;
-    reproduction.add_test_case(findings, reporter)
+    recorded.add_test_case(findings, reporter)
 }

@@ -59,20 +59,20 @@ pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
 }
 
 fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let reproduction =
+    let recorded =
         RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs()))?;
-    reproduction.require_shrinkable()?;
-    let directory = reproduction.directory()?;
+    recorded.require_shrinkable()?;
+    let directory = recorded.directory()?;
     let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
-    let out = reproduction.resolve(&out)?;
+    let out = recorded.resolve(&out)?;
     if arguments.out.is_some() {
-        let guard = OutputGuard::new([&arguments.directory, &reproduction.plan_file()]);
+        let guard = OutputGuard::new([&arguments.directory, &recorded.plan_file()]);
         let is_shrunk = || search::shrink::is_shrunk_plan(&out);
         let allowed = guard.allow_only("--out", &out, "an earlier result of shrink", is_shrunk);
         allowed.map_err(Failure::usage)?;
     }
-    let _entered = reproduction.enter()?;
-    let plan = reproduction.plan()?;
+    let _dir_guard = recorded.enter()?;
+    let plan = recorded.plan()?;
     let default_limit = Duration::from_mins(2) + plan.working_time() * 10;
     let start = Instant::now();
     let shrinker = Shrink {
@@ -95,7 +95,7 @@ fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Fa
     let repeat =
         format!("{} replay {}{}", program_name(), shell_word(&out), arguments.network_mode.words());
     print_text(&format!("Repeat  {repeat}"))?;
-    if let Some(bundle) = reproduction.working_directory() {
+    if let Some(bundle) = recorded.working_directory() {
         print_text(&format!("        in {}", bundle.display()))?;
     }
     if arguments.result.results.is_some() {

@@ -19,10 +19,9 @@ pub(crate) struct AgentArguments {
 
 /// Answers the harness's requests on standard input and output, until the harness disconnects.
 pub(crate) fn agent(arguments: &AgentArguments) -> Result<u8, Failure> {
-    let AgentArguments { home, ssh_connection } = arguments;
-    if !std::fs::read_dir(home).is_ok_and(|mut entries| entries.next().is_none()) {
-        let home = home.display();
-        bail_usage!("--home must be an empty directory, but {home} is not");
+    let AgentArguments { home: node_dir, ssh_connection } = arguments;
+    if !std::fs::read_dir(node_dir).is_ok_and(|mut entries| entries.next().is_none()) {
+        bail_usage!("--home must be an empty directory, but {} is not", node_dir.display());
     }
-    agent::serve(home, ssh_connection).map(|()| 0).map_err(Failure::harness)
+    agent::serve(node_dir, ssh_connection).map(|()| 0).map_err(Failure::harness)
 }

@@ -20,12 +20,12 @@ pub(crate) struct ContainArguments {
     words: Vec<OsString>,
 }
 
-/// Starts the server's command line, `words`. Returns only after an error.
+/// Starts the server. Returns only after an error.
 pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
     if std::env::var_os(RUN_VARIABLE).is_none() {
         bail_usage!("this command is internal: runs use it to start servers");
     }
-    container::run(&arguments.home, arguments.own_network, &arguments.words)
-        .map_err(Failure::harness)?;
+    let ContainArguments { home: sandbox_dir, own_network, words: server_argv } = arguments;
+    container::run(sandbox_dir, *own_network, server_argv).map_err(Failure::harness)?;
     Ok(0)
 }

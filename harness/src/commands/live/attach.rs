@@ -16,13 +16,15 @@ use super::client::{CLUSTER_ENV_VAR, ControlClient};
 use super::sockets::SOCKET_DIR_ENV_VAR;
 
 pub(super) fn command_or_shell(argv: &[OsString]) -> Command {
-    let shell = || env::var_os("SHELL").filter(|it| !it.is_empty()).unwrap_or_else(|| "sh".into());
+    let shell =
+        || env::var_os("SHELL").filter(|shell| !shell.is_empty()).unwrap_or_else(|| "sh".into());
     let mut command = Command::new(argv.first().cloned().unwrap_or_else(shell));
     command.args(argv.iter().skip(1));
     command
 }
 
-/// Runs `command` with the cluster's addresses in its environment, until it exits or the control `connection` closes.
+/// Runs `command` until it exits or the control `connection` closes. `attachment` is the cluster's reply on how to
+/// reach it: its network, the nodes' addresses, which of them serve clients, and variables for the environment.
 pub(super) fn run_attached(
     command: &mut Command,
     client: &ControlClient,
@@ -39,7 +41,7 @@ pub(super) fn run_attached(
 fn set_node_variables(command: &mut Command, attachment: &Attachment) {
     let Attachment { nodes, serving, run_directory, .. } = attachment;
     for (name, address) in nodes {
-        let name = name.to_ascii_uppercase().replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+        let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         // Nodes are named after Compose services, and must not overwrite reserved variables such as `SCHISM_CLUSTER`.
         if !["CLUSTER", "SOCKETS", "RUN", "LOG"].contains(&name.as_str()) {
             command.env(format!("SCHISM_{name}"), address.to_string());
@@ -56,7 +58,7 @@ fn set_node_variables(command: &mut Command, attachment: &Attachment) {
 /// Returns `PATH` with this executable's directory in front, or `None` if `PATH` already finds this executable.
 fn path_with_this_program() -> Option<OsString> {
     let exe = env::current_exe().ok()?;
-    let found = find_program(exe.file_name()?).and_then(|it| it.canonicalize().ok());
+    let found = find_program(exe.file_name()?).and_then(|path| path.canonicalize().ok());
     if found.as_ref() == Some(&exe) {
         return None;
     }

@@ -26,5 +26,5 @@ pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
     let connection = client.send(&ControlRequest::Attach)?;
     let attachment = client.receive_attachment(&connection)?;
     let mut command = command_or_shell(&arguments.command);
-    run_attached(&mut command, &client, &attachment, &connection).map(|it| it.code)
+    run_attached(&mut command, &client, &attachment, &connection).map(|exit| exit.code)
 }

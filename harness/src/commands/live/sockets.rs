@@ -47,7 +47,7 @@ impl SocketDirectory {
         let taken = self.remove_stale()?;
         let stem: String = default.chars().take(NAME_BYTES_MAX - 8).collect();
         let numbered = (2..taken.len() + 2).map(|number| format!("{stem}-{number}"));
-        let free = std::iter::once(stem.clone()).chain(numbered).find(|it| !taken.contains(it));
+        let free = std::iter::once(stem.clone()).chain(numbered).find(|name| !taken.contains(name));
         let name =
             name.map(str::to_owned).or(free).expect("there are more candidates than clusters");
         ensure!(!taken.contains(&name), "a cluster named {name} is already running");
@@ -99,7 +99,7 @@ impl SocketDirectory {
 }
 
 pub(super) fn parse_name(text: &str) -> Result<String, String> {
-    let is_plain = text.chars().all(|it| it.is_ascii_alphanumeric() || "-_".contains(it));
+    let is_plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     if is_plain && (1..=NAME_BYTES_MAX).contains(&text.len()) {
         return Ok(text.to_owned());
     }

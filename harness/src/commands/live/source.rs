@@ -24,7 +24,7 @@ const DEFAULTS: [(&str, &str); 2] = [
 ];
 
 pub(super) fn is_target(source: &str) -> bool {
-    registry::target_names().iter().any(|it| it == source)
+    registry::target_names().iter().any(|name| name == source)
 }
 
 /// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
@@ -66,7 +66,7 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
 
 /// Returns a suite for one target, with the node count, timeouts and workloads of its first embedded suite.
 fn target_suite(name: &str) -> Result<Suite> {
-    let embedded = TARGET_SUITES.iter().find(|it| it.name.starts_with(name));
+    let embedded = TARGET_SUITES.iter().find(|suite| suite.name.starts_with(name));
     let Some(embedded) = embedded.filter(|_| registry::built_in(name).is_some()) else {
         return parse(name, &format!("suite: {name}\ncluster: {{ nodes: 3, target: {name} }}"));
     };
@@ -79,7 +79,7 @@ fn target_suite(name: &str) -> Result<Suite> {
 /// Returns one cluster of several targets. Each becomes a role (a named group of nodes) with its usual node count. Only
 /// the first target's workloads run.
 fn combined_suite(names: &[String]) -> Result<Suite> {
-    if let Some(name) = names.iter().find(|it| !is_target(it)) {
+    if let Some(name) = names.iter().find(|name| !is_target(name)) {
         bail!(
             "`{name}` is no target, and only targets can be combined; see `schism targets`. \
              A command goes after `--`, and a suite adds a target as a role with `like`"
@@ -94,8 +94,9 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
         let first = suite.cluster.nodes + 1;
         suite.cluster.nodes += standalone.cluster.nodes;
         suite.timeouts = suite.timeouts.longest(standalone.timeouts);
-        let nodes: Vec<_> = (first..=suite.cluster.nodes).map(|it| format!("n{it}")).collect();
-        let role = match names[..index].iter().filter(|it| *it == name).count() {
+        let nodes: Vec<_> =
+            (first..=suite.cluster.nodes).map(|number| format!("n{number}")).collect();
+        let role = match names[..index].iter().filter(|earlier| *earlier == name).count() {
             0 => name.clone(),
             earlier => format!("{name}-{}", earlier + 1),
         };
@@ -123,6 +124,7 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
         return parse_with(source, &text, values);
     }
     ensure!(values.is_empty(), "--set needs a suite, but {source} is a Compose file");
+    // The survey guesses each service's role. Its `refusals` name the services that cannot run.
     let survey = compose::survey(source)?;
     if !survey.options.workload.is_empty() || !survey.refusals.is_empty() {
         return compose::default_suite(source);
@@ -144,22 +146,24 @@ pub(super) fn prefix_keyspaces(suite: &mut Suite) -> Result<()> {
     ) {
         return Ok(());
     }
-    for load in &mut suite.workloads {
-        let old = load.workload.keyspace().to_owned();
-        let is_custom = !load.workload.checker_commands().is_empty()
-            || matches!(load.workload, WorkloadSpec::Registered(_) | WorkloadSpec::TestTemplate(_));
+    for entry in &mut suite.workloads {
+        let workload = &mut entry.workload;
+        let old = workload.keyspace().to_owned();
+        let is_custom = !workload.checker_commands().is_empty()
+            || matches!(workload, WorkloadSpec::Registered(_) | WorkloadSpec::TestTemplate(_));
         if is_custom || old.starts_with(KEYSPACE_PREFIX) {
             continue;
         }
         let new = format!("{KEYSPACE_PREFIX}{old}");
-        let mut entry = json!(load.workload);
-        let options = entry.as_object_mut().and_then(|it| it.values_mut().next());
+        let mut json = json!(workload);
+        let options = json.as_object_mut().and_then(|map| map.values_mut().next());
         options.context("a workload has no options")?["keyspace"] = json!(new);
-        load.workload = parse_entry(&entry).map_err(anyhow::Error::msg)?;
+        *workload = parse_entry(&json).map_err(anyhow::Error::msg)?;
         if let Some(settings) = suite.cluster.keyspaces.get(&old) {
             suite.cluster.keyspaces.insert(new.clone(), settings.clone());
         }
-        for known in suite.known_failures.iter_mut().filter(|it| it.keyspace.as_ref() == Some(&old))
+        for known in
+            suite.known_failures.iter_mut().filter(|known| known.keyspace.as_ref() == Some(&old))
         {
             known.keyspace = Some(new.clone());
         }

@@ -53,18 +53,20 @@ fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
             "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
         )
     })?;
-    let (options, groups): (Vec<_>, Vec<_>) = args.iter().cloned().partition(|it| it.contains('='));
+    let (options, groups): (Vec<_>, Vec<_>) =
+        args.iter().cloned().partition(|arg| arg.contains('='));
     let selected = selectors(&groups);
     let mut fields = json!({});
-    let takes_groups = fault.has_option("groups") && !options.iter().any(|it| it == "clients=true");
+    let takes_groups =
+        fault.has_option("groups") && !options.iter().any(|option| option == "clients=true");
     if groups.len() > 1 && takes_groups {
         fields["groups"] = json!(groups.chunks(1).map(selectors).collect_vec());
     } else if selected.len() > 1 && takes_groups {
         ensure!(
-            selected.iter().all(|it| matches!(Selector::parse(it), Selector::Node(_))),
+            selected.iter().all(|name| matches!(Selector::parse(name), Selector::Node(_))),
             "a group with selectors needs the other group too, as in `leader,follower others`"
         );
-        let rest = nodes.iter().filter(|it| !selected.contains(&it.as_str())).collect_vec();
+        let rest = nodes.iter().filter(|node| !selected.contains(&node.as_str())).collect_vec();
         ensure!(!rest.is_empty(), "this group has all nodes; separate groups with a space");
         fields["groups"] = json!([selected, rest]);
     } else if !selected.is_empty() {
@@ -79,7 +81,7 @@ fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
 }
 
 fn selectors(args: &[String]) -> Vec<&str> {
-    args.iter().flat_map(|it| it.split(',')).collect()
+    args.iter().flat_map(|arg| arg.split(',')).collect()
 }
 
 fn selects_many(selector: &str) -> bool {

@@ -186,12 +186,12 @@ impl PendingSession<'_> {
             }
             run_attached(&mut command, client, &attachment, &connection)
         });
-        if result.as_ref().is_ok_and(|it| it.is_cancelled) {
+        if result.as_ref().is_ok_and(|exit| exit.is_cancelled) {
             // The command was cancelled, so its exit code is meaningless. `interrupt` fails only if the child is gone.
             let _ = harness.interrupt();
             return;
         }
-        let exit_code = result.as_ref().map_or(HARNESS_FAILED, |it| it.code);
+        let exit_code = result.as_ref().map_or(HARNESS_FAILED, |exit| exit.code);
         let sent = client.send(&ControlRequest::Finish { exit_code });
         if let (Ok(_), Err(failure)) = (sent, result) {
             print_error(&failure_text(&failure));
@@ -216,7 +216,7 @@ impl PendingSession<'_> {
 
     fn checked_keys(&self) -> String {
         let workloads = self.plan.suite.workloads.iter();
-        workloads.map(|it| format!("{}:*", it.workload.keyspace())).join(", ")
+        workloads.map(|entry| format!("{}:*", entry.workload.keyspace())).join(", ")
     }
 
     fn run_harness(&self, listener: UnixListener, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -250,7 +250,7 @@ impl PendingSession<'_> {
                 "note: this verdict assumes that only the workload changed {keys}"
             ));
         }
-        let Some(failed) = command_code.filter(|it| *it != 0) else { return Ok(verdict_code) };
+        let Some(failed) = command_code.filter(|code| *code != 0) else { return Ok(verdict_code) };
         // The user's command has failed. schism exits with that command's code, unless the history is invalid too.
         reporter.exit_code = (verdict_code != exit_code(Verdict::Invalid)).then_some(failed);
         Ok(exit_code(Verdict::Invalid))
@@ -268,7 +268,7 @@ impl PendingSession<'_> {
     /// Returns the command that reproduces the session: this `schism up` command line if the user's command decided the
     /// result (a suite cannot hold that command), and otherwise a run of the saved suite or plan.
     fn repro_command(&self, command_code: Option<u8>) -> String {
-        let has_failed = command_code.is_some_and(|it| it != 0);
+        let has_failed = command_code.is_some_and(|code| code != 0);
         let command_decides = has_failed || self.plan.suite.workloads.is_empty();
         if !self.arguments.command.is_empty() && command_decides {
             let seed = ["--seed".to_owned(), self.plan.seed.to_string()];

@@ -40,8 +40,8 @@ be chance; 254 wrong usage or suites with different loads, 255 the harness faile
 
 /// Arguments of `schism compare`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
-#[command(mut_arg("seeds", |it| it.default_value("10")))]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("1")))]
+#[command(mut_arg("seeds", |arg| arg.default_value("10")))]
 pub(crate) struct CompareArguments {
     /// Baseline: the directory of a run, of several, of a benchmark or of a sweep; or a suite or benchmark to run now
     before: String,
@@ -124,7 +124,7 @@ fn report(
     case.apply_ruling(&ruling, WaiverSyntax::Option);
     case.scope.checked = scope.checked;
     case.scope.known = scope.known;
-    let compared = comparison.figures.iter().filter(|it| it.ratio.is_some());
+    let compared = comparison.figures.iter().filter(|metric| metric.ratio.is_some());
     case.scope.checked.push("how often properties were violated".to_owned());
     let metrics = compared.map(|change| format!("{} {}", change.figure.of, change.figure.quantity));
     case.scope.checked.extend(metrics);
@@ -166,7 +166,7 @@ fn run_alternately(
     });
     let [before, after] = schedule.sides();
     let has_failed =
-        result.as_ref().is_err_and(|it| it.downcast_ref() != Some(&Cancelled::TimeLimit));
+        result.as_ref().is_err_and(|error| error.downcast_ref() != Some(&Cancelled::TimeLimit));
     if has_failed && completed > 0 {
         let (before, after) = (before.display(), after.display());
         print_error(&format!("compare the finished rounds: schism compare {before} {after}"));

@@ -40,9 +40,9 @@ fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
     }
     let skip = |error: &anyhow::Error| print_error(&format!("skipped: {error:#}"));
     // Links such as `latest` would count a run twice.
-    let is_searched = |it: &DirEntry| {
-        it.file_type().is_dir()
-            && matches!(add_run(it.path(), coverage).inspect_err(skip), Ok(false))
+    let is_searched = |entry: &DirEntry| {
+        entry.file_type().is_dir()
+            && matches!(add_run(entry.path(), coverage).inspect_err(skip), Ok(false))
     };
     let walk = WalkDir::new(root).min_depth(1).into_iter().filter_entry(is_searched);
     walk.filter_map(Result::err).for_each(|error| skip(&error.into()));

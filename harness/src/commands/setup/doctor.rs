@@ -13,6 +13,7 @@ pub(crate) fn doctor() -> Result<u8, Failure> {
     let probes = probe();
     let mut optional = vec![probe_pidfd_getfd()];
     optional.extend(vm::Tools::probe());
+    // The last check is the overall result, which is printed after the optional ones.
     let (required, conclusion) = probes.split_at(probes.len() - 1);
     for probe in &[required, &optional, conclusion].concat() {
         match &probe.outcome {

@@ -22,7 +22,6 @@ and must leave [evidence](evidence.md#the-faults-reached-the-server) of its effe
 explains the mechanisms, and you can [write a fault in Rust](../guides/library.md#write-a-fault).
 ";
 
-/// Describes the parameters that all faults share. It is printed after the list.
 const COMMON_PARAMETERS: &str = "\
 Every fault needs a duration (`lasting: 1s`), and one key that says when it begins:
   every: 2s              repeatedly; this is the mean time from the end of one to the beginning of
@@ -50,10 +49,9 @@ fn catalogue() -> impl Iterator<Item = &'static CatalogueEntry> {
     ENTRIES.iter()
 }
 
-/// Returns what the fault needs of a target, as a sentence.
 fn requirements(entry: &CatalogueEntry) -> Option<String> {
     let needs: Vec<_> =
-        registry::fault(entry.kind)?.info.requires.iter().map(|it| it.description()).collect();
+        registry::fault(entry.kind)?.info.requires.iter().map(|need| need.description()).collect();
     (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
 }
 
@@ -63,10 +61,10 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
         return Ok(0);
     }
     let is_requested =
-        |entry: &&CatalogueEntry| arguments.kind.as_ref().is_none_or(|it| it == entry.kind);
+        |entry: &&CatalogueEntry| arguments.kind.as_ref().is_none_or(|kind| kind == entry.kind);
     let entries = catalogue().filter(is_requested).collect_vec();
     if let (Some(kind), []) = (&arguments.kind, entries.as_slice()) {
-        let known = catalogue().map(|it| it.kind).join(", ");
+        let known = catalogue().map(|entry| entry.kind).join(", ");
         bail_usage!("there is no fault `{kind}`; there are: {known}");
     }
     for entry in entries {
@@ -80,7 +78,7 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 
 fn describe_fault(entry: &CatalogueEntry) -> String {
     let mut text = paragraph(entry.kind, entry.what);
-    text.extend(requirements(entry).map(|it| paragraph("", &it)));
+    text.extend(requirements(entry).map(|needs| paragraph("", &needs)));
     for parameter in entry.parameters {
         let line = format!("{} ({}): {}", parameter.name, parameter.takes, parameter.means);
         text += &paragraph("", &line);
@@ -100,8 +98,9 @@ fn paragraph(head: &str, text: &str) -> String {
 
 fn markdown() -> String {
     let faults_without = |key: &str| {
-        let faults = catalogue().filter(|entry| entry.parameters.iter().all(|it| it.name != key));
-        faults.map(|it| it.kind).join("`, `")
+        let faults = catalogue()
+            .filter(|entry| entry.parameters.iter().all(|parameter| parameter.name != key));
+        faults.map(|entry| entry.kind).join("`, `")
     };
     let preface = format!(
         "{PREFACE}\nThere is no `at-once` for `{}`, and no `nodes` for `{}`.\n",
@@ -113,19 +112,23 @@ fn markdown() -> String {
 
 /// Whether `parameter` selects nodes just as it does for `kill`. The page on suites documents such parameters once.
 fn is_common(parameter: &FaultParameter) -> bool {
-    let mut common = catalogue().filter(|it| it.kind == "kill").flat_map(|it| it.parameters);
-    ["nodes", "at-once"].contains(&parameter.name) && common.any(|it| it.means == parameter.means)
+    let mut common =
+        catalogue().filter(|entry| entry.kind == "kill").flat_map(|entry| entry.parameters);
+    ["nodes", "at-once"].contains(&parameter.name)
+        && common.any(|other| other.means == parameter.means)
 }
 
 fn section(entry: &CatalogueEntry) -> String {
     let CatalogueEntry { what, parameters, evidence, example, .. } = entry;
     let kind = entry.kind;
-    let earlier =
-        catalogue().find(|it| it.evidence == *evidence).map(|it| it.kind).filter(|it| *it != kind);
-    let evidence = earlier.map_or((*evidence).to_owned(), |it| format!("as for [{it}](#{it})"));
-    let what = requirements(entry).map_or((*what).to_owned(), |it| format!("{what} {it}"));
-    let row = |it: &FaultParameter| format!("| `{}` | {} | {} |\n", it.name, it.takes, it.means);
-    let rows: String = parameters.iter().filter(|it| !is_common(it)).map(row).collect();
+    let first = catalogue().find(|other| other.evidence == *evidence);
+    let earlier = first.map(|first| first.kind).filter(|first| *first != kind);
+    let evidence =
+        earlier.map_or((*evidence).to_owned(), |first| format!("as for [{first}](#{first})"));
+    let what = requirements(entry).map_or((*what).to_owned(), |needs| format!("{what} {needs}"));
+    let row =
+        |key: &FaultParameter| format!("| `{}` | {} | {} |\n", key.name, key.takes, key.means);
+    let rows: String = parameters.iter().filter(|key| !is_common(key)).map(row).collect();
     let table = match &rows[..] {
         "" => String::new(),
         rows => format!("| key | type | meaning |\n|---|---|---|\n{rows}\n"),

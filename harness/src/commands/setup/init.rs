@@ -193,7 +193,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<u8, Failure> {
 /// Keeps the cluster section of `suite`, and replaces the rest with the tutorial's single workload.
 fn tutorial_suite(suite: &str) -> String {
     let (cluster, _) = suite.split_once("# With `per-node`").expect("it precedes the workloads");
-    let lines = cluster.split_inclusive('\n').filter(|it| !it.contains("must-elect-within"));
+    let lines = cluster.split_inclusive('\n').filter(|line| !line.contains("must-elect-within"));
     lines.chain([template!("tutorial.yaml")]).collect()
 }
 
@@ -228,8 +228,8 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
         print_error(&format!("warning: {refusal}, so the suite leaves it out"));
     }
     let subject = match survey.choose_subject() {
-        Subject::Application(it) if language.is_some() => {
-            Subject::UnknownServers { port: Some(it.port) }
+        Subject::Application(app) if language.is_some() => {
+            Subject::UnknownServers { port: Some(app.port) }
         }
         subject => subject,
     };
@@ -248,14 +248,14 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
             let (client_file, _) = client.files[0];
             format!("No built-in client fits these images: call your driver in {client_file}.")
         }
-        Subject::Application(it) => format!(
+        Subject::Application(app) => format!(
             "It checks only that `{}` serves HTTP again after each fault. To check data, or for another protocol, \
              `--client python` writes a client to edit.",
-            it.service
+            app.service
         ),
-        Subject::Database(it)
+        Subject::Database(database)
             if let Some(package) =
-                built_in(it.target).and_then(targets::yaml::clients::missing_driver) =>
+                built_in(database.target).and_then(targets::yaml::clients::missing_driver) =>
         {
             format!("Its client needs python3 with {package}: pip install {package}")
         }
@@ -271,14 +271,14 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
     ))
 }
 
-/// Returns the path of `file` as seen from `directory`.
 fn relative_to(directory: &Path, file: &str) -> Result<String> {
     let file = std::path::absolute(file)?;
     let directory = std::path::absolute(directory)?;
-    let is_plain = |it: &Path| !it.is_symlink() && !it.ends_with("..");
-    let mut ancestors = directory.ancestors().take_while(|it| is_plain(it)).enumerate();
-    let relative = ancestors
-        .find_map(|(up, it)| Some(Path::new(&"../".repeat(up)).join(file.strip_prefix(it).ok()?)));
+    let is_plain = |path: &Path| !path.is_symlink() && !path.ends_with("..");
+    let mut ancestors = directory.ancestors().take_while(|dir| is_plain(dir)).enumerate();
+    let relative = ancestors.find_map(|(up, dir)| {
+        Some(Path::new(&"../".repeat(up)).join(file.strip_prefix(dir).ok()?))
+    });
     Ok(relative.unwrap_or(file).display().to_string())
 }
 

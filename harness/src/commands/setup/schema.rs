@@ -4,7 +4,6 @@ use store_cli::Failure;
 
 use crate::output::print_text;
 
-/// The end of `schism schema --help`.
 pub(crate) const EXAMPLE: &str = "\
 Example:
   schism schema > suite.schema.json

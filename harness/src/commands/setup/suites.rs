@@ -18,7 +18,7 @@ pub(crate) struct SuitesArguments {
 pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
         let Some(embedded) = EmbeddedSuite::named(name) else {
-            let known = EMBEDDED.iter().map(|it| it.name).join(", ");
+            let known = EMBEDDED.iter().map(|suite| suite.name).join(", ");
             bail_usage!("there is no embedded suite {name:?}; there are {known}");
         };
         print_text(embedded.text.trim_end())?;

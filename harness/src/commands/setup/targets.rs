@@ -1,9 +1,9 @@
 //! `schism targets`: lists the targets (the servers that schism knows how to start) and whether they are installed, or
-//! prints the definition of one. A target is written in Rust, or is a built-in YAML file (`ready_made`).
+//! prints the definition of one. A target is written in Rust, or is a built-in YAML file.
 
 use itertools::Itertools as _;
 use plan::registry;
-use plan::suite::{EmbeddedSuite, Suite, TARGET_SUITES};
+use plan::suite::{Suite, TARGET_SUITES};
 use plan::targets::{ResolvedTarget, TargetSpec};
 use sandbox::clock::find_program;
 use store_cli::{Failure, bail_usage};
@@ -27,10 +27,6 @@ pub(crate) struct TargetsArguments {
     support: bool,
 }
 
-fn target_of(suite: &EmbeddedSuite) -> Option<String> {
-    Some(Suite::parse(suite.name, suite.text).ok()?.cluster.target_name())
-}
-
 /// Prints each built-in target with its program, or with the command that installs it, and its suites.
 /// With a name, prints the definition of that target instead.
 pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
@@ -39,25 +35,28 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         print_text(SUPPORT_NOTE)?;
         return Ok(0);
     }
-    let ready_made = registry::ready_made();
-    let mut files =
-        ready_made.iter().map(|it| (it.name, it.text)).chain(clients::FILES.iter().copied());
+    let in_yaml = registry::ready_made();
+    let definitions = in_yaml.iter().map(|target| (target.name, target.text));
+    let mut files = definitions.chain(clients::FILES.iter().copied());
     if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
         print_text(text.trim_end())?;
         return Ok(0);
     }
     let mut in_rust = registry::target_names();
-    in_rust.retain(|name| ready_made.iter().all(|it| it.name != name));
+    in_rust.retain(|name| in_yaml.iter().all(|target| target.name != name));
     if let Some(name) = &arguments.name {
-        let why = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
-        let known = ready_made.iter().map(|it| it.name).join(", ");
-        bail_usage!("`{name}` {why}; there are YAML definitions of {known}");
+        let reason = if in_rust.contains(name) { "is written in Rust" } else { "is not a target" };
+        let known = in_yaml.iter().map(|target| target.name).join(", ");
+        bail_usage!("`{name}` {reason}; there are YAML definitions of {known}");
     }
     for name in in_rust {
         print_text(&format!("{name:<14} defined in this program"))?;
     }
-    let suites = TARGET_SUITES.iter().map(|suite| (suite, target_of(suite))).collect_vec();
-    for target in ready_made {
+    let suites = TARGET_SUITES.iter().filter_map(|suite| {
+        Some((suite.name, Suite::parse(suite.name, suite.text).ok()?.cluster.target_name()))
+    });
+    let suites = suites.collect_vec();
+    for target in in_yaml {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {
             Some(path) => path.display().to_string(),
@@ -67,8 +66,8 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         if let Some(package) = clients::missing_driver(target) {
             print_text(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
-        for (suite, _) in suites.iter().filter(|(_, name)| name.as_deref() == Some(target.name)) {
-            print_text(&format!("{:<14} schism run {}", "", suite.name))?;
+        for (suite, _) in suites.iter().filter(|(_, name)| name == target.name) {
+            print_text(&format!("{:<14} schism run {suite}", ""))?;
         }
     }
     print_text(HINT)?;
@@ -85,10 +84,11 @@ fn support_table() -> String {
     let specs = named.chain([custom_target.expect("a valid target")]);
     let resolve = |spec| registry::resolve_target(Some(&spec)).expect("a known target");
     let targets =
-        specs.map(|it| ResolvedTarget::new(resolve(it), &["n1".to_owned()])).collect_vec();
+        specs.map(|spec| ResolvedTarget::new(resolve(spec), &["n1".to_owned()])).collect_vec();
     names.push("subprocess client".to_owned());
     let row = |label: String, supports: &dyn Fn(&ResolvedTarget) -> bool| {
-        let cells = targets.iter().map(|it| if supports(it) { "yes" } else { "no" }.to_owned());
+        let cells =
+            targets.iter().map(|target| if supports(target) { "yes" } else { "no" }.to_owned());
         [label].into_iter().chain(cells).collect_vec()
     };
     let mut rows =
@@ -102,7 +102,7 @@ fn support_table() -> String {
     }
     for fault in registry::faults() {
         rows.push(row(format!("fault `{}`", fault.info.name), &|target| {
-            fault.info.requires.iter().all(|it| target.supports(*it))
+            fault.info.requires.iter().all(|need| target.supports(*need))
         }));
     }
     rows.iter_mut().flatten().for_each(|cell| cell.insert_str(0, "| "));

@@ -22,16 +22,15 @@ pub(crate) fn workloads(arguments: &WorkloadsArguments) -> Result<u8, Failure> {
     let Some(name) = &arguments.name else {
         return print_text(all.iter().map(summary).join("").trim_end()).map(|()| 0);
     };
-    let entry = all.iter().find(|it| it.name() == name).ok_or_else(|| {
+    let entry = all.iter().find(|entry| entry.name() == name).ok_or_else(|| {
         let names = all.iter().map(Entry::name).join(", ");
         Failure::usage(anyhow!("there is no workload `{name}`; available: {names}"))
     })?;
     print_text((summary(entry) + &options(entry)).trim_end()).map(|()| 0)
 }
 
-/// Formats the options of a workload from its schema.
 fn options(entry: &Entry) -> String {
-    let settings = SchemaSettings::default().with(|it| it.inline_subschemas = true);
+    let settings = SchemaSettings::default().with(|settings| settings.inline_subschemas = true);
     let schema = entry.schema(&mut settings.into_generator()).to_value();
     let options = schema["properties"].as_object().into_iter().flatten();
     let lines = options.map(|(name, option)| {

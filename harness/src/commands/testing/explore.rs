@@ -1,5 +1,5 @@
 //! `schism explore`: coverage-guided fuzzing with random clusters, workloads and faults. An *exploration* keeps its
-//! state in a locked directory (`home`), so that it can be resumed, or split into shards for parallel CI jobs.
+//! state in a locked directory, so that it can be resumed, or split into shards for parallel CI jobs.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -44,9 +44,9 @@ Exit codes: 0 no bug, 1 a bug, 2 unknown (incomplete runs, few verdicts, or no f
 
 /// Arguments of `schism explore`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("auto")))]
-#[command(mut_arg("seeds", |it| it.help(SEEDS_HELP)))]
-#[command(mut_arg("time_limit", |it| it.default_value("10m")))]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("auto")))]
+#[command(mut_arg("seeds", |arg| arg.help(SEEDS_HELP)))]
+#[command(mut_arg("time_limit", |arg| arg.default_value("10m")))]
 pub(crate) struct ExploreArguments {
     /// Suites to vary: files, or names of embedded ones; if omitted, the bundled store in any configuration
     #[arg(value_name = "SUITE")]
@@ -92,13 +92,13 @@ pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
 
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     store_cli::require_planted_bugs(arguments.bug.is_some())?;
-    let (home, _lock, mut state) = open_exploration(arguments, reporter)?;
-    let call = state.begin_invocation(arguments.execution.seeds);
-    reporter.recorder.set_exploration(call).map_err(Failure::harness)?;
-    let page = home.join("report.html");
+    let (dir, _lock, mut state) = open_exploration(arguments, reporter)?;
+    let invocation = state.begin_invocation(arguments.execution.seeds);
+    reporter.recorder.set_exploration(invocation).map_err(Failure::harness)?;
+    let page = dir.join("report.html");
     let executor = arguments.execution.executor(arguments.network_mode)?;
     let explorer = Explorer {
-        home,
+        home: dir,
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
         command: program_name(),
@@ -129,11 +129,8 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
 fn fault_parser() -> impl TypedValueParser<Value = String> {
     let alias = PossibleValue::new("delay").hide(true);
     let values = faults::kinds().into_iter().map(PossibleValue::new).chain([alias]);
-    PossibleValuesParser::new(values).map(|it| if it == "delay" { "impair".to_owned() } else { it })
-}
-
-fn canonical_fault_name(name: &str) -> String {
-    plan::registry::fault(name).map_or(name, |fault| fault.info.name).to_owned()
+    PossibleValuesParser::new(values)
+        .map(|name| if name == "delay" { "impair".to_owned() } else { name })
 }
 
 /// Creates or resumes an exploration. Returns its directory, the lock on that, and its state.
@@ -172,10 +169,13 @@ fn open_exploration(
 }
 
 fn search_space(arguments: &ExploreArguments) -> Result<SearchSpace, Failure> {
+    let canonical_name = |name: &String| {
+        plan::registry::fault(name).map_or(name.as_str(), |fault| fault.info.name).to_owned()
+    };
     let space = SearchSpace {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,
         nodes: arguments.nodes.clone(),
-        faults: arguments.fault.iter().map(|name| canonical_fault_name(name)).collect(),
+        faults: arguments.fault.iter().map(canonical_name).collect(),
         bug: arguments.bug,
         lacks_fuse: !sandbox::disk::has_fuse(),
     };
@@ -191,7 +191,7 @@ fn load_state(dir: &Path) -> Result<ExplorationState, Failure> {
 /// Returns the exploration's directory: `path`, or `path/explore` if `path` is a `--results` directory.
 fn locate(path: &Path) -> anyhow::Result<PathBuf> {
     let inner = path.join("explore");
-    let home = if inner.join(ExplorationState::FILE).exists() { &inner } else { path };
+    let dir = if inner.join(ExplorationState::FILE).exists() { &inner } else { path };
     // Symlinks are resolved now, because `latest` may point to another exploration before this one ends.
-    home.canonicalize().with_context(|| format!("failed to open {}", home.display()))
+    dir.canonicalize().with_context(|| format!("failed to open {}", dir.display()))
 }

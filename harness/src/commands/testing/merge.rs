@@ -49,7 +49,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         let dir = file.iter().filter_map(|file| file.parent());
         let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
-        for part in errors.into_iter().chain([file.and_then(|it| read(&it))]) {
+        for part in errors.into_iter().chain([file.and_then(|file| read(&file))]) {
             merged.join(part.unwrap_or_else(|error| {
                 let note = format!("Not merged: {}.", format_error_chain(&error));
                 BatchRecord { unread: vec![note], ..BatchRecord::default() }
@@ -63,10 +63,10 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
     let _lock = claim(&directory).map_err(Failure::usage)?;
     match explorations.unite(&directory, &program_name()) {
-        Ok(explorations) => explorations.into_iter().for_each(|it| merged.add_exploration(it)),
+        Ok(all) => all.into_iter().for_each(|exploration| merged.add_exploration(exploration)),
         Err(error) => merged.unread.push(format!("Not united: {}.", format_error_chain(&error))),
     }
-    for directory in merged.explorations.iter().map(|it| &it.home) {
+    for directory in merged.explorations.iter().map(|united| &united.home) {
         withhold_secrets(directory, &default_runs(), options.include_secrets)?;
     }
     merged.save(&directory, |_| true).map_err(Failure::harness)?;

@@ -45,7 +45,7 @@ pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Res
             write_random_faults(&mut text, &nodes, &nodes, &killable)?;
         }
     }
-    let not_killed = nodes.iter().filter(|it| !killable.contains(it)).join(", ");
+    let not_killed = nodes.iter().filter(|node| !killable.contains(node)).join(", ");
     if !not_killed.is_empty() {
         writeln!(
             text,
@@ -95,7 +95,7 @@ faults: # each waits until the application has recovered from the previous one",
 }
 
 fn write_client(text: &mut String, database: &Database) -> Result<()> {
-    let client = built_in(database.target).and_then(|it| it.description().client);
+    let client = built_in(database.target).and_then(|target| target.description().client);
     match client.with_context(|| format!("there is no client for {}", database.target))? {
         Protocol::Command(mut argv) => {
             argv.extend(database.has_replicas.then(|| "--replicas".to_owned()));
@@ -184,7 +184,7 @@ pub(super) fn flow(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(flow).join(", ")),
         Value::Object(fields) => {
-            let mut fields = fields.iter().map(|(key, it)| format!("{key}: {}", flow(it)));
+            let mut fields = fields.iter().map(|(key, value)| format!("{key}: {}", flow(value)));
             format!("{{ {} }}", fields.join(", "))
         }
         other => other.to_string(),

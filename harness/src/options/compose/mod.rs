@@ -22,7 +22,7 @@ pub(crate) fn is_in(text: &str) -> bool {
     let keys = || text.lines().filter_map(|line| Some(line.split_once(':')?.0.trim_end()));
     let has_key = |name: &str| keys().any(|key| key.trim_matches(['"', '\'']) == name);
     let is_json_config =
-        || serde_json::from_str::<Value>(text).is_ok_and(|it| it["services"].is_object());
+        || serde_json::from_str::<Value>(text).is_ok_and(|json| json["services"].is_object());
     !has_key("suite") && (has_key("services") || has_key("include") || is_json_config())
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn default_suite(file: &str) -> Result<Suite> {
     }
     if !survey.has_tests() {
         let error = survey.project.open_images().err();
-        let missing = error.map(|it| format!(" Not all images could be searched: {it}."));
+        let missing = error.map(|error| format!(" Not all images could be searched: {error}."));
         bail!(
             "{file} has no workload, so a run would check nothing: no service has a name such as `workload` or `client`, \
              or has tests in /opt/antithesis/test/v1.{}\n`{init}` writes a suite with a client. If a service \
@@ -96,5 +96,5 @@ pub(crate) fn cluster_yaml(survey: &Survey) -> Result<String> {
 
 fn suite_name(file: &str) -> String {
     let stem = Path::new(file).file_stem().unwrap_or_default().to_string_lossy();
-    stem.replace(|it: char| !it.is_ascii_alphanumeric(), "-")
+    stem.replace(|c: char| !c.is_ascii_alphanumeric(), "-")
 }

@@ -23,7 +23,7 @@ impl RecordedRun {
         if let RecordedRunKind::CrashState(Some(state)) = &self.kind {
             secrets::add_env_file(&state.working_directory.join(".env"));
         }
-        let _entered = self.enter()?;
+        let _dir_guard = self.enter()?;
         Screen::new(&self.path).map_err(Failure::usage)
     }
 

@@ -79,7 +79,7 @@ impl RecordedRun {
 
     pub(crate) fn plan(&self) -> Result<Plan, Failure> {
         // Parsing checks that the plan's relative paths exist, so it must happen in the right working directory.
-        let _entered = self.enter()?;
+        let _dir_guard = self.enter()?;
         let file = self.plan_file();
         read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
     }
@@ -88,8 +88,8 @@ impl RecordedRun {
     pub(crate) fn load_plan_for_check(&self) -> Result<Plan, Failure> {
         self.plan().or_else(|failure| {
             let original = results::events::working_directory(&self.path);
-            let Some(original) = original.filter(|it| it.is_dir()) else { return Err(failure) };
-            let _entered = WorkingDirGuard::new(&original)?;
+            let Some(original) = original.filter(|dir| dir.is_dir()) else { return Err(failure) };
+            let _dir_guard = WorkingDirGuard::new(&original)?;
             read_plan(&self.plan_file())
         })
     }
@@ -125,13 +125,13 @@ impl RecordedRun {
 
     pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
         if let RecordedRunKind::CrashState(Some(state)) = &self.kind {
-            let _entered = self.enter()?;
+            let _dir_guard = self.enter()?;
             return Ok(match &state.subject {
                 SubjectSpec::Commands(test, seed) => {
                     (test.suite.as_deref().unwrap_or("crash").to_owned(), *seed)
                 }
                 SubjectSpec::Server(plan) => {
-                    parse_saved_plan(plan).map(|it| (it.suite.suite, it.seed))?
+                    parse_saved_plan(plan).map(|plan| (plan.suite.suite, plan.seed))?
                 }
             });
         }
@@ -159,13 +159,13 @@ impl RecordedRun {
             (None, RecordedRunKind::CrashState(Some(state)))
                 if complete_copy(&state.directory) == self.path =>
             {
-                Some(state.working_directory.as_path()).filter(|it| it.is_dir())
+                Some(state.working_directory.as_path()).filter(|dir| dir.is_dir())
             }
             (bundle, _) => bundle.as_deref(),
         }
     }
 
-    /// Makes a path from the command line absolute, if `enter` would change the working directory.
+    /// Makes a path from the command line absolute, if `enter_working_dir` would change the working directory.
     pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
         match self.working_directory() {
             Some(_) => std::path::absolute(path).map_err(Failure::usage),
@@ -173,7 +173,7 @@ impl RecordedRun {
         }
     }
 
-    /// Changes to `working_directory` until the guard is dropped. Call `resolve` on relative paths first.
+    /// Changes to `working_directory` until the guard is dropped. Make relative paths absolute first.
     pub(crate) fn enter(&self) -> Result<Option<WorkingDirGuard>, Failure> {
         self.working_directory().map(WorkingDirGuard::new).transpose()
     }

@@ -53,7 +53,7 @@ impl RecordedRun {
             }
             RecordedRunKind::CrashState(Some(Box::new(state)))
         // Older bundles have a crash state's report, marked by this network mode, but not its files.
-        } else if results::load_info(&run).is_ok_and(|it| it.network_mode == NETWORK_MODE) {
+        } else if results::load_info(&run).is_ok_and(|info| info.network_mode == NETWORK_MODE) {
             RecordedRunKind::CrashState(None)
         } else if Recording::is_in(run.path()) {
             RecordedRunKind::Recording
@@ -89,7 +89,7 @@ impl RecordedRun {
     fn open_plan(path: &Path) -> Result<RecordedRun> {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
         // The plan file of a crash state opens that state, because running the plan would crash at another point.
-        if let Some(parent) = path.parent().filter(|it| RecordedRun::is_at(it))
+        if let Some(parent) = path.parent().filter(|dir| RecordedRun::is_at(dir))
             && let state @ RecordedRun { kind: RecordedRunKind::CrashState(_), .. } =
                 RecordedRun::open_directory(parent)?
             && state.plan_file() == path
@@ -107,10 +107,10 @@ fn ensure_single_run(run: &RunDirectory) -> Result<()> {
     }
     let list = |path: &Path| {
         let entries = path.read_dir().into_iter().flatten().flatten();
-        itertools::sorted(entries.map(|it| it.path()).filter(|it| it.is_dir()))
+        itertools::sorted(entries.map(|entry| entry.path()).filter(|path| path.is_dir()))
     };
-    let mut below = list(run.path()).chain(list(run.path()).flat_map(|it| list(&it)));
-    let Some(example) = below.find(|it| RecordedRun::is_at(it)) else { return Ok(()) };
+    let mut below = list(run.path()).chain(list(run.path()).flat_map(|dir| list(&dir)));
+    let Some(example) = below.find(|dir| RecordedRun::is_at(dir)) else { return Ok(()) };
     let (path, example) = (run.path().display(), example.display());
     bail!("{path} is no run directory; name a result in it, such as {example}")
 }

@@ -16,7 +16,7 @@ impl RecordedRun {
     /// Returns the saved findings if they have a violation and the history is absent for a good reason: crash tests of
     /// shell commands record none, and a history with secrets may have been removed.
     pub(crate) fn findings_without_history(&self) -> Option<Vec<Finding>> {
-        let has_history = self.directory().is_ok_and(|it| it.history().exists());
+        let has_history = self.directory().is_ok_and(|run| run.history().exists());
         let may_lack_it = matches!(self.kind, RecordedRunKind::CrashState(_))
             || self.is_from_bundle()
             || results::artifact::has_withheld_files(&self.path);
@@ -36,7 +36,7 @@ impl RecordedRun {
         if is_crash_state && !crash_state::can_be_rechecked(history) {
             return Ok(self.reuse_saved_findings());
         }
-        let _entered = self.enter()?;
+        let _dir_guard = self.enter()?;
         let saved = (!run_checkers).then(|| self.command_findings(plan, history));
         let file = self.directory()?.history();
         let mut findings =
@@ -57,10 +57,11 @@ impl RecordedRun {
     pub(crate) fn merge_saved_violations(&self, findings: &mut Vec<Finding>) {
         let is_invalid = findings.iter().any(is_violation);
         for saved in self.saved_findings().into_iter().filter(is_violation) {
-            if findings.iter().any(|it| is_same_check(it, &saved) && is_violation(it)) {
+            let is_same = |finding: &Finding| is_same_check(finding, &saved);
+            if findings.iter().any(|finding| is_same(finding) && is_violation(finding)) {
                 continue;
             }
-            match findings.iter_mut().find(|it| is_same_check(it, &saved)) {
+            match findings.iter_mut().find(|finding| is_same(finding)) {
                 Some(finding) => finding.clone_from(&saved),
                 // The run is invalid anyway, and this may be the same violation under a renamed checker.
                 None if is_invalid => continue,
@@ -82,7 +83,7 @@ impl RecordedRun {
         };
         let finding_of = |command: &CheckerCommand| {
             let not_run = command.check(history);
-            let index = saved.iter().position(|it| is_same_check(it, &not_run));
+            let index = saved.iter().position(|finding| is_same_check(finding, &not_run));
             index.map_or(not_run, |index| saved.remove(index))
         };
         checking::commands(plan).iter().map(finding_of).collect()
@@ -98,7 +99,7 @@ impl RecordedRun {
         // A plan may lie in its run directory or bundle.
         let dir = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
         let run = RunDirectory::open(Bundle::recorded_in(dir).as_deref().unwrap_or(dir));
-        let findings = run.ok().and_then(|it| results::load_findings(&it).ok());
+        let findings = run.ok().and_then(|run| results::load_findings(&run).ok());
         let findings = findings.unwrap_or_default();
         match self.kind {
             RecordedRunKind::CrashState(_) => crash_state::findings(&self.path, findings),

@@ -5,7 +5,7 @@
 //!                                        -> standard output, job summary, annotations, exit code
 //! ```
 //!
-//! A command flattens [`ResultOptions`] into its arguments, and does its work inside [`ResultOptions::report`].
+//! A command flattens [`ResultOptions`] into its arguments, and does its work inside `ResultOptions::with_reporter`.
 //!
 //! *Invariant*: if that work returns a failing exit code, the result fails too, even if all its cases have passed.
 

@@ -47,7 +47,7 @@ impl ResultOptions {
         self.with_reporter_in(command, &default_runs(), work)
     }
 
-    /// Does what `report` does. Result files that contain secrets are moved to a private directory below `runs`.
+    /// Does what `with_reporter` does. Result files that contain secrets are moved to a private directory below `runs`.
     pub(crate) fn with_reporter_in(
         &self,
         command: &str,
@@ -66,7 +66,7 @@ impl ResultOptions {
             }
             let results = reporter.recorder.claimed();
             let protected =
-                results.map_or(Ok(()), |it| withhold_secrets(it, &runs, self.include_secrets));
+                results.map_or(Ok(()), |dir| withhold_secrets(dir, &runs, self.include_secrets));
             reporter.finish(result.and_then(|code| protected.map(|()| code)))
         };
         report().inspect_err(github::publish_failure)
@@ -76,12 +76,13 @@ impl ResultOptions {
 /// Records a command line that did not parse in its `--results` directory, so that `schism merge` sees the error.
 pub(crate) fn record_wrong_usage(message: &str) {
     let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
-    let mut args = args.take_while(|it| it != "--").skip_while(|it| !it.starts_with("--results"));
+    let mut args =
+        args.take_while(|arg| arg != "--").skip_while(|arg| !arg.starts_with("--results"));
     let directory = match args.next().as_deref() {
-        Some("--results") => args.next().filter(|it| !it.starts_with('-')),
-        arg => arg.and_then(|it| it.strip_prefix("--results=")).map(str::to_owned),
+        Some("--results") => args.next().filter(|arg| !arg.starts_with('-')),
+        arg => arg.and_then(|arg| arg.strip_prefix("--results=")).map(str::to_owned),
     };
-    if let Some(directory) = directory.filter(|it| !it.is_empty()) {
+    if let Some(directory) = directory.filter(|dir| !dir.is_empty()) {
         register_secrets();
         let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
         let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");

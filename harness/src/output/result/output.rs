@@ -78,7 +78,7 @@ impl ResultFormat {
         match self {
             ResultFormat::Text => {
                 let file = directory
-                    .map(|it| format!("\nReport  {}", it.join(Report::MARKDOWN).display()));
+                    .map(|dir| format!("\nReport  {}", dir.join(Report::MARKDOWN).display()));
                 print_text(&(report.text(style()) + &file.unwrap_or_default()))
             }
             ResultFormat::Json => print_stdout(&record.to_json(report).map_err(Failure::harness)?),

@@ -1,8 +1,8 @@
 //! Creates a command's output directory, collects its test cases, and finally writes its reports and exit code.
 //!
 //! A *case* (the type `Run`) is one entry in the JUnit and JSON reports: a run, a checked history, a benchmark and so
-//! on. Its `scope` lists what was and was not checked. `recorder.call` is the record of this invocation, and
-//! `recorder.claimed()` is the directory that holds only this result, usually that of `--results`.
+//! on. Its `scope` lists what was and was not checked. `recorder.invocation` is this command's record, and
+//! `recorder.results_dir()` is the directory that holds only this result, usually that of `--results`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -187,7 +187,7 @@ impl Reporter {
     /// Returns a line for each `--waive` or `waive` entry that has kept a case from being unknown.
     pub(crate) fn waivers_used(&self) -> Vec<String> {
         let mut all = Scope::default();
-        self.recorder.call.runs.iter().for_each(|it| all.merge(&it.scope));
+        self.recorder.call.runs.iter().for_each(|run| all.merge(&run.scope));
         results::gaps::waived(&all.waived)
     }
 
@@ -243,11 +243,11 @@ impl Reporter {
             Ok(code) => (*code, None),
             Err(failure) => (failure.code, Some(&failure.error)),
         };
-        let message = error.map(|it| secrets::mask(&format_error_chain(it)));
+        let message = error.map(|error| secrets::mask(&format_error_chain(error)));
         let verdicts = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid];
-        let verdict = verdicts.into_iter().find(|&it| exit_code(it) == code);
-        let is_signal = |it: &anyhow::Error| {
-            it.is::<Interrupted>() || it.downcast_ref() == Some(&Cancelled::Signal)
+        let verdict = verdicts.into_iter().find(|&verdict| exit_code(verdict) == code);
+        let is_signal = |error: &anyhow::Error| {
+            error.is::<Interrupted>() || error.downcast_ref() == Some(&Cancelled::Signal)
         };
         self.recorder.call.ending = match verdict {
             _ if signal_count() > 0 || error.is_some_and(is_signal) => InvocationEnd::Interrupted,
@@ -267,7 +267,7 @@ impl Reporter {
         let (is_shown, default_message) = match verdict {
             Verdict::Valid => (!report.runs.is_empty(), ""),
             Verdict::Unknown => (
-                report.runs.iter().any(|it| !it.status.is_success()),
+                report.runs.iter().any(|run| !run.status.is_success()),
                 "The command stopped early or could not decide; see its output.",
             ),
             Verdict::Invalid => {

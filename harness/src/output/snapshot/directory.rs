@@ -24,7 +24,6 @@ use crate::output::{Reporter, command_line, exit_code, print_error};
 
 const EXTENSION: &str = "snap";
 
-/// The directory of `--snapshot`.
 #[derive(Clone, Copy)]
 pub(crate) struct SnapshotDirectory<'o> {
     options: &'o SnapshotOptions,
@@ -35,7 +34,7 @@ impl SnapshotOptions {
     /// Returns the directory, if `--snapshot` names one that exists, or ends with a slash.
     pub(crate) fn directory(&self) -> Option<SnapshotDirectory<'_>> {
         let is_directory =
-            |it: &&Path| it.is_dir() || it.as_os_str().as_encoded_bytes().ends_with(b"/");
+            |path: &&Path| path.is_dir() || path.as_os_str().as_encoded_bytes().ends_with(b"/");
         Some(SnapshotDirectory { options: self, path: self.file.as_deref().filter(is_directory)? })
     }
 }
@@ -51,20 +50,21 @@ impl SnapshotDirectory<'_> {
         check: impl Fn(&Path, &mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let (mut pairs, mut dirs) = (Vec::new(), BTreeSet::new());
-        for named in histories {
-            let root = if is_history(named) { named.parent().unwrap_or(named) } else { named };
-            let mut files = files_below(named, &is_history)?;
-            files.retain(|it| it == named || !has_extension(it, &[EXTENSION, "md"]));
+        for argument in histories {
+            let root =
+                if is_history(argument) { argument.parent().unwrap_or(argument) } else { argument };
+            let mut files = files_below(argument, &is_history)?;
+            files.retain(|file| file == argument || !has_extension(file, &[EXTENSION, "md"]));
             let name = |file: &PathBuf| {
                 file.strip_prefix(root).unwrap_or(file).with_added_extension(EXTENSION)
             };
             let names: Vec<_> = files.iter().map(name).collect();
             let dir = self.snapshot_directory(root, &names);
-            pairs.extend(names.iter().map(|it| dir.join(it)).zip(files));
+            pairs.extend(names.iter().map(|name| dir.join(name)).zip(files));
             dirs.insert(dir);
         }
-        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|it| &it.0).next() {
-            let [file, snapshot] = [file, snapshot].map(|it| it.display());
+        if let Some((snapshot, file)) = pairs.iter().duplicates_by(|pair| &pair.0).next() {
+            let [file, snapshot] = [file, snapshot].map(|path| path.display());
             bail_usage!("{file} would share {snapshot} with another history");
         }
         if pairs.is_empty() {
@@ -72,17 +72,19 @@ impl SnapshotDirectory<'_> {
         }
         let mut codes = Vec::new();
         for (snapshot, file) in &pairs {
-            let (origin, work) = (FindingsOrigin::Recorded, |it: &mut Reporter| check(file, it));
+            let (origin, work) =
+                (FindingsOrigin::Recorded, |reporter: &mut Reporter| check(file, reporter));
             codes.push(self.options.run_and_compare(snapshot, origin, reporter, work)?);
         }
         if codes.contains(&WRONG_USAGE) {
             return Ok(WRONG_USAGE);
         }
-        if !histories.iter().any(|it| is_history(it)) {
-            let used: BTreeSet<_> = pairs.into_iter().map(|it| it.0).collect();
-            let is_unused = |it: &Path| seed_of(it).is_none() && !used.contains(it);
-            let outermost =
-                dirs.iter().filter(|dir| !dir.ancestors().skip(1).any(|it| dirs.contains(it)));
+        if !histories.iter().any(|path| is_history(path)) {
+            let used: BTreeSet<_> = pairs.into_iter().map(|pair| pair.0).collect();
+            let is_unused = |file: &Path| seed_of(file).is_none() && !used.contains(file);
+            let outermost = dirs
+                .iter()
+                .filter(|dir| !dir.ancestors().skip(1).any(|parent| dirs.contains(parent)));
             let leftovers: Vec<_> =
                 outermost.map(|dir| self.leftovers(dir, is_unused)).flatten_ok().try_collect()?;
             for (file, message) in leftovers {
@@ -92,7 +94,7 @@ impl SnapshotDirectory<'_> {
                 codes.push(exit_code(Verdict::Invalid));
             }
         }
-        Ok(codes.into_iter().filter(|it| *it != 0).min().unwrap_or(0))
+        Ok(codes.into_iter().filter(|code| *code != 0).min().unwrap_or(0))
     }
 
     /// Returns the directory for the `snapshots` of the histories in `root`. Usually that is `DIR`. But if `DIR`
@@ -103,14 +105,15 @@ impl SnapshotDirectory<'_> {
         // The candidates are `DIR` plus each suffix of `root`'s path, unless a subdirectory of `root` maps there too.
         let starts = (0..names.len()).filter(|start| !root.join(names[*start]).exists());
         let mut dirs = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
-        let dir = dirs.clone().find(|dir| snapshots.iter().any(|it| dir.join(it).is_file()));
+        let dir = dirs.clone().find(|dir| snapshots.iter().any(|name| dir.join(name).is_file()));
         // A new history directory has no snapshots yet, so the location of its siblings' snapshots decides.
-        let siblings = absolute.parent().and_then(|it| it.read_dir().ok()).into_iter().flatten();
-        let siblings = siblings.flatten().filter(|it| it.path().is_dir());
-        let siblings: Vec<_> =
-            siblings.map(|it| it.file_name()).filter(|it| !root.join(it).exists()).collect();
-        let is_new = !snapshots.iter().any(|it| self.path.join(it).is_file());
-        let has_sibling = |dir: &PathBuf| siblings.iter().any(|it| dir.with_file_name(it).is_dir());
+        let entries = absolute.parent().and_then(|dir| dir.read_dir().ok()).into_iter().flatten();
+        let siblings = entries.flatten().filter(|entry| entry.path().is_dir());
+        let mut siblings = siblings.map(|entry| entry.file_name()).collect_vec();
+        siblings.retain(|name| !root.join(name).exists());
+        let is_new = !snapshots.iter().any(|name| self.path.join(name).is_file());
+        let has_sibling =
+            |dir: &PathBuf| siblings.iter().any(|name| dir.with_file_name(name).is_dir());
         let dir = dir.or_else(|| dirs.find(|dir| is_new && has_sibling(dir)));
         dir.unwrap_or_else(|| self.path.to_owned())
     }
@@ -123,14 +126,14 @@ impl SnapshotDirectory<'_> {
     pub(crate) fn compare_run(self, run: &mut Run) -> anyhow::Result<()> {
         let is_decided = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
         let results = run.directory.as_deref().filter(|_| is_decided).and_then(read_results);
-        let Some((summary, findings)) = results.filter(|it| !it.0.run.interrupted) else {
+        let Some((summary, findings)) = results.filter(|result| !result.0.run.interrupted) else {
             return Ok(());
         };
         let mut collected = CollectedFindings::default();
         collected.add(&findings, summary.known.as_ref());
         let file = SnapshotFile::open(&self.snapshot_path(&run.suite, run.seed))?;
-        let comparison =
-            self.options.compare(&file, &collected, FindingsOrigin::Live).map_err(|it| it.error)?;
+        let comparison = self.options.compare(&file, &collected, FindingsOrigin::Live);
+        let comparison = comparison.map_err(|failure| failure.error)?;
         comparison.apply_to(run);
         run.scope.not_checked.extend(comparison.not_checked);
         if comparison.verdict == Verdict::Invalid {
@@ -149,14 +152,14 @@ impl SnapshotDirectory<'_> {
         suite: &str,
         seeds: impl Iterator<Item = u64>,
     ) -> Result<Vec<Run>, Failure> {
-        let used: BTreeSet<_> = seeds.map(|it| self.snapshot_path(suite, it)).collect();
+        let used: BTreeSet<_> = seeds.map(|seed| self.snapshot_path(suite, seed)).collect();
         let run = |(file, message): (PathBuf, String)| {
             let seed = seed_of(&file);
             let repeat = command_line();
             let case = Some(format!("snapshot {}", file.display()));
             Run { message, case, ..Run::new(suite, seed.unwrap_or(0), Status::Invalid, &repeat) }
         };
-        let is_unused = |it: &Path| seed_of(it).is_some() && !used.contains(it);
+        let is_unused = |file: &Path| seed_of(file).is_some() && !used.contains(file);
         Ok(self.leftovers(&self.path.join(suite), is_unused)?.into_iter().map(run).collect())
     }
 
@@ -197,29 +200,30 @@ fn seed_of(snapshot: &Path) -> Option<u64> {
 fn is_symlink_cycle(path: &Path) -> bool {
     let target = path.canonicalize().ok().filter(|_| path.is_symlink());
     let mut ancestors =
-        path.ancestors().skip(1).filter_map(|it| Path::new(".").join(it).canonicalize().ok());
-    target.is_some_and(|target| ancestors.any(|it| it.starts_with(&target)))
+        path.ancestors().skip(1).filter_map(|dir| Path::new(".").join(dir).canonicalize().ok());
+    target.is_some_and(|target| ancestors.any(|dir| dir.starts_with(&target)))
 }
 
 fn has_extension(path: &Path, extensions: &[&str]) -> bool {
-    path.extension().is_some_and(|own| extensions.iter().any(|it| own == *it))
+    path.extension().is_some_and(|own| extensions.iter().any(|wanted| own == *wanted))
 }
 
 /// Returns the sorted paths at or below `path` that match `is_leaf`, without entering those. Skips hidden files.
 fn files_below(path: &Path, is_leaf: &impl Fn(&Path) -> bool) -> Result<Vec<PathBuf>, Failure> {
-    let is_hidden =
-        |it: &Path| it.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));
+    let is_hidden = |path: &Path| {
+        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+    };
     let mut leaves = Vec::new();
-    let mut is_searched = |it: &Path| {
-        let is_visible = it == path || !is_hidden(it) && !is_symlink_cycle(it);
-        leaves.extend((is_visible && is_leaf(it)).then(|| it.to_owned()));
-        is_visible && !is_leaf(it)
+    let mut is_searched = |child: &Path| {
+        let is_visible = child == path || !is_hidden(child) && !is_symlink_cycle(child);
+        leaves.extend((is_visible && is_leaf(child)).then(|| child.to_owned()));
+        is_visible && !is_leaf(child)
     };
     let walk = WalkDir::new(path).follow_links(true).into_iter();
     let errors: Vec<_> =
-        walk.filter_entry(|it| is_searched(it.path())).filter_map(Result::err).collect();
+        walk.filter_entry(|entry| is_searched(entry.path())).filter_map(Result::err).collect();
     // Cycles and dangling links arrive as errors.
-    match errors.into_iter().find(|it| it.path().is_none_or(&mut is_searched)) {
+    match errors.into_iter().find(|error| error.path().is_none_or(&mut is_searched)) {
         Some(error) => Err(Failure::usage(
             anyhow::Error::new(error).context(format!("failed to read {}", path.display())),
         )),

@@ -25,7 +25,7 @@ impl SnapshotFile {
             text => Some(text.with_context(|| format!("failed to read the snapshot {name}"))?),
         };
         let is_snapshot =
-            || text.as_deref().is_none_or(|it| it.trim().is_empty() || Snapshot::is_in(it));
+            || text.as_deref().is_none_or(|text| text.trim().is_empty() || Snapshot::is_in(text));
         let guard = OutputGuard::default();
         guard.allow_only("--snapshot", path, "a snapshot of version 2", is_snapshot)?;
         let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;

@@ -115,7 +115,7 @@ impl SnapshotOptions {
         };
         print_error(&comparison.text());
         let runs = reporter.recorder.call.runs.split_off(earlier);
-        let suite = runs.first().map_or("", |it| &it.suite);
+        let suite = runs.first().map_or("", |run| &run.suite);
         let mut case = reporter.case(suite, &format!("snapshot {}", file.name), comparison.verdict);
         for mut run in runs {
             comparison.apply_to(&mut run);

@@ -119,7 +119,7 @@ impl Fault for Reconfigure {
         // An impossible earlier change is reported at its own entry.
         if let Ok(base) = spec.base(suite) {
             let next = base.after(&spec.change(suite));
-            next.map_err(|why| why.below(&keyspaces_path))?;
+            next.map_err(|error| error.below(&keyspaces_path))?;
         }
         Ok(())
     }
@@ -179,8 +179,8 @@ impl Nemesis for Reconfigure {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let next = match cx.cluster.members().configuration()?.after(&self.change) {
             Ok(next) => next,
-            Err(why) => {
-                cx.evidence.note("not applied", why.to_string());
+            Err(error) => {
+                cx.evidence.note("not applied", error.to_string());
                 return Ok(());
             }
         };
@@ -189,7 +189,8 @@ impl Nemesis for Reconfigure {
         let exits = cx.cluster.stop_gracefully(&self.members).await?;
         let stopped = exits.iter().filter(|(_, exit)| exit.is_some());
         self.stopped = stopped.map(|(node, _)| node.clone()).collect();
-        let describe = |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |it| format!("{it}"));
+        let describe =
+            |exit: Option<_>| exit.map_or(NOT_RUNNING.to_owned(), |exit| format!("{exit}"));
         let outcome = exits.into_iter().map(|(node, exit)| (node, describe(exit))).collect();
         cx.evidence.note_each("exit", &outcome);
         for node in &self.change.nodes {
@@ -211,7 +212,7 @@ impl Nemesis for Reconfigure {
         let Some(adoption) = &mut self.adoption else { return Ok(()) };
         let reported = adoption.by_node().await;
         let all_restarted = self.stopped.len() == self.members.len();
-        let all_changed = reported.values().all(|it| *it == NEW_CONFIGURATION);
+        let all_changed = reported.values().all(|state| *state == NEW_CONFIGURATION);
         cx.evidence.set_effective(all_restarted && all_changed);
         cx.evidence.note_each("configuration", &reported);
         Ok(())

@@ -24,12 +24,12 @@ const NOT_STARTED: [&str; 6] = [
 /// Starts the program on a fresh copy of the state, up to `times` times, and stops at the first failure. `Detected` is
 /// no failure: it means that the program has correctly reported corrupted data.
 pub(crate) fn replay_crash_state(
-    reproduction: &RecordedRun,
+    recorded: &RecordedRun,
     state: &SavedState,
     times: u16,
 ) -> Result<Finding, Failure> {
-    let entered = reproduction.enter()?;
-    if entered.is_none() {
+    let dir_guard = recorded.enter()?;
+    if dir_guard.is_none() {
         print_error("note: the state was moved, so its commands run in the current directory");
     }
     let plan = match &state.subject {
@@ -38,28 +38,29 @@ pub(crate) fn replay_crash_state(
     };
     enter_sandbox(plan.as_ref())?;
     let executor = Executor::new(None, None, "").map_err(Failure::harness)?;
-    let cause = SavedCause::read(&reproduction.path);
+    // The failure that the search has saved with this state.
+    let original = SavedCause::read(&recorded.path);
     for _ in 0..times {
-        let Some(mut symptom) = state.check(&reproduction.path, &executor).map_err(failure)? else {
+        let Some(mut symptom) = state.check(&recorded.path, &executor).map_err(failure)? else {
             continue;
         };
         let result = style().wrap("Result  ", &symptom.summary);
         print_text(format!("{}\n{result}", symptom.detail).trim())?;
         if symptom.kind != SymptomKind::Detected {
-            compare_with_saved(&mut symptom, &cause)?;
-            return Ok(cause.finding(&Some(symptom)));
+            compare_with_saved(&mut symptom, &original)?;
+            return Ok(original.finding(&Some(symptom)));
         }
     }
-    Ok(cause.finding(&None))
+    Ok(original.finding(&None))
 }
 
 /// Prints the saved symptom if the new one differs. Downgrades the new one to unknown if the program did not start.
-fn compare_with_saved(symptom: &mut Symptom, cause: &SavedCause) -> Result<(), Failure> {
-    if cause.has_symptom(symptom) {
+fn compare_with_saved(symptom: &mut Symptom, original: &SavedCause) -> Result<(), Failure> {
+    if original.has_symptom(symptom) {
         return Ok(());
     }
-    let saved = cause.symptom().summary;
-    if NOT_STARTED.iter().any(|it| symptom.summary.contains(it) && !saved.contains(it)) {
+    let saved = original.symptom().summary;
+    if NOT_STARTED.iter().any(|error| symptom.summary.contains(error) && !saved.contains(error)) {
         symptom.kind = SymptomKind::Undecided(Reason::UnreliableCheck);
     }
     print_text(style().wrap("Before  ", &saved).trim_end())

@@ -34,7 +34,7 @@ use crate::output::{
     after_help = "Other seeds keep the faults of the plan, and generate different operations.\n\
                   A plan has no variables. To try another setting, edit a copy of it."
 )]
-#[command(mut_arg("jobs", |it| it.default_value("2")))]
+#[command(mut_arg("jobs", |arg| arg.default_value("2")))]
 pub(crate) struct ReplayArguments {
     /// Run directory, crash state, bundle, or a plan such as plan.yaml
     plan: PathBuf,
@@ -75,54 +75,54 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<u8, Failure> {
     let origin =
         if arguments.exact.exact { FindingsOrigin::Recorded } else { FindingsOrigin::Live };
     let work = arguments.snapshot.with_comparison(origin, |reporter| {
-        let reproduction =
+        let recorded =
             RecordedRun::open(&arguments.plan, UnpackLocation::KeepUnder(&arguments.runs))?;
-        dispatch_replay(&reproduction, arguments, reporter)
+        dispatch_replay(&recorded, arguments, reporter)
     });
     arguments.result.with_reporter_in("replay", &arguments.runs, work)
 }
 
-/// Chooses the kind of replay from the input, `reproduction`, and from the options.
+/// Chooses the kind of replay from the input, `recorded`, and from the options.
 fn dispatch_replay(
-    reproduction: &RecordedRun,
+    recorded: &RecordedRun,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
-    match &reproduction.kind {
+    match &recorded.kind {
         RecordedRunKind::CrashState(None) => Err(missing_state()),
         RecordedRunKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
             bail_usage!("--record and --exact need a run, not a crash state")
         }
         RecordedRunKind::CrashState(Some(state)) => {
-            let finding = replay_crash_state(reproduction, state, arguments.times)?;
+            let finding = replay_crash_state(recorded, state, arguments.times)?;
             print_text(&format!("Verdict {}", finding.verdict()))?;
-            reproduction.add_test_case(&[finding], reporter).map(exit_code)
+            recorded.add_test_case(&[finding], reporter).map(exit_code)
         }
         RecordedRunKind::Plan | RecordedRunKind::Recording if arguments.exact.exact => {
-            let runs = reproduction.resolve(&arguments.runs)?;
-            let _entered = reproduction.enter()?;
+            let runs = recorded.resolve(&arguments.runs)?;
+            let _dir_guard = recorded.enter()?;
             let ReplayArguments { exact, checkers, .. } = arguments;
-            replay_exactly(&reproduction.path, &runs, exact, *checkers, reporter)
+            replay_exactly(&recorded.path, &runs, exact, *checkers, reporter)
         }
         RecordedRunKind::Recording => {
             print_error("note: this runs the plan again; --exact replays the recording");
-            replay_plan(reproduction, arguments, reporter)
+            replay_plan(recorded, arguments, reporter)
         }
-        RecordedRunKind::Plan => replay_plan(reproduction, arguments, reporter),
+        RecordedRunKind::Plan => replay_plan(recorded, arguments, reporter),
     }
 }
 
 /// Runs the plan on a new cluster. `repeat` is set only if a parent `schism` process has started this one as part of a
 /// batch. It is the command that the reports show for reproducing the run.
 fn replay_plan(
-    reproduction: &RecordedRun,
+    recorded: &RecordedRun,
     arguments: &ReplayArguments,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let ReplayArguments { network_mode, execution, checkers, repeat, record, .. } = arguments;
-    let runs = &reproduction.resolve(&arguments.runs)?;
-    let _entered = reproduction.enter()?;
-    let mut plan = reproduction.plan()?;
+    let runs = &recorded.resolve(&arguments.runs)?;
+    let _dir_guard = recorded.enter()?;
+    let mut plan = recorded.plan()?;
     if let Some(note) = plan.replay_note.take() {
         print_error(&format!("note: {note}"));
     }
@@ -133,19 +133,19 @@ fn replay_plan(
     }
     let has_batch_option = execution.seeds.is_some() || execution.time_limit.is_some();
     if arguments.times > 1 || arguments.rate.is_some() || has_batch_option {
-        let original_anomalies = batch::kinds(&reproduction.saved_findings());
+        let original_anomalies = batch::kinds(&recorded.saved_findings());
         return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
-        Some(_) => (open_prepared_run_dir(&reproduction.plan_file())?, String::new()),
+        Some(_) => (open_prepared_run_dir(&recorded.plan_file())?, String::new()),
         None => (create_directory(&plan, runs, reporter)?, runs_flag(runs)),
     };
-    let repeat = repeat.clone().filter(|it| !it.is_empty()).unwrap_or_else(|| {
-        let command = reproduction.replay_command();
+    let repro_command = repeat.clone().filter(|command| !command.is_empty()).unwrap_or_else(|| {
+        let command = recorded.replay_command();
         let record = if *record { " --record" } else { "" };
         format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.flags())
     });
-    let result = execute(&plan, &directory, *network_mode, *record, &repeat, *checkers);
+    let result = execute(&plan, &directory, *network_mode, *record, &repro_command, *checkers);
     reporter.add_run(directory.path(), &arguments.plan.to_string_lossy());
     result
 }
@@ -181,7 +181,8 @@ fn replay_many(
         if arguments.record && outcome.verdict == Verdict::Invalid {
             let command =
                 format!("{} replay --exact {}", program_name(), shell_word(&outcome.directory));
-            print_text(&format!("Recorded a failure: {command}")).map_err(|it| it.error)?;
+            print_text(&format!("Recorded a failure: {command}"))
+                .map_err(|failure| failure.error)?;
         }
         reporter.add_run(&outcome.directory, &arguments.plan.to_string_lossy());
         outcomes.push(outcome);
@@ -196,9 +197,9 @@ fn replay_many(
             print_text(&format!("Interrupted after {} of {total} runs.", outcomes.len()))?;
         }
         print_text(&format_counts(&outcomes, original_anomalies))?;
-        reporter.waivers_used().iter().try_for_each(|it| print_text(it))?;
-        let count = outcomes.iter().filter(|it| it.verdict == Verdict::Valid).count();
-        if count > 0 && outcomes.iter().all(|it| it.verdict != Verdict::Invalid) {
+        reporter.waivers_used().iter().try_for_each(|line| print_text(line))?;
+        let count = outcomes.iter().filter(|run| run.verdict == Verdict::Valid).count();
+        if count > 0 && outcomes.iter().all(|run| run.verdict != Verdict::Invalid) {
             let passes = ConsecutivePasses { count, rate: arguments.rate };
             print_text(style().wrap("", &passes.to_string()).trim_end())?;
         }

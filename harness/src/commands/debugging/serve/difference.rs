@@ -12,6 +12,7 @@ use super::listed_run::{PLAN, plan};
 use super::reply::HttpError;
 use super::root::DocumentRoot;
 
+/// Renders the page for the two runs of `catalogue` (all runs below `root`) that `query` selects.
 pub(super) fn difference(
     root: &DocumentRoot,
     catalogue: &Catalogue,
@@ -21,10 +22,10 @@ pub(super) fn difference(
     let [before, after] = runs.map(|run| suite(root, run));
     let settings = before.zip(after).map(|(before, after)| changed_settings(&before, &after));
     let (headline, properties, figures) = match comparison(root, runs) {
-        Ok(it) => {
-            let headline = changed_properties(&it).unwrap_or_else(|| summary(&it));
-            let properties = it.promises.iter().map(property_row).collect();
-            (headline, properties, it.figures.iter().map(metric_row).collect())
+        Ok(compared) => {
+            let headline = changed_properties(&compared).unwrap_or_else(|| summary(&compared));
+            let properties = compared.promises.iter().map(property_row).collect();
+            (headline, properties, compared.figures.iter().map(metric_row).collect())
         }
         Err(error) => {
             (format!("Properties and figures were not compared: {error:#}."), vec![], vec![])
@@ -43,12 +44,13 @@ fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> 
     Comparison::from_directories(&before, &after)
 }
 
-/// Returns a headline naming the properties (`promises`) that only one run violated; `broken` counts violating runs per
-/// side. The summary of `schism compare` would omit them, because one run per side is not statistically significant.
+/// Returns a headline naming the properties that only one run violated. The summary of `schism compare` would omit
+/// them, because one run per side is not statistically significant. Arrays of two hold the values before and after.
 fn changed_properties(comparison: &Comparison) -> Option<String> {
-    let changed = comparison.promises.iter().filter(|it| (it.broken[0] > 0) != (it.broken[1] > 0));
-    let names: Vec<&str> = changed.map(|it| it.promise.as_str()).collect();
-    let names = (!names.is_empty()).then(|| names.join(", "))?;
+    let has_changed = |change: &&PropertyChange| (change.broken[0] > 0) != (change.broken[1] > 0);
+    let changed = comparison.promises.iter().filter(has_changed);
+    let names = itertools::join(changed.map(|change| change.promise.as_str()), ", ");
+    let names = (!names.is_empty()).then_some(names)?;
     Some(format!(
         "Violated in only one of these runs: {names}. More runs would show whether that is chance."
     ))

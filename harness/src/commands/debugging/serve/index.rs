@@ -34,10 +34,11 @@ impl RunIndex {
                 Default::default()
             });
             let reused = cached.remove(&directory).filter(|(before, _)| *before == files);
-            let run = reused.map(|it| it.1).or_else(|| listed_run::read(&directory, &name, &files));
+            let run =
+                reused.map(|(_, run)| run).or_else(|| listed_run::read(&directory, &name, &files));
             if let Some(run) = run {
                 // `nodes/` holds the servers' data, which has many directories and no runs.
-                subdirectories.retain(|it| !it.ends_with("nodes"));
+                subdirectories.retain(|dir| !dir.ends_with("nodes"));
                 catalogue.runs.push(run.clone());
                 self.runs.insert(directory, (files, run));
             } else if files.has(REPORT) {

@@ -27,12 +27,13 @@ pub(super) struct RunFiles(BTreeMap<&'static str, Option<(u64, SystemTime)>>);
 impl RunFiles {
     pub(super) fn add(&mut self, entry: &DirEntry) {
         let name = entry.file_name();
-        if let Some(read) = [PLAN, FINDINGS, SUMMARY].into_iter().find(|it| name == *it) {
-            let stamp = entry.metadata().and_then(|it| Ok((it.len(), it.modified()?)));
-            self.0.insert(read, stamp.ok());
-        } else if let Some(other) = [HISTORY, REPORT, TIMELINE].into_iter().find(|it| name == *it) {
-            self.0.insert(other, None);
+        if let Some(parsed) = [PLAN, FINDINGS, SUMMARY].into_iter().find(|file| name == *file) {
+            let size_and_mtime =
+                entry.metadata().and_then(|stat| Ok((stat.len(), stat.modified()?)));
+            self.0.insert(parsed, size_and_mtime.ok());
         }
+        let other = [HISTORY, REPORT, TIMELINE].into_iter().find(|file| name == *file);
+        self.0.extend(other.map(|file| (file, None)));
     }
 
     pub(super) fn has(&self, name: &str) -> bool {
@@ -46,7 +47,7 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
     let mut run = match summary {
         Some(Ok(summary)) => with_findings(directory, ListedRun::judged(name, &summary), files),
         // Other commands and programs write files called `summary.json`, too.
-        _ if ![PLAN, HISTORY, FINDINGS].iter().any(|it| files.has(it)) => return None,
+        _ if ![PLAN, HISTORY, FINDINGS].iter().any(|file| files.has(file)) => return None,
         Some(Err(note)) => {
             let mut run = read_unfinished(directory, name, files);
             (run.state, run.notes) = (State::Damaged, vec![note]);
@@ -67,7 +68,7 @@ fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> List
             Err(note) => run.notes.push(note),
         }
     }
-    let missing = [HISTORY, FINDINGS].into_iter().filter(|it| !files.has(it));
+    let missing = [HISTORY, FINDINGS].into_iter().filter(|file| !files.has(file));
     run.notes.extend(missing.map(|file| format!("{file} is missing")));
     if files.has(HISTORY) && !files.has(TIMELINE) {
         run.notes.push("older format".to_owned());
@@ -87,11 +88,11 @@ fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
 /// Describes a run that has no summary from its plan, whose mtime is the start of the run.
 fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
     let plan = files.has(PLAN).then(|| plan(&directory.join(PLAN))).flatten().unwrap_or_default();
-    let written = files.0.get(PLAN).copied().flatten();
+    let plan_metadata = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);
     plan["suite"]["suite"].as_str().unwrap_or_default().clone_into(&mut run.suite);
     run.seed = plan["seed"].as_u64();
-    run.started = written.and_then(|(_, time)| time.try_into().ok());
+    run.started = plan_metadata.and_then(|(_, time)| time.try_into().ok());
     run.notes.push("still running, or it failed or was killed".to_owned());
     run
 }

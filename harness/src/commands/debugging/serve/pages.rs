@@ -58,15 +58,15 @@ impl Site {
         let missing =
             |_| HttpError::not_found(format!("There is no file {path} in {}.", self.root.name));
         let unreadable = |error| HttpError::failure(format!("read {path}: {error}"));
-        let real = self.root.resolve(relative).map_err(missing)?;
-        if !real.is_dir() {
-            return open(&real).map_err(unreadable);
+        let resolved = self.root.resolve(relative).map_err(missing)?;
+        if !resolved.is_dir() {
+            return open(&resolved).map_err(unreadable);
         }
         // Links on the page of a directory are relative to it.
         if !path.is_empty() && !path.ends_with('/') {
             return Ok(HttpReply::Redirect(browse::directory_url(path)));
         }
-        Ok(HttpReply::Page(browse::files(path, &self.entries(&real).map_err(unreadable)?)?))
+        Ok(HttpReply::Page(browse::files(path, &self.entries(&resolved).map_err(unreadable)?)?))
     }
 
     /// Renders the timeline from the history instead of sending the saved `timeline.html`, so that the query can select
@@ -75,8 +75,8 @@ impl Site {
         let view = View::parse(query).map_err(HttpError::bad_request)?;
         let findings = self.root.resolve(page.with_file_name("findings.json")).ok();
         // The timeline works without findings, and the run list already reports corrupted ones.
-        let findings: Vec<Finding> = findings.and_then(|it| read(&it).ok()).unwrap_or_default();
-        let name = page.parent().and_then(Path::to_str).filter(|it| !it.is_empty());
+        let findings: Vec<Finding> = findings.and_then(|path| read(&path).ok()).unwrap_or_default();
+        let name = page.parent().and_then(Path::to_str).filter(|name| !name.is_empty());
         let history = results::load_history(history)?;
         Ok(results::timeline(name.unwrap_or(&self.root.name), &history, &findings, Some(&view))?)
     }
@@ -84,12 +84,12 @@ impl Site {
     /// Returns the entries of `directory` that can be served, in order.
     fn entries(&self, directory: &Path) -> io::Result<Vec<FileEntry>> {
         let entry = |entry: fs::DirEntry| {
-            let found = self.root.resolve(entry.path()).and_then(fs::metadata).ok()?;
+            let metadata = self.root.resolve(entry.path()).and_then(fs::metadata).ok()?;
             let name = entry.file_name().to_string_lossy().into_owned();
-            Some(if found.is_dir() {
+            Some(if metadata.is_dir() {
                 FileEntry::Directory(name)
             } else {
-                FileEntry::File(name, found.len())
+                FileEntry::File(name, metadata.len())
             })
         };
         let mut entries: Vec<_> = directory.read_dir()?.flatten().filter_map(entry).collect();
@@ -102,7 +102,7 @@ impl Site {
 fn open(path: &Path) -> io::Result<HttpReply> {
     let (file, mut head) = (File::open(path)?, [0; 512]);
     let length = file.read_at(&mut head, 0)?;
-    let media_type = match path.extension().and_then(|it| it.to_str()) {
+    let media_type = match path.extension().and_then(|extension| extension.to_str()) {
         Some("html") => HTML_MEDIA_TYPE,
         Some("svg") => "image/svg+xml",
         Some("json") => "application/json",

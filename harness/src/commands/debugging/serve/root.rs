@@ -28,7 +28,8 @@ impl DocumentRoot {
     /// pipes give `NotFound` too, because reading them may block forever.
     pub(super) fn resolve(&self, relative: impl AsRef<Path>) -> io::Result<PathBuf> {
         let real = self.path.join(relative).canonicalize().ok();
-        let is_served = |it: &PathBuf| it.starts_with(&self.path) && (it.is_file() || it.is_dir());
+        let is_served =
+            |path: &PathBuf| path.starts_with(&self.path) && (path.is_file() || path.is_dir());
         real.filter(is_served).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 }

@@ -72,7 +72,7 @@ impl GateArguments {
             ensure!(path.exists() || may_be_remote, "{} does not exist", path.display());
         }
         ensure!(
-            !is_external || self.baseline.as_ref().is_none_or(|it| it.is_dir()),
+            !is_external || self.baseline.as_ref().is_none_or(|path| path.is_dir()),
             "with --address, the baseline must be a stored result"
         );
         Ok(())
@@ -84,7 +84,7 @@ impl GateArguments {
 
     /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
     fn known_gaps(&self, benchmark: &Benchmark, stored: &[BenchRound]) -> Vec<Undecided> {
-        let rates = benchmark.rates.iter().map(|it| Step::name_of(it.rate()));
+        let rates = benchmark.rates.iter().map(|pace| Step::name_of(pace.rate()));
         let planned = Conditions::planned(&benchmark.description(), Some(describe_machine()))
             .with_rates(rates);
         let mut gaps = conditions::gaps(&BenchRound::gate_conditions(stored), &[planned], false);
@@ -101,7 +101,7 @@ pub(super) fn run(
 ) -> Result<u8, Failure> {
     let (options, benchmark) = (&arguments.gate, &prepared.benchmark);
     options.check(benchmark, !arguments.address.is_empty()).map_err(Failure::usage)?;
-    let stored = options.baseline.as_deref().filter(|it| it.is_dir()).map(read_stored);
+    let stored = options.baseline.as_deref().filter(|path| path.is_dir()).map(read_stored);
     let stored = stored.transpose().map_err(Failure::usage)?.unwrap_or_default();
     ensure_gaps_waived(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
     let dir = reporter.create_output_dir(&arguments.runs.join(&prepared.info.suite))?;
@@ -109,9 +109,15 @@ pub(super) fn run(
     // The gate is first saved as interrupted, so that an aborted one is never mistaken for a baseline that has passed.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
     let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interruption()], &[]));
-    unfinished.baseline = options.baseline.as_ref().map(|it| it.display().to_string());
+    unfinished.baseline = options.baseline.as_ref().map(|path| path.display().to_string());
     unfinished.save(&dir).map_err(Failure::harness)?;
-    execute(&schedule, &prepared.info.suite).map_err(Failure::harness)?;
+    let (suite, mut completed, count) = (&prepared.info.suite, 0, schedule.seeds.count());
+    print_error(&format!("bench   {suite}: {count} rounds in {}", dir.display()));
+    let on_round = || {
+        completed += 1;
+        print_error(&format!("round {completed} of {count} done"));
+    };
+    schedule.execute(on_round).map_err(Failure::harness)?;
     let [before, after] = schedule.sides();
     let are_paired = schedule.before.is_some();
     let baseline =
@@ -121,24 +127,15 @@ pub(super) fn run(
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
     let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
-    gate.ruling.not_checked.retain(|it| options.baseline.is_none() || it != NO_THRESHOLDS_NOTE);
+    gate.ruling.not_checked.retain(|note| options.baseline.is_none() || note != NO_THRESHOLDS_NOTE);
     let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
-    let [old, new] =
-        [baseline, candidate].map(|side| side.into_iter().map(|it| it.directory).collect_vec());
+    let [old, new] = [baseline, candidate]
+        .map(|side| side.into_iter().map(|round| round.directory).collect_vec());
     gate.write(&dir, &steps, [&old, &new]).map_err(Failure::harness)?;
     let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
     reporter.add(Run { directory: Some(dir.clone()), ..case });
     print_with_report_path(&format!("\n{}\n", gate.text(style())), &dir.join("report.html"))?;
     Ok(exit_code(gate.ruling.verdict()))
-}
-
-fn execute(schedule: &AlternatingRuns, suite: &str) -> Result<()> {
-    let (mut completed, count) = (0, schedule.seeds.count());
-    print_error(&format!("bench   {suite}: {count} rounds in {}", schedule.runs.display()));
-    schedule.execute(|| {
-        completed += 1;
-        print_error(&format!("round {completed} of {count} done"));
-    })
 }
 
 /// Updates `planned` with the configuration that a `round` really used, which differs with `--candidate`.
@@ -174,9 +171,9 @@ fn plan_rounds(
         .with_options(forwarded_options().map_err(Failure::harness)?);
     let with_build =
         |build: &PathBuf, copy| subject.with_build(build, dir.join(copy)).map_err(Failure::usage);
-    let before =
-        options.baseline.as_ref().filter(|_| !has_stored).map(|it| with_build(it, "before.yaml"));
-    let after = options.candidate.as_ref().map(|it| with_build(it, "after.yaml"));
+    let baseline = options.baseline.as_ref().filter(|_| !has_stored);
+    let before = baseline.map(|build| with_build(build, "before.yaml"));
+    let after = options.candidate.as_ref().map(|build| with_build(build, "after.yaml"));
     let mut executor = ExecutorOptions::default().executor(arguments.network_mode)?;
     executor.jobs = Some(1);
     Ok(AlternatingRuns {
@@ -201,7 +198,7 @@ fn forwarded_options() -> Result<Vec<OsString>> {
     for argument in bench.get_arguments() {
         let id = argument.get_id().as_str();
         let is_excluded =
-            NOT_FORWARDED.contains(&id) || excluded.get_arguments().any(|it| it.get_id() == id);
+            NOT_FORWARDED.contains(&id) || excluded.get_arguments().any(|arg| arg.get_id() == id);
         let is_given = !is_excluded && matches.value_source(id) == Some(ValueSource::CommandLine);
         let long = argument.get_long().map(|long| format!("--{long}"));
         let short = argument.get_short().map(|short| format!("-{short}"));

@@ -175,19 +175,19 @@ fn measure(
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
         print_with_report_path(&format!("\n{}\n", bench.text(style())), &directory.report_html())?;
     }
-    error.map_or(Ok(exit_code(bench.ruling.verdict())), |it| Err(Failure::harness(it)))
+    error.map_or(Ok(exit_code(bench.ruling.verdict())), |error| Err(Failure::harness(error)))
 }
 
 /// Converts the verdict (`ruling`) of a benchmark or regression gate into a test case for the JUnit and JSON reports.
 fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: String) -> Run {
     let mut case = Run {
         case: Some(name.to_owned()),
-        message: checks.iter().filter(|it| !it.is_met).map(|it| &it.summary).join(" "),
+        message: checks.iter().filter(|check| !check.is_met).map(|check| &check.summary).join(" "),
         ..Run::new(&info.suite, info.seed, ruling.verdict().into(), &info.repeat)
     };
     case.apply_ruling(ruling, WaiverSyntax::Option);
     case.scope.checked =
-        checks.iter().map(|it| it.summary.trim_end_matches('.').to_owned()).collect();
+        checks.iter().map(|check| check.summary.trim_end_matches('.').to_owned()).collect();
     Run { details, ..case }
 }
 
@@ -222,9 +222,9 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
         nodes = plan.suite.member_names();
         let cluster = &plan.suite.cluster;
         let keyspace = plan.settings().remove(&benchmark.keyspace);
-        let target = keyspace
-            .map_or_else(|| cluster.target_name(), |it| format!("{it}, sync {}", cluster.sync));
-        configuration.insert("target".to_owned(), target);
+        let settings = keyspace.map(|settings| format!("{settings}, sync {}", cluster.sync));
+        configuration
+            .insert("target".to_owned(), settings.unwrap_or_else(|| cluster.target_name()));
     }
     if !benchmark.unused.is_empty() {
         configuration.insert("unused".to_owned(), benchmark.unused.join(", "));
@@ -248,7 +248,7 @@ fn resolve_servers(
     protocol: &mut BenchProtocol,
 ) -> Result<Vec<SocketAddr>> {
     let BenchArguments { address: addresses, access, .. } = arguments;
-    let servers = addresses.iter().map(|it| Ok(it.resolve_blocking()?[0]));
+    let servers = addresses.iter().map(|address| Ok(address.resolve_blocking()?[0]));
     let servers = servers.collect::<Result<Vec<_>>>()?;
     if servers.is_empty() || !matches!(protocol, BenchProtocol::Resp | BenchProtocol::Siblings(_)) {
         ensure!(
@@ -257,7 +257,7 @@ fn resolve_servers(
         );
     } else {
         let options = access.options()?;
-        let endpoints = addresses.iter().map(|it| options.endpoint(it.clone()));
+        let endpoints = addresses.iter().map(|address| options.endpoint(address.clone()));
         let endpoints = Arc::new(servers.iter().copied().zip(endpoints).collect());
         *protocol = match protocol {
             BenchProtocol::Siblings(_) => BenchProtocol::Siblings(endpoints),

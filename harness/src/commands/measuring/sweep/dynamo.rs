@@ -41,10 +41,10 @@ Exit codes: 0 the measurements are complete, 1 a property that theory guarantees
 
 /// Arguments of `schism sweep dynamo`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
-#[command(mut_arg("seeds", |it| {
+#[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("1")))]
+#[command(mut_arg("seeds", |arg| {
     let one_seed = ["subject", "target"].map(|name| (name, ArgPredicate::IsPresent, "1"));
-    it.default_value("2").default_value_ifs(one_seed)
+    arg.default_value("2").default_value_ifs(one_seed)
 }))]
 pub(super) struct DynamoArguments {
     /// A ready-made target, or a suite that says how its R and W are set; either runs one seed by default [default: the bundled store]
@@ -77,8 +77,9 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let verdict = add_cases(reporter, SUITE, &sweep, dir);
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, dir).map_err(Failure::harness)?;
     tradeoffs.write(&sweep, &samples, dir).map_err(Failure::harness)?;
+    // The gaps are missing measurements. They make the verdict unknown.
     let gaps = tradeoffs.gaps();
-    let reasons = gaps.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
+    let reasons = gaps.iter().map(|gap| checker::Reason::NotExercised.because(gap)).collect_vec();
     let completeness = Verdict::of(false, &reasons);
     let case = reporter.case(SUITE, "recommendations", completeness);
     reporter.add(Run { message: gaps.join(" "), ..case });
@@ -91,7 +92,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
 
 fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     let file = arguments.subject.as_deref();
-    let name = file.map(|it| it.display().to_string()).or(arguments.target.clone());
+    let name = file.map(|path| path.display().to_string()).or(arguments.target.clone());
     let name = name.unwrap_or_else(|| "schism".to_owned());
     let targets = registry::target_names();
     let is_target = targets.contains(&name);
@@ -111,7 +112,8 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
 fn deduplicate(mut scope: Scope) -> Scope {
     let before =
         |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();
-    scope.checked = scope.checked.iter().map(|it| before(" (", it)).unique().collect();
-    scope.not_checked = scope.not_checked.into_iter().unique_by(|it| before(": ", it)).collect();
+    scope.checked = scope.checked.iter().map(|item| before(" (", item)).unique().collect();
+    scope.not_checked =
+        scope.not_checked.into_iter().unique_by(|item| before(": ", item)).collect();
     scope
 }

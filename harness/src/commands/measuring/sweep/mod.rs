@@ -46,8 +46,8 @@ unknown, a cell fails even without its fault, or the time limit was reached, 254
 
 /// Arguments of `schism sweep`
 #[derive(Debug, Args)]
-#[command(after_help = EXAMPLES, mut_arg("jobs", |it| it.default_value("1")))]
-#[command(mut_arg("seeds", |it| it.default_value("3")))]
+#[command(after_help = EXAMPLES, mut_arg("jobs", |arg| arg.default_value("1")))]
+#[command(mut_arg("seeds", |arg| arg.default_value("3")))]
 #[command(args_conflicts_with_subcommands = true, disable_help_subcommand = true)]
 pub(crate) struct SweepArguments {
     /// A suite, or a table of configurations and faults; if omitted, the options below are combined
@@ -132,7 +132,7 @@ fn run_cells(
     let grid = grid(arguments, faults).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
-    let name = arguments.file.as_ref().map_or_default(|it| it.display().to_string());
+    let name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
     let verdict = add_cases(reporter, &name, &sweep, &runner.home);
     if sweep.runs > 0 {
         let scope = runner.executor.scope();
@@ -174,8 +174,8 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Pa
 }
 
 fn undecided_reasons(cell: &Cell, output_dir: &Path) -> Vec<Undecided> {
-    let runs = cell.runs.iter().filter_map(|it| read_results(&output_dir.join(it)));
-    runs.flat_map(|(_, findings)| findings).flat_map(|it| it.undecided).collect()
+    let runs = cell.runs.iter().filter_map(|run| read_results(&output_dir.join(run)));
+    runs.flat_map(|(_, findings)| findings).flat_map(|finding| finding.undecided).collect()
 }
 
 fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
@@ -184,7 +184,7 @@ fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
     ensure!(name != "dynamo" || file.exists(), "options must follow `schism sweep dynamo`");
     let text = read_file(file)?;
     let document: serde_yaml::Value =
-        yaml::parse(&text).map_err(|it| SuiteError::syntax(&name, &text, &it))?;
+        yaml::parse(&text).map_err(|error| SuiteError::syntax(&name, &text, &error))?;
     let has = |key: &str| document.get(key).is_some();
     if !has("rows") && (has("suite") || has("cluster")) {
         return vary(&name, &text, &arguments.vary, faults);
@@ -205,14 +205,15 @@ fn read_file(file: &Path) -> Result<String> {
 /// Returns a cell's verdict. Weak configurations are expected to show anomalies, so a violation counts only if theory
 /// guarantees the property.
 fn verdict(cell: &Cell) -> Verdict {
-    let unknown = cell.properties.iter().filter(|it| it.verdict == Verdict::Unknown);
-    let unknown = unknown.map(|it| Reason::Unnamed.because(&it.name)).collect_vec();
+    let unknown = cell.properties.iter().filter(|property| property.verdict == Verdict::Unknown);
+    let unknown = unknown.map(|property| Reason::Unnamed.because(&property.name)).collect_vec();
     Verdict::of(cell.properties.iter().any(PropertyVerdict::contradicts_theory), &unknown)
 }
 
 /// Explains why a cell fails. Its baseline is the availability that was measured without the fault.
 fn explain_failure(cell: &Cell) -> String {
-    let baseline = cell.failing_baseline().map(|it| format!("The baseline already fails: {it}."));
+    let baseline =
+        cell.failing_baseline().map(|detail| format!("The baseline already fails: {detail}."));
     let properties = cell.properties.iter().filter_map(|property| {
         let result = match property.verdict {
             Verdict::Invalid if property.is_guaranteed() => {

@@ -21,7 +21,7 @@ use crate::output::{ResultOptions, SnapshotOptions};
 #[command(after_help = CHECK_EXAMPLES)]
 // This command always prints every result.
 #[command(mut_arg("verbose", |argument| argument.hide(true)))]
-#[command(mut_arg("json", |it| it.help("Print a JSON array with each history's path, verdict and findings")))]
+#[command(mut_arg("json", |arg| arg.help("Print a JSON array with each history's path, verdict and findings")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags of the command line")]
 pub(crate) struct CheckArguments {
     /// Histories: JSON, EDN or logs of Jepsen, compressed or not; `-` for standard input; a run of schism, Jepsen or
@@ -169,7 +169,7 @@ fn parse_accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
     let names = text.split(',').map(|name| name.trim().trim_start_matches(':').to_owned());
     let names: BTreeSet<String> = names.collect();
     match text.parse() {
-        Ok(count @ 1..=1_000_000_u32) => Ok((0..count).map(|it| it.to_string()).collect()),
+        Ok(count @ 1..=1_000_000_u32) => Ok((0..count).map(|number| number.to_string()).collect()),
         _ if names.len() > 1 && !names.contains("") => Ok(names),
         _ => Err("expected a number from 1 to 1000000, or several names with commas between them"),
     }
@@ -177,13 +177,13 @@ fn parse_accounts(text: &str) -> Result<BTreeSet<String>, &'static str> {
 
 impl CheckArguments {
     pub(super) fn properties(&self) -> Vec<Property> {
-        self.named_properties.iter().map(|it| it.property).collect()
+        self.named_properties.iter().map(|named| named.property).collect()
     }
 
     /// Whether the options need the history itself, so that a run's saved findings are not enough.
     pub(super) fn needs_history(&self) -> bool {
-        self.named_properties.iter().any(|it| it.property.is_measurement())
-            || [&self.certificate, &self.verify, &self.export].iter().any(|it| it.is_some())
+        self.named_properties.iter().any(|named| named.property.is_measurement())
+            || [&self.certificate, &self.verify, &self.export].iter().any(|path| path.is_some())
     }
 
     /// Returns the first given option that changes how a history is interpreted. Such options are rejected for a run
@@ -191,7 +191,7 @@ impl CheckArguments {
     pub(super) fn option_conflicting_with_plan(&self) -> Option<&'static str> {
         let options = [
             ("--model", self.model.is_some()),
-            ("--initial", self.initial.as_ref().is_some_and(|it| !it.is_nil())),
+            ("--initial", self.initial.as_ref().is_some_and(|value| !value.is_nil())),
             ("--failed-cas-observes", self.failed_cas_observes),
             ("--conflicts", self.conflicts.is_some()),
             ("--ignore-results", self.ignore_results),
@@ -228,12 +228,14 @@ impl CheckArguments {
             let is_alone = path.is_none() || self.histories.len() == 1;
             ensure!(is_alone, "{option} takes one history, and several were given");
         }
-        let files = file_options.iter().map(|it| it.1).chain([&self.snapshot.file]).flatten();
+        let files =
+            file_options.iter().map(|option| option.1).chain([&self.snapshot.file]).flatten();
         if let Some(file) = files.flat_map(std::path::absolute).duplicates().next() {
             bail!("two options name {}; give each a file of its own", file.display());
         }
         if self.snapshot.directory().is_some() {
-            let is_plain = !self.result.json && file_options.iter().all(|it| it.1.is_none());
+            let is_plain =
+                !self.result.json && file_options.iter().all(|option| option.1.is_none());
             ensure!(
                 is_plain,
                 "with a directory of snapshots, use --output json, and write no other files"
@@ -282,12 +284,11 @@ impl CheckArguments {
             [named] => named.property,
             _ => bail!("--certificate takes one property, and several were given"),
         };
-        let is_listed = |it: &Property| it.is_certified() && !matches!(it, Property::Isolation(_));
-        let known: Vec<&str> = Property::all().filter(is_listed).map(Property::name).collect();
+        let others = Property::all().filter(|other| !matches!(other, Property::Isolation(_)));
+        let known = others.filter(|other| other.is_certified()).map(Property::name).join(", ");
         ensure!(
             property.is_certified(),
-            "no certificate exists for {property}, only for {} and isolation levels",
-            known.join(", ")
+            "no certificate exists for {property}, only for {known} and isolation levels"
         );
         Ok(Some(property))
     }

@@ -15,7 +15,6 @@ use super::selection::{SelectedFindings, checks_property};
 use crate::options::RecordedRun;
 use crate::output::print_error;
 
-/// Fails if writing to `path` would overwrite anything but an earlier certificate.
 pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<()> {
     let parse = |file| serde_json::from_reader::<_, Certificate>(BufReader::new(file));
     let is_certificate = || File::open(path).is_ok_and(|file| parse(file).is_ok());
@@ -23,11 +22,11 @@ pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<(
 }
 
 /// Writes a certificate for `property` to `path`. If `findings` are valid but the certificate cannot prove that,
-/// returns an extra finding that makes the verdict unknown. `terms` are the checker settings.
+/// returns an extra finding that makes the verdict unknown.
 pub(super) fn issue(
     history: &History,
     property: Property,
-    terms: &Terms,
+    settings: &Terms,
     findings: &[Finding],
     path: &Path,
 ) -> Result<Option<Finding>> {
@@ -35,14 +34,16 @@ pub(super) fn issue(
         !findings.iter().any(Finding::uses_custom_model),
         "no certificate exists for a run with a custom model"
     );
-    let certificate =
-        property.certificate(history, terms).context("no certificate exists for this property")?;
-    let implied = checker::selection::implied_checker(history, property, terms).map(|it| it.name());
-    let mut violations = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
-    let is_violated =
-        violations.any(|it| checks_property(it, property) || implied == Some(&it.checker));
+    let certificate = property.certificate(history, settings);
+    let certificate = certificate.context("no certificate exists for this property")?;
+    let implied = checker::selection::implied_checker(history, property, settings)
+        .map(|checker| checker.name());
+    let mut violations = findings.iter().filter(|finding| finding.verdict() == Verdict::Invalid);
+    let is_violated = violations
+        .any(|finding| checks_property(finding, property) || implied == Some(&finding.checker));
     ensure!(
-        !is_violated || certificate.keys.iter().any(|it| !matches!(it.claim, Claim::Valid { .. })),
+        !is_violated
+            || certificate.keys.iter().any(|key| !matches!(key.claim, Claim::Valid { .. })),
         "no certificate exists for this violation: it depends on mismatches or final values, which only the run's workload checks, or on etcd's model"
     );
     let text = serde_json::to_vec(&certificate).context("failed to write a certificate")?;
@@ -90,7 +91,7 @@ pub(super) fn verify(
     let proof = proof.with_anomalies(anomalies).with_undecided(undecided);
     assert_eq!(proof.verdict(), verdict, "a verified certificate has the verdict of its claims");
     let mut findings = vec![proof];
-    let observes = certificate.keys.iter().any(|it| it.model == Some(Kind::RegisterObserved));
+    let observes = certificate.keys.iter().any(|key| key.model == Some(Kind::RegisterObserved));
     let failed_cas = if observes { FailedCas::ObservedDifference } else { FailedCas::DidNotHappen };
     findings.extend(checker::selection::inactivity(history, &[property], failed_cas));
     findings.extend(checker::selection::unchecked_results(history, &[property]));
@@ -101,7 +102,7 @@ pub(super) fn verify(
 fn unproven_reason(certificate: &Certificate) -> Option<Undecided> {
     certificate.keys.iter().find_map(|OfKey { key, claim, .. }| {
         let Claim::Unknown { why } = claim else { return None };
-        let key = key.as_ref().map_or_default(|it| format!(" of {it}"));
+        let key = key.as_ref().map_or_default(|key| format!(" of {key}"));
         let property = certificate.property;
         let detail = format!("the certificate proves nothing about {property}{key}: {why}");
         Some(Reason::Unproven.because(detail))
@@ -110,11 +111,11 @@ fn unproven_reason(certificate: &Certificate) -> Option<Undecided> {
 
 fn anomalies(certificate: &Certificate) -> Vec<Anomaly> {
     let anomaly = |OfKey { key, claim, .. }: &OfKey| {
-        let Claim::Invalid { anomaly, witness } = claim else { return None };
-        let lines = itertools::join(witness, ", ");
-        let because =
+        let Claim::Invalid { anomaly, witness: counterexample } = claim else { return None };
+        let lines = itertools::join(counterexample, ", ");
+        let explanation =
             format!("The operations that begin on these lines have no valid order: {lines}.");
-        Some(Anomaly::named(anomaly, key.clone(), Vec::new(), because))
+        Some(Anomaly::named(anomaly, key.clone(), Vec::new(), explanation))
     };
     certificate.keys.iter().filter_map(anomaly).collect()
 }

@@ -12,6 +12,7 @@ use checker::{
 use itertools::Itertools as _;
 use results::known::KnownOutcome;
 use results::printable::one_line;
+use run::pipeline::TimeBudget;
 use store_cli::{Failure, OutputGuard, bail_usage};
 
 use super::arguments::CheckArguments;
@@ -49,7 +50,7 @@ pub(super) fn check_history<'a>(
 ) -> Result<HistoryResult<'a>, Failure> {
     let source = HistorySource::at(path).map_err(Failure::usage)?;
     let names_no_property = arguments.named_properties.is_empty();
-    let run = source.run.as_ref().filter(|it| names_no_property || it.plan_file().exists());
+    let run = source.run.as_ref().filter(|run| names_no_property || run.plan_file().exists());
     if let Some(option) = run.and(arguments.option_conflicting_with_plan()) {
         bail_usage!(
             "{option} does not apply to {}, because its plan decides that; name its history.jsonl to check \
@@ -76,7 +77,7 @@ pub(super) fn check_history<'a>(
     };
     let (history, selected) = check.read_and_check()?;
     let plan = run.and_then(|run| run.load_plan_for_check().ok());
-    let planned = plan.iter().flat_map(|it| &it.suite.waive);
+    let planned = plan.iter().flat_map(|plan| &plan.suite.waive);
     let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
     let known_failures = plan.as_ref().map(|plan| &plan.suite.known_failures);
     Ok(HistoryResult {
@@ -128,7 +129,7 @@ impl HistoryCheck<'_> {
     fn record_input_problems(&mut self, history: &History) {
         let input = history.input();
         input.warnings.iter().for_each(|warning| self.warn(warning.clone()));
-        self.gaps.extend(input.truncation.iter().map(|it| Reason::IncompleteHistory.because(it)));
+        self.gaps.extend(input.truncation.iter().map(|why| Reason::IncompleteHistory.because(why)));
         let source = self.source;
         for file in &source.unread {
             let warning = format!("{} is empty or was not read", file.display());
@@ -142,11 +143,12 @@ impl HistoryCheck<'_> {
     }
 
     fn check(&mut self, reading: &mut TimedHistory) -> Result<SelectedFindings, Failure> {
-        let (start, budget) = (Instant::now(), self.arguments.checkers.start());
-        let terms = self.arguments.checker_settings(budget.budget());
-        let mut selected = selection::check(self.run, &reading.history, self.arguments, &terms)?;
+        let (start, budget) =
+            (Instant::now(), TimeBudget::start(self.arguments.checkers.time_budget));
+        let settings = self.arguments.checker_settings(budget.budget());
+        let mut selected = selection::check(self.run, &reading.history, self.arguments, &settings)?;
         if reading.history.times_go_back() {
-            self.check_in_time_order(reading, &mut selected, &terms)?;
+            self.check_in_time_order(reading, &mut selected, &settings)?;
         }
         let duration = start.elapsed();
         if self.run.is_none() && is_violated(&selected) {
@@ -158,7 +160,7 @@ impl HistoryCheck<'_> {
             self.warn(warning);
         }
         self.not_checked.extend(self.unchecked_cas_note(&reading.history, &selected));
-        self.write_files(&reading.history, &mut selected, &terms).map_err(Failure::usage)?;
+        self.write_files(&reading.history, &mut selected, &settings).map_err(Failure::usage)?;
         if self.arguments.stats {
             print_error(&reading.stats(duration));
         }
@@ -171,7 +173,7 @@ impl HistoryCheck<'_> {
         &mut self,
         reading: &mut TimedHistory,
         selected: &mut SelectedFindings,
-        terms: &Terms,
+        settings: &Terms,
     ) -> Result<(), Failure> {
         let not_checked = "the order of the timestamps, which contradicts that of the lines";
         if !is_violated(selected) && !may_be_concatenated(&reading.history) {
@@ -191,13 +193,13 @@ impl HistoryCheck<'_> {
                 return Ok(());
             }
             Err(error) => {
-                let why = format!("timestamps contradict the line order: {error}");
-                self.gaps.push(Reason::AmbiguousOrder.because(why));
+                let reason = format!("timestamps contradict the line order: {error}");
+                self.gaps.push(Reason::AmbiguousOrder.because(reason));
                 return Ok(());
             }
         };
-        let in_time_order = selection::check(self.run, &sorted.history, self.arguments, terms)?;
-        let anomaly = in_time_order.findings.iter().flat_map(|it| &it.anomalies).next();
+        let in_time_order = selection::check(self.run, &sorted.history, self.arguments, settings)?;
+        let anomaly = in_time_order.findings.iter().flat_map(|finding| &finding.anomalies).next();
         match (is_violated(selected), anomaly) {
             (true, None) => {
                 (*reading, *selected) = (sorted, in_time_order);
@@ -222,7 +224,8 @@ impl HistoryCheck<'_> {
             input.ignored_fields.clone()
         };
         let quote = |name: &str| format!("`{}`", one_line(name, 100));
-        if let Some(field) = fields.iter().filter(|it| it.is_ambiguous).min_by_key(|it| it.line) {
+        let ambiguous = fields.iter().filter(|field| field.is_ambiguous);
+        if let Some(field) = ambiguous.min_by_key(|field| field.line) {
             bail_usage!(
                 "{} would be invalid, but its field {} (first on line {}) is ignored, and may hold the outcome, result \
                  or key of an operation. Record that as docs/reference/histories.md says, or remove the field",
@@ -231,8 +234,8 @@ impl HistoryCheck<'_> {
                 field.line
             );
         }
-        let names =
-            fields.iter().filter(|it| it.name != "index").map(|it| quote(&it.name)).join(", ");
+        let ignored = fields.iter().filter(|field| field.name != "index");
+        let names = ignored.map(|field| quote(&field.name)).join(", ");
         if !names.is_empty() {
             self.warn(format!("these fields were ignored: {names}"));
         }
@@ -243,9 +246,10 @@ impl HistoryCheck<'_> {
     fn unchecked_cas_note(&self, history: &History, selected: &SelectedFindings) -> Option<String> {
         let ledger = history.ledger();
         let is_failed_cas = |op| *ledger.function(op) == Function::Cas && ledger.was_declined(op);
+        let mut checkers = selected.findings.iter().map(|finding| &finding.checker);
         let is_skipped = self.run.is_none()
             && !self.arguments.failed_cas_observes
-            && selected.findings.iter().any(|it| it.checker == Property::Linearizability.name())
+            && checkers.any(|name| *name == Property::Linearizability.name())
             && ledger.functions().contains(&Function::Cas)
             && ledger.entries().iter().any(is_failed_cas);
         let note =
@@ -253,12 +257,11 @@ impl HistoryCheck<'_> {
         is_skipped.then(|| note.to_owned())
     }
 
-    /// Writes the files of `--export`, `--certificate` and `--pictures`.
     fn write_files(
         &self,
         history: &History,
         selected: &mut SelectedFindings,
-        terms: &Terms,
+        settings: &Terms,
     ) -> anyhow::Result<()> {
         let arguments = self.arguments;
         if let Some(path) = &arguments.export {
@@ -270,7 +273,7 @@ impl HistoryCheck<'_> {
             let property =
                 arguments.certified_property()?.unwrap_or_else(|| checker::usual_property(history));
             let property = property.applied_to(history);
-            let gap = certificate::issue(history, property, terms, &selected.findings, path)?;
+            let gap = certificate::issue(history, property, settings, &selected.findings, path)?;
             selected.findings.extend(gap);
         }
         if let Some(directory) = &arguments.pictures {
@@ -288,7 +291,7 @@ fn is_violated(selected: &SelectedFindings) -> bool {
 /// Whether `history` may be a concatenation of client logs: at some line, it splits into parts that share no process.
 fn may_be_concatenated(history: &History) -> bool {
     let entries = history.ledger().entries();
-    let last: HashMap<_, _> = entries.iter().map(|it| (it.process, it.invoked)).collect();
+    let last: HashMap<_, _> = entries.iter().map(|op| (op.process, op.invoked)).collect();
     let mut latest_invocation = 0;
     entries.iter().tuple_windows().any(|(entry, next)| {
         latest_invocation = last[&entry.process].max(latest_invocation);

@@ -41,7 +41,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
 fn is_export(history: &History, key: &str, path: &Path) -> bool {
     let mut text = Vec::new();
     write_subhistory(history, Some(key).filter(|key| !key.is_empty()), &mut text).is_ok()
-        && fs::read(path).is_ok_and(|it| it == text)
+        && fs::read(path).is_ok_and(|saved| saved == text)
 }
 
 /// Returns a file name for `key` that is not in `taken`, and adds it. Names that differ only in case are equal, because

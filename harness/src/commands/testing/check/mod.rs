@@ -89,7 +89,6 @@ fn print_result(result: &HistoryResult<'_>, arguments: &CheckArguments) -> Resul
     print_text(&serde_json::to_string_pretty(&findings).map_err(Failure::harness)?)
 }
 
-/// Prints `failure`, and returns the result for a history that was not checked because of it.
 fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a> {
     let message = failure_text(failure);
     // A history error quotes the input, so it is cut to one line. Other errors have several lines by design.

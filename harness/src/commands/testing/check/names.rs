@@ -43,6 +43,7 @@ impl From<FormatName> for Format {
     }
 }
 
+// `Independent` is named after `jepsen.independent`, which writes such tuples.
 impl From<Tuples> for Independent {
     fn from(tuples: Tuples) -> Independent {
         match tuples {

@@ -19,11 +19,11 @@ pub(super) fn draw(
     fs::create_dir_all(directory).with_context(|| format!("failed to create {name}"))?;
     let (faults, mut drawn) = (history.faults(), 0);
     let anomalies = findings.iter().flat_map(|finding| &finding.anomalies);
-    for anomaly in anomalies.sorted_by_key(|it| it.occurred_at()) {
+    for anomaly in anomalies.sorted_by_key(|anomaly| anomaly.occurred_at()) {
         let Some(picture) = results::witness_svg(anomaly, &faults) else { continue };
         drawn += 1;
         let file = directory.join(format!("{drawn}-{}.svg", anomaly.name.replace([' ', '/'], "-")));
-        let is_picture = || fs::read(&file).is_ok_and(|it| it.starts_with(b"<svg"));
+        let is_picture = || fs::read(&file).is_ok_and(|bytes| bytes.starts_with(b"<svg"));
         guard.allow_only("--pictures", &file, "a picture", is_picture)?;
         fs::write(&file, secrets::mask(&picture))
             .with_context(|| format!("failed to write {}", file.display()))?;

@@ -109,7 +109,6 @@ fn locate_error(mut error: HistoryError, mut files: &[PathBuf]) -> anyhow::Error
     anyhow::Error::new(error).context(format!("failed to read {} as a history", files[0].display()))
 }
 
-/// Returns how many lines `file` adds to a concatenation.
 fn count_lines(file: &Path) -> std::io::Result<usize> {
     let mut lines = BufReader::new(File::open(file)?.chain(SEPARATOR)).split(b'\n');
     lines.try_fold(0, |count, line| line.map(|_| count + 1))

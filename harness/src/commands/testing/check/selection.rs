@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
+use checker::selection::implied_checker;
 use checker::{Finding, History, Level, Property, Terms, Verdict};
 use itertools::Itertools as _;
 use results::printable::one_line;
@@ -28,9 +29,9 @@ pub(super) fn check(
     run: Option<&RecordedRun>,
     history: &History,
     arguments: &CheckArguments,
-    terms: &Terms,
+    settings: &Terms,
 ) -> Result<SelectedFindings, Failure> {
-    if arguments.named_properties.iter().any(|it| it.is_item_only)
+    if arguments.named_properties.iter().any(|named| named.is_item_only)
         && checker::Transactions::has_predicate_reads(history)
     {
         bail_usage!(
@@ -40,41 +41,42 @@ pub(super) fn check(
     let mut properties = arguments.properties();
     let Some(run) = run else {
         let findings = match &properties[..] {
-            [] => infer(history, terms).map_err(Failure::usage)?,
-            _ => check_named(history, properties, terms),
+            [] => infer(history, settings).map_err(Failure::usage)?,
+            _ => check_named(history, properties, settings),
         };
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     };
-    let mut findings =
-        run.recheck(&run.load_plan_for_check()?, history, arguments.run_checkers, &terms.budget)?;
+    let plan = run.load_plan_for_check()?;
+    let mut findings = run.recheck(&plan, history, arguments.run_checkers, &settings.budget)?;
     // Measurements such as staleness have no verdict, so they may be added even if the plan lacks them.
     properties.dedup();
-    for measurement in properties.iter().filter(|it| it.is_measurement()) {
-        if terms.quorum.is_some() || !findings.iter().any(|it| checks_property(it, *measurement)) {
-            findings.retain(|it| !checks_property(it, *measurement));
-            findings.push(measurement.checker(terms).check(history));
+    for &measurement in properties.iter().filter(|property| property.is_measurement()) {
+        let is_measured = |finding: &Finding| checks_property(finding, measurement);
+        if settings.quorum.is_some() || !findings.iter().any(is_measured) {
+            findings.retain(|finding| !is_measured(finding));
+            findings.push(measurement.checker(settings).check(history));
         }
     }
     select_properties(findings, &properties).map_err(Failure::usage)
 }
 
-fn infer(history: &History, terms: &Terms) -> Result<Vec<Finding>> {
-    let checkers = checker::for_history(history, terms);
-    if !terms.bank.is_unknown() && checkers.iter().all(|it| it.name() != Property::Bank.name()) {
+fn infer(history: &History, settings: &Terms) -> Result<Vec<Finding>> {
+    let checkers = checker::for_history(history, settings);
+    let has_bank = checkers.iter().any(|checker| checker.name() == Property::Bank.name());
+    if !settings.bank.is_unknown() && !has_bank {
         bail!(BANK_OPTIONS_ERROR);
     }
     Ok(checker::check_all(history, &checkers))
 }
 
-fn check_named(history: &History, mut properties: Vec<Property>, terms: &Terms) -> Vec<Finding> {
+fn check_named(history: &History, mut properties: Vec<Property>, settings: &Terms) -> Vec<Finding> {
     // Checkers that search run last, because they may use up the time limit.
-    properties.sort_by_key(|it| matches!(it, Property::Linearizability | Property::Sequential));
-    let implied =
-        properties.iter().filter_map(|it| checker::selection::implied_checker(history, *it, terms));
-    let named = properties.iter().map(|it| it.applied_to(history).checker(terms));
+    properties.sort_by_key(|kind| matches!(kind, Property::Linearizability | Property::Sequential));
+    let implied = properties.iter().filter_map(|&named| implied_checker(history, named, settings));
+    let named = properties.iter().map(|property| property.applied_to(history).checker(settings));
     let checkers: Vec<_> = implied.chain(named).collect();
     let mut findings = checker::check_all(history, &checkers);
-    findings.extend(checker::selection::inactivity(history, &properties, terms.failed_cas));
+    findings.extend(checker::selection::inactivity(history, &properties, settings.failed_cas));
     findings.extend(checker::CorruptValues::violation(history));
     findings.extend(checker::selection::unchecked_results(history, &properties));
     findings
@@ -89,8 +91,9 @@ pub(super) fn select_properties(
     if properties.is_empty() {
         return Ok(SelectedFindings { findings, ..SelectedFindings::default() });
     }
-    let is_checked = |property: &Property| findings.iter().any(|it| checks_property(it, *property));
-    if let Some(missing) = properties.iter().find(|it| !is_checked(it)) {
+    let is_checked =
+        |property: &Property| findings.iter().any(|finding| checks_property(finding, *property));
+    if let Some(missing) = properties.iter().find(|property| !is_checked(property)) {
         let checked = Property::all().filter(is_checked).join(", ");
         bail!(
             "this run does not check {missing}, and -p selects among its properties ({}); name its \
@@ -98,24 +101,25 @@ pub(super) fn select_properties(
             if checked.is_empty() { "none" } else { &checked }
         );
     }
-    let is_named = |finding: &Finding| properties.iter().any(|it| checks_property(finding, *it));
-    let keyspaces: BTreeSet<_> =
-        findings.iter().filter(|it| is_named(it)).filter_map(|it| it.keyspace.clone()).collect();
+    let is_named =
+        |finding: &Finding| properties.iter().any(|&named| checks_property(finding, named));
+    let named = findings.iter().filter(|finding| is_named(finding));
+    let keyspaces: BTreeSet<_> = named.filter_map(|finding| finding.keyspace.clone()).collect();
     let (findings, others): (Vec<_>, Vec<_>) = findings.into_iter().partition(|finding| {
         is_named(finding)
             || match &finding.keyspace {
                 Some(keyspace) => {
                     keyspaces.contains(keyspace) && EVIDENCE_CHECKERS.contains(&&*finding.checker)
                 }
-                None => !Property::all().any(|it| checks_property(finding, it)),
+                None => !Property::all().any(|property| checks_property(finding, property)),
             }
     });
-    let failed = others.iter().filter(|it| it.verdict() != Verdict::Valid);
+    let failed = others.iter().filter(|finding| finding.verdict() != Verdict::Valid);
     Ok(SelectedFindings { findings, not_checked: failed.map(describe_omission).collect() })
 }
 
 fn describe_omission(finding: &Finding) -> String {
-    let keyspace = finding.keyspace.as_ref().map_or_default(|it| format!(" ({it})"));
+    let keyspace = finding.keyspace.as_ref().map_or_default(|name| format!(" ({name})"));
     let name = one_line(&format!("{}{keyspace}", finding.checker), 200);
     format!("{name}, which -p leaves out, and which is {} in this run", finding.verdict())
 }

@@ -50,8 +50,8 @@ impl HistorySource {
         let jepsen_files = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
         !path.is_dir()
             || RecordedRun::is_at(path)
-            || jepsen_files.iter().any(|it| path.join(it).exists())
-            || client_files(path).iter().any(|it| is_operations_file(it))
+            || jepsen_files.iter().any(|name| path.join(name).exists())
+            || client_files(path).iter().any(|file| is_operations_file(file))
             || path.join("latest").is_symlink()
     }
 
@@ -97,7 +97,8 @@ impl HistorySource {
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watch_file(file) && is_empty(file)));
         // A compressed operations file must not be skipped, because other clients may have read that client's writes.
-        if let Some(file) = unread.iter().find(|it| is_operations_file(&it.with_extension(""))) {
+        if let Some(file) = unread.iter().find(|file| is_operations_file(&file.with_extension("")))
+        {
             ensure!(
                 files.contains(&file.with_extension("")),
                 "{} has the operations of a client, and is not read: unpack it first",
@@ -134,11 +135,10 @@ fn fail_without_history(path: &Path) -> Result<HistorySource> {
     }
 }
 
-/// Returns the run directories inside `path`, sorted, down to [`SEARCH_DEPTH`].
 fn runs_inside(path: &Path) -> Vec<PathBuf> {
     let walk = WalkDir::new(path).min_depth(1).max_depth(SEARCH_DEPTH).sort_by_file_name();
     // Links, such as `latest`, lead to runs that are found anyway.
-    let mut walk = walk.into_iter().filter_entry(|it| it.file_type().is_dir());
+    let mut walk = walk.into_iter().filter_entry(|entry| entry.file_type().is_dir());
     let mut runs = Vec::new();
     while let Some(entry) = walk.next() {
         if let Ok(directory) = entry.map(DirEntry::into_path)
@@ -153,8 +153,9 @@ fn runs_inside(path: &Path) -> Vec<PathBuf> {
 
 /// Returns the files of all clients in a report of etcd's robustness tests.
 fn client_files(report: &Path) -> Vec<PathBuf> {
-    let list =
-        |path: PathBuf| std::fs::read_dir(path).into_iter().flatten().flatten().map(|it| it.path());
+    let list = |path: PathBuf| {
+        std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path())
+    };
     let mut files: Vec<_> =
         list(report.to_owned()).filter(|path| is_client(path)).flat_map(list).collect();
     files.sort();

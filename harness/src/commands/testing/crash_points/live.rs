@@ -52,10 +52,10 @@ pub(super) fn enumerate(
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             print_text(style().wrap("", &line).trim_end())?;
         }
-        let has_known = known.is_some_and(|it| it.occurred().next().is_some());
+        let has_known = known.is_some_and(|known| known.occurred().next().is_some());
         let verdict = if has_known { Verdict::Invalid } else { verdict };
         let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
-        let states: usize = tally.trials.iter().map(|it| it.states).sum();
+        let states: usize = tally.trials.iter().map(|trial| trial.states).sum();
         print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
             start.elapsed()
@@ -96,18 +96,19 @@ fn replay_command(outcome: &RunOutcome) -> String {
 
 fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Failure> {
     print_text(&format!("Point   {}", fault.description))?;
-    for (name, text) in fault.evidence.iter().filter_map(|(name, it)| Some((name, it.as_str()?))) {
+    for (name, value) in &fault.evidence {
+        let Some(text) = value.as_str() else { continue };
         print_text(&format!("        {name}: {text}"))?;
     }
     for kind in kinds(&outcome.findings) {
         print_text(&format!("Anomaly {kind}"))?;
     }
     // An anomaly without a counterexample, such as a crash or an outage, is explained by the server's own message.
-    let anomalies = outcome.findings.iter().flat_map(|it| &it.anomalies);
-    for anomaly in anomalies.filter(|it| it.witness.is_empty()) {
+    let anomalies = outcome.findings.iter().flat_map(|finding| &finding.anomalies);
+    for anomaly in anomalies.filter(|anomaly| anomaly.witness.is_empty()) {
         print_text(style().wrap("        ", &anomaly.because).trim_end())?;
     }
-    for finding in outcome.findings.iter().filter(|it| it.verdict() == Verdict::Unknown) {
+    for finding in outcome.findings.iter().filter(|finding| finding.verdict() == Verdict::Unknown) {
         print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
         print_text(remedies_text(&finding.undecided, WaiverSyntax::Key, style()).trim())?;
     }

@@ -47,6 +47,7 @@ Examples:
 
 Exit codes: 0 all states checked are valid, 1 one is invalid, 2 a required one was not decided.";
 
+const DEFAULT_RUNS: &str = "runs/crash-points";
 const DEFAULT_DEPTH: u64 = 2;
 /// The default depth with a command after `--`. Unlike a repetitive workload, each of its operations may matter.
 const COMMAND_DEPTH: u64 = 100;
@@ -67,8 +68,8 @@ enum CrashMethod {
 
 /// Arguments of `schism crash-points`
 #[derive(Debug, Args)]
-#[command(after_help = AFTER_HELP, mut_arg("jobs", |it| it.default_value("auto")))]
-#[command(mut_arg("seeds", |it| it.default_value("1")))]
+#[command(after_help = AFTER_HELP, mut_arg("jobs", |arg| arg.default_value("auto")))]
+#[command(mut_arg("seeds", |arg| arg.default_value("1")))]
 #[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(crate) struct CrashPointsArguments {
     /// A file with `workload` and `check` commands, or a suite with an external target
@@ -119,12 +120,7 @@ pub(crate) struct CrashPointsArguments {
     #[command(flatten)]
     execution: ExecutorOptions,
     /// Directory for the reports and the failing states
-    #[arg(
-        long,
-        value_name = "DIR",
-        default_value = "runs/crash-points",
-        conflicts_with = "results"
-    )]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_RUNS, conflicts_with = "results")]
     runs: PathBuf,
     #[command(flatten)]
     result: ResultOptions,
@@ -135,8 +131,8 @@ pub(crate) struct CrashPointsArguments {
 }
 
 impl CrashPointsArguments {
-    /// Returns the settings of a search over a recording. `home` is its output directory.
-    fn options(&self, name: &str, spec: &CrashPointSpec, home: PathBuf) -> Options {
+    /// Returns the settings of a search over a recording. `name` is the suite's name.
+    fn options(&self, name: &str, spec: &CrashPointSpec, output_dir: PathBuf) -> Options {
         let default_depth = if spec.run.is_empty() { DEFAULT_DEPTH } else { COMMAND_DEPTH };
         let depth = self.depth.unwrap_or(default_depth) as usize;
         Options {
@@ -153,7 +149,7 @@ impl CrashPointsArguments {
             // If false, the search may stop short of `depth` when it has too many states, and still be valid.
             is_depth_required: self.depth.is_some() || self.recovery,
             recovery_depth: if self.recovery || spec.recovery { depth } else { 1 },
-            has_extra_states: self.depth.is_none_or(|it| it >= DEFAULT_DEPTH)
+            has_extra_states: self.depth.is_none_or(|depth| depth >= DEFAULT_DEPTH)
                 || self.execution.time_limit.is_some(),
             has_call_stacks: !self.no_call_stacks,
             accepts_first_start: self.accept_first_start_failures,
@@ -162,7 +158,7 @@ impl CrashPointsArguments {
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
             limit_bytes: self.trace_limit << 20,
             fsync_delay: spec.hold.max(FSYNC_DELAY),
-            home,
+            home: output_dir,
             replay_command: format!("{} replay", program_name()),
         }
     }
@@ -197,7 +193,8 @@ impl CrashPointsArguments {
 }
 
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
-    let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, |it| test(arguments, it));
+    let work = |reporter: &mut Reporter| test(arguments, reporter);
+    let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, work);
     arguments.result.report("crash-points", work)
 }
 
@@ -238,9 +235,9 @@ fn test_commands(
              program reports an error, and name that in the test's file, as in `corruption-exit-code: 3`"
         );
     }
-    let (suite, home) =
-        (commands.suite.as_deref().unwrap_or(name), reporter.create_output_dir(&arguments.runs)?);
-    let mut options = arguments.options(suite, &CrashPointSpec::default(), home);
+    let suite = commands.suite.as_deref().unwrap_or(name);
+    let output_dir = reporter.create_output_dir(&arguments.runs)?;
+    let mut options = arguments.options(suite, &CrashPointSpec::default(), output_dir);
     commands.consistency_only |= arguments.consistency_only;
     options.accepts_first_start |= commands.accept_first_start_failures;
     options.known_failures.clone_from(&commands.known_failures);

@@ -23,8 +23,8 @@ pub(super) fn search(
     subject: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
     let (seeds, output_dir) = (arguments.execution.seeds(), options.home.clone());
-    let time_limit =
-        arguments.execution.time_limit.map(|it| it / seeds.count().try_into().unwrap_or(u32::MAX));
+    let seed_count: u32 = seeds.count().try_into().unwrap_or(u32::MAX);
+    let time_limit = arguments.execution.time_limit.map(|total| total / seed_count);
     let run = || {
         let search = Search::new(options, executor)?;
         for seed in seeds.iter() {

@@ -70,7 +70,7 @@ pub(super) fn run(
     executor.measures_load = retries > 0;
     let batch = Batch { suites, selection, directory, executor, fail_fast, keep, retries };
     let completed = Cell::new(0);
-    let compare_snapshot = |run: &mut Run| snapshots.map_or(Ok(()), |it| it.compare_run(run));
+    let compare_snapshot = |run: &mut Run| snapshots.map_or(Ok(()), |dir| dir.compare_run(run));
     let result = batch.execute(&mut reporter.recorder, &compare_snapshot, &|event| {
         print_progress(&batch, &event, &completed);
         output.event(&batch, &event);
