@@ -1,6 +1,6 @@
 //! Runs a plan's cluster in a QEMU guest that records the execution, or replays such a recording deterministically.
 //!
-//! The guest reports how the run ended: complete, interrupted or failed. The history is checked afterwards, on the host.
+//! The guest reports how the run ended: complete, interrupted or failed. The host then checks the history.
 
 use std::time::Duration;
 

@@ -93,8 +93,8 @@ pub enum BatchEvent<'e> {
 }
 
 impl Batch {
-    /// Runs the batch until it is complete or stopped, and adds each run to `recorder.invocation`, this process's entry in
-    /// the record. `compare_run` compares a run with its snapshot (golden file), and may change its status.
+    /// Runs the batch until it is complete or stopped, and adds each run to the record. `compare_run` compares a run
+    /// with its snapshot (golden file) while the run's files exist, and may change its status.
     /// Fails, and stops the active runs, if the record cannot be saved or the remote hosts are down.
     pub fn execute(
         &self,

@@ -11,7 +11,7 @@ use super::foreign_cluster::{self, StopLeftover};
 use crate::keyspaces::read_config;
 use crate::target::DISK_IDENTITY;
 
-/// The nemesis that wipes and isolates a node, and runs the earlier cluster. Its act (planned injection) names the node.
+/// The nemesis that wipes and isolates a node, and runs the earlier cluster. Its act is the node's name.
 pub struct LeftoverNode {
     node: String,
     stop_leftover: Option<StopLeftover>,

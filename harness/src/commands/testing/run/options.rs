@@ -45,7 +45,7 @@ pub(crate) struct RunOptions {
 }
 
 impl RunOptions {
-    /// Loads the suite `source`, applies the options, and checks that it can run. `--control` disables the suite's deliberate store bug.
+    /// Loads the suite `source`, applies the options, and checks that it can run.
     pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
