@@ -17,7 +17,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use checker::{History, Options, Property, Terms};
+use checker::{CheckSettings, History, Options, Property};
 use cpu_time::cpu_of_children;
 use process::{JUDGE, Removed, load, memory_of};
 use rand::rngs::ChaCha8Rng;
@@ -112,6 +112,6 @@ fn report(name: &str, [wall, cpu, memory]: [f64; 3], reference: Option<[f64; 3]>
 fn check(level: &str, file: &Path) {
     let history =
         History::read(BufReader::new(File::open(file).unwrap()), &Options::default()).unwrap();
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
     println!("{}", level.parse::<Property>().unwrap().checker(&terms).check(&history).verdict());
 }

@@ -8,7 +8,7 @@
 
 mod generate;
 
-use checker::{History, Keys, Options, Terms, Verdict, check_all, for_history, write_edn};
+use checker::{CheckSettings, History, Keys, Options, Verdict, check_all, for_history, write_edn};
 use generate::Plan;
 
 const RUNS: usize = 5;
@@ -31,7 +31,7 @@ fn main() {
 fn seconds(edn: &[u8], is_initial_unknown: bool) -> f64 {
     let before = cpu_seconds();
     let history = History::read(edn, &Options::default()).expect("it is a history");
-    let terms = Terms { is_initial_unknown, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown, ..CheckSettings::default() };
     let findings = check_all(&history, &for_history(&history, &terms));
     assert_eq!(Verdict::worst(findings.iter().map(checker::Finding::verdict)), Verdict::Invalid);
     cpu_seconds() - before

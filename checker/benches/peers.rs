@@ -17,7 +17,9 @@ use std::io::{BufReader, BufWriter, Write};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use checker::{Event, Function, History, Operation, Options, Property, Terms, Value, Verdict};
+use checker::{
+    CheckSettings, Event, Function, History, Operation, Options, Property, Value, Verdict,
+};
 use cpu_time::cpu_of_children;
 use process::{JUDGE, Removed, load};
 use simulator::{CausalStore, Counter, Queue, Workload, items};
@@ -187,7 +189,8 @@ impl Cost {
 fn check(property: &str, file: &str) {
     let history =
         History::read(BufReader::new(File::open(file).unwrap()), &Options::default()).unwrap();
-    let (start, terms) = (Instant::now(), Terms { is_initial_unknown: true, ..Terms::default() });
+    let (start, terms) =
+        (Instant::now(), CheckSettings { is_initial_unknown: true, ..CheckSettings::default() });
     let checkers = match property {
         INFERRED => checker::for_history(&history, &terms),
         _ => vec![property.parse::<Property>().unwrap().checker(&terms)],

@@ -17,7 +17,9 @@ use std::io::{BufReader, BufWriter, Write};
 use std::path::Path;
 use std::time::Instant;
 
-use checker::{Event, History, Isolation, Kind, Options, Terms, Value, check_all, for_history};
+use checker::{
+    CheckSettings, Event, History, Isolation, Kind, Options, Value, check_all, for_history,
+};
 use database::{Data, Plan, event};
 use process::{JUDGE, Removed, load, median_run, memory};
 
@@ -124,7 +126,7 @@ fn judge(file: &Path) {
     let history =
         History::read(BufReader::new(File::open(file).unwrap()), &Options::default()).unwrap();
     let reading = started.elapsed().as_secs_f64();
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
     let finding = check_all(&history, &for_history(&history, &terms)).pop().unwrap();
     let seconds = started.elapsed().as_secs_f64();
     let anomaly = finding.anomalies.first().map_or("", |anomaly| &anomaly.name);

@@ -108,7 +108,7 @@ pub use keyspace::Keyspace;
 pub use level::{ClientOrder, Isolation, Level};
 pub use operation::{Operation, Outcome};
 pub use properties::Property;
-pub use properties::terms::Terms;
+pub use properties::terms::CheckSettings;
 pub use search::Budget;
 pub use selection::{check_all, for_history, usual_property};
 #[doc(hidden)]

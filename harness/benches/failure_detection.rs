@@ -111,8 +111,8 @@ async fn measure(nodes: usize, interval_ms: u64, loss: f64, arguments: &Argument
     let plan = Plan::resolve(suite, 1);
     let (names, scratch) = (plan.suite.node_names(), tempfile::tempdir()?);
     let directory = RunDirectory::create(scratch.path(), "detection", Timestamp::now(), 1)?;
-    let mut cluster = Cluster::start(&plan, &directory).await?;
-    cluster.ready().await?;
+    let mut cluster = Cluster::start_without_events(&plan, &directory).await?;
+    cluster.await_caught_up().await?;
     if loss > 0.0 {
         let (links, how) = (Grudge::shatter(&names), Impairment { loss, ..Impairment::default() });
         cluster.links().impair(0, &Impaired { links, how })?;

@@ -140,9 +140,9 @@ async fn lives(rounds: &Rounds, scratch: &Path) -> Result<()> {
         times[0].push(start.elapsed());
         drop(network);
         let start = Instant::now();
-        let cluster = Cluster::start(&plan, &directory(scratch)?).await?;
+        let cluster = Cluster::start_without_events(&plan, &directory(scratch)?).await?;
         times[1].push(start.elapsed());
-        cluster.ready().await?;
+        cluster.await_caught_up().await?;
         times[2].push(start.elapsed());
         let start = Instant::now();
         cluster.stop().await?;
@@ -159,9 +159,9 @@ async fn loads(rounds: &Rounds, sync: &str, scratch: &Path) -> Result<()> {
     for round in 0..rounds.loads {
         let directory = directory(scratch)?;
         let home = directory.path().with_extension("bare");
-        let cluster = Cluster::start(&plan, &directory).await?;
+        let cluster = Cluster::start_without_events(&plan, &directory).await?;
         let (bare, servers) = bare(&directory, &home).await?;
-        cluster.ready().await?;
+        cluster.await_caught_up().await?;
         let apart = cluster.addresses().into_values();
         let pairs: Vec<[SocketAddr; 2]> = apart.zip(bare).map(Into::into).collect();
         rounds_of_both.push(answers(&pairs, round as u64, rounds.requests).await?);

@@ -97,7 +97,7 @@ async fn recorded_round(address: SocketAddr, length: Duration) -> (f64, f64) {
             slot: ClientSlot::new(vec![("n1".into(), address)], 0, connector.clone(), TIMEOUT),
             generator: generator.clone(),
             recorder: recorder.clone(),
-            pacing: Pacing::AtOnce,
+            pacing: Pacing::BackToBack,
             stop: stopping.clone(),
         })
         .map(|worker| tokio::spawn(worker.run()))

@@ -51,7 +51,7 @@ impl Runner {
         let mut report = suite.try_run(seed)?;
         let directory = report.keep().to_owned();
         let Summary { verdict, known, .. } =
-            batch::read(&RunDirectory::open(&directory)?.summary())?;
+            batch::read_json(&RunDirectory::open(&directory)?.summary())?;
         Ok(RunResult {
             verdict,
             findings: Deserialize::deserialize(report.findings())?,

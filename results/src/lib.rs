@@ -55,7 +55,7 @@ pub use report::files::{RenderError, load_history};
 pub use report::junit::{JunitError, junit, junit_of_findings};
 pub use report::latency_log::{LatencyLog, LatencyLogError};
 pub use report::markdown::markdown;
-pub use report::picture::witness_svg;
+pub use report::picture::counterexample_svg;
 pub use report::verdict_text::{brief_verdict_text, findings_text, verdict_text};
 pub use run::command::CommandResult;
 pub use run::exercised::Exercised;

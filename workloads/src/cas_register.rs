@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use checker::model::FailedCas;
 use checker::notes::RoundKind;
 use checker::{
-    Budget, Checker, Event, Finding, Function, Gap, History, HistoryError, Keyspace, Kind,
-    Linearizability, Needs, Operation, Outcome, Quiescence, Reason, RecordedRound, Rounds, Terms,
+    Budget, CheckSettings, Checker, Event, Finding, Function, Gap, History, HistoryError, Keyspace,
+    Kind, Linearizability, Needs, Operation, Outcome, Quiescence, Reason, RecordedRound, Rounds,
     Value, Verdict,
 };
 use rand::RngExt;
@@ -70,7 +70,7 @@ impl Workload for CasRegisterOptions {
             KeyProperty::Linearizability => {
                 Box::new(CasChecker { keyspace: self.keyspace.clone(), budget: budget.clone() })
             }
-            other => property::checker(*other, &self.keyspace, replicas, &Terms::default()),
+            other => property::checker(*other, &self.keyspace, replicas, &CheckSettings::default()),
         };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
         std::iter::once(activity).chain(self.properties().iter().map(checker)).collect()
@@ -184,7 +184,9 @@ fn observations(history: &History) -> Result<History, HistoryError> {
         let is_final = !it.is_coordinated()
             && it.is_ok()
             && (is_ordinary && serving.contains(&(&it.node, keyspace(it)))
-                || is_quiescent && round.is_none_or(RecordedRound::is_due) && keys.insert(&it.key));
+                || is_quiescent
+                    && round.is_none_or(RecordedRound::is_past_deadline)
+                    && keys.insert(&it.key));
         if is_final || it.outcome == Outcome::Fail {
             for line in std::iter::once(it.invoked).chain(it.completed) {
                 events[line].f = Function::Read;

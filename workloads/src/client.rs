@@ -41,7 +41,7 @@ pub trait Client: Send {
     fn is_usable(&self) -> bool;
 
     /// Whether the node takes no writes now, so that another one should be used.
-    fn is_elsewhere(&self) -> bool {
+    fn should_switch_node(&self) -> bool {
         false
     }
 
@@ -51,7 +51,7 @@ pub trait Client: Send {
     }
 
     /// Returns why the client itself has failed, so that the run cannot continue.
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         None
     }
 }

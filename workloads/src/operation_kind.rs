@@ -47,7 +47,7 @@ impl OperationKind {
 
     /// Whether an operation that completed with `reply` is evidence. A compare-and-set that found
     /// another value has stored nothing, nor has an attempt to acquire a lock that was held.
-    pub fn is_shown_by(&self, f: &Function, reply: &Value) -> bool {
+    pub fn is_confirmed_by(&self, f: &Function, reply: &Value) -> bool {
         *self != Self::Update
             || *reply != Value::Bool(false)
             || !matches!(Function::named(f.name()), Function::Cas | Function::Acquire)

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use checker::model::ModelName;
-use checker::{Activity, Budget, Checker, Conflicts, Liveness, Property, Terms};
+use checker::{Activity, Budget, CheckSettings, Checker, Conflicts, Liveness, Property};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::DeserializeSeed as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -89,7 +89,7 @@ pub(crate) fn checker(
     property: impl Into<Property>,
     keyspace: &str,
     replicas: usize,
-    terms: &Terms,
+    terms: &CheckSettings,
 ) -> Box<dyn Checker> {
     match property.into() {
         Property::Liveness => Box::new(Liveness::new(keyspace, PROGRESS_WITHIN)),
@@ -170,7 +170,8 @@ pub(crate) fn panel(
 ) -> Vec<Box<dyn Checker>> {
     let activity: Box<dyn Checker> = Box::new(Activity::new(keyspace).needing_updates());
     let model = Some(if datatype == Datatype::Set { ModelName::Set } else { ModelName::Register });
-    let terms = Terms { model, budget: budget.clone(), conflicts, ..Terms::default() };
+    let terms =
+        CheckSettings { model, budget: budget.clone(), conflicts, ..CheckSettings::default() };
     let checkers = properties.iter().map(|&it| checker(it, keyspace, replicas, &terms));
     std::iter::once(activity).chain(checkers).collect()
 }

@@ -53,7 +53,7 @@ fn is_definite(error: &RequestError) -> bool {
 }
 
 /// Returns the error for a reply that is impossible for its request.
-pub fn garbled(reply: &Reply) -> RequestError {
+pub fn unexpected_reply(reply: &Reply) -> RequestError {
     RequestError::Garbled(format!("{reply:?}"))
 }
 

@@ -112,13 +112,13 @@ impl Rounds {
 
 impl RecordedRound {
     /// Whether it began when its obligations were due, so that a miss is a violation.
-    pub fn is_due(&self) -> bool {
+    pub fn is_past_deadline(&self) -> bool {
         self.began >= self.note.due
     }
 
     /// Returns when an indeterminate update must be everywhere, as of this round. The round `first` was the
     /// first to show it, at `time`. Time that the machine has taken since then does not count.
-    pub fn due_after_sight(&self, first: &RecordedRound, time: u64) -> u64 {
+    pub fn deadline_after_sighting(&self, first: &RecordedRound, time: u64) -> u64 {
         let lost_ms = self.note.lost_ms.saturating_sub(first.note.lost_ms);
         time.saturating_add(first.note.quiesce_ms.saturating_add(lost_ms).saturating_mul(1_000_000))
     }

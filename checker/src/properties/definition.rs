@@ -2,7 +2,7 @@
 
 use crate::checkers::objects::{CheckKey, PerKey};
 use crate::keyspace::Keyspace;
-use crate::properties::terms::Terms;
+use crate::properties::terms::CheckSettings;
 use crate::search::Budget;
 
 /// Describes a property.
@@ -74,7 +74,7 @@ pub(super) struct Context<'t> {
     /// The number of copies of each key, or 0 if it is not known.
     pub(super) replicas: usize,
     pub(super) budget: Budget,
-    pub(super) terms: &'t Terms,
+    pub(super) terms: &'t CheckSettings,
 }
 
 impl Context<'_> {

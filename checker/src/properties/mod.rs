@@ -14,7 +14,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use self::definition::{Class, Context, Definition, named};
-use self::terms::Terms;
+use self::terms::CheckSettings;
 use crate::checkers::{
     Availability, Causal, Convergence, Eventual, FalseSiblings, Liveness, LostWrites, Overdrafts,
     Resurrection, Sequential, Service, Sessions, SetFull, StaleReads, Staleness, Uninterrupted,
@@ -94,13 +94,13 @@ impl Property {
     }
 
     /// Returns the checker of this property, for all keys.
-    pub fn checker(self, terms: &Terms) -> Box<dyn Checker> {
+    pub fn checker(self, terms: &CheckSettings) -> Box<dyn Checker> {
         let checker = self.strict_checker(terms);
         if self.definition().has_initial_values { terms.excusing(checker) } else { checker }
     }
 
     /// Returns the checker for all keys, which excuses nothing with unknown initial values.
-    pub(crate) fn strict_checker(self, terms: &Terms) -> Box<dyn Checker> {
+    pub(crate) fn strict_checker(self, terms: &CheckSettings) -> Box<dyn Checker> {
         match self {
             // Only a run must have replica reads.
             Property::Resurrection => {
@@ -116,7 +116,7 @@ impl Property {
         self,
         keyspace: Keyspace,
         replicas: usize,
-        terms: &Terms,
+        terms: &CheckSettings,
     ) -> Box<dyn Checker> {
         let budget = terms.budget.clone();
         build_checker(self, Context { name: self.name(), keyspace, replicas, budget, terms })

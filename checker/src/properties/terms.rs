@@ -12,7 +12,7 @@ use crate::search::Budget;
 
 /// Options for checking a promise.
 #[derive(Clone, Debug, Default)]
-pub struct Terms {
+pub struct CheckSettings {
     /// The model of the keys; guessed from their functions if `None`.
     pub model: Option<ModelName>,
     /// What a failed compare-and-set says about the register.
@@ -30,7 +30,7 @@ pub struct Terms {
     pub conflicts: Conflicts,
 }
 
-impl Terms {
+impl CheckSettings {
     /// Wraps `judge` so that it reports no violation that an unknown initial value could explain.
     pub(crate) fn excusing(&self, judge: Box<dyn Checker>) -> Box<dyn Checker> {
         if self.is_initial_unknown { Box::new(UnknownInitial(judge)) } else { judge }

@@ -20,7 +20,7 @@ use crate::level::{ClientOrder, Level};
 use crate::model::{Foreign, ModelHints, ModelName, Taken};
 use crate::pipeline;
 use crate::properties::Property;
-use crate::properties::terms::Terms;
+use crate::properties::terms::CheckSettings;
 
 /// The configurations for each operation that a search may visit before `counter` decides instead.
 const COUNTER_EFFORT: usize = 50;
@@ -48,7 +48,11 @@ pub(super) fn of_several_keys(taken: Taken, hints: &ModelHints<'_>) -> Option<Pr
     }
 }
 
-pub(super) fn for_keyspace(keyspace: &Keyspace, history: &History, terms: &Terms) -> Checkers {
+pub(super) fn for_keyspace(
+    keyspace: &Keyspace,
+    history: &History,
+    terms: &CheckSettings,
+) -> Checkers {
     let keys = history.ledger().by_key(keyspace);
     let lengths = keys.iter().map(|key| key.entries.len());
     let operations = lengths.clone().sum();
@@ -63,7 +67,7 @@ struct Selector<'a> {
     hints: ModelHints<'a>,
     operations: usize,
     longest_key: usize,
-    terms: &'a Terms,
+    terms: &'a CheckSettings,
 }
 
 impl Selector<'_> {
@@ -220,14 +224,14 @@ impl Selector<'_> {
     }
 
     /// Returns the options with a budget in proportion to the history.
-    fn bounded(&self, effort: usize) -> Terms {
+    fn bounded(&self, effort: usize) -> CheckSettings {
         let mut terms = self.terms.clone();
         let limit = effort * self.longest_key.max(BUDGETED_OPERATIONS_MIN);
         terms.budget.configurations = limit.min(terms.budget.configurations);
         terms
     }
 
-    fn build(&self, property: Property, terms: &Terms) -> Box<dyn Checker> {
+    fn build(&self, property: Property, terms: &CheckSettings) -> Box<dyn Checker> {
         terms.excusing(property.checker_of(self.keyspace.clone(), 0, terms))
     }
 }

@@ -25,7 +25,7 @@ use crate::keyspace::Keyspace;
 use crate::model::{FailedCas, ModelHints};
 use crate::notes;
 use crate::properties::Property;
-use crate::properties::terms::Terms;
+use crate::properties::terms::CheckSettings;
 
 /// Runs each of `checkers` on `history` and returns their findings in the same order.
 pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Finding> {
@@ -43,7 +43,7 @@ pub fn check_all(history: &History, checkers: &[Box<dyn Checker>]) -> Vec<Findin
 /// "Default properties". The whole history is checked for its faults, for the notes of schism's
 /// harness, and for results that no checker reads. `terms` override the inferred model and set the
 /// budget of each search.
-pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
+pub fn for_history(history: &History, terms: &CheckSettings) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     for keyspace in keyspaces(history) {
         checkers.extend(for_keyspace(&keyspace, history, terms));
@@ -88,7 +88,7 @@ pub fn for_history(history: &History, terms: &Terms) -> Vec<Box<dyn Checker>> {
 pub fn implied_checker(
     history: &History,
     property: Property,
-    terms: &Terms,
+    terms: &CheckSettings,
 ) -> Option<Box<dyn Checker>> {
     history.etcd_report().filter(|_| property == Property::Linearizability)?;
     Some(Box::new(EtcdModel(terms.budget.clone())))

@@ -5,7 +5,9 @@ use crate::stores::{Draw, deeds, history_of};
 use crate::support::{Plan, Shape, Story, rng};
 use checker::certificate::{Certificate, Claim, Kind, OfKey, Refuted, verify};
 use checker::model::FailedCas;
-use checker::{Checker, History, Keyspace, Linearizability, Property, Terms, Value, Verdict};
+use checker::{
+    CheckSettings, Checker, History, Keyspace, Linearizability, Property, Value, Verdict,
+};
 use test_size::{sample, scaled};
 
 /// Parses a history: `0 write 1` invokes an operation of process 0, `0 ok 1` completes it.
@@ -332,7 +334,7 @@ fn a_verdict_turned_round_is_never_proven() {
 
 #[test]
 fn a_certificate_speaks_of_what_was_judged_and_of_nothing_else() {
-    let terms = Terms::default();
+    let terms = CheckSettings::default();
     let zero = history("0 read\n0 ok 0");
     let claim = Claim::Valid { order: vec![1] };
     let counter =
@@ -389,7 +391,7 @@ fn an_order_of_causes_holds_each_behind_its_own() {
 /// Returns the verdict on `property`, after checking that its certificate is accepted and one with
 /// the opposite claim is not.
 fn proven(property: Property, history: &History, seed: u64) -> Verdict {
-    let terms = Terms::default();
+    let terms = CheckSettings::default();
     let mut certificate = property.certificate(history, &terms).unwrap();
     let verdict = property.checker(&terms).check(history).verdict();
     let proven = verify(history, &certificate);

@@ -6,8 +6,8 @@
 
 use checker::certificate::{Certificate, verify};
 use checker::{
-    Function, History, Operation, Options, Outcome, Property, Reason, SessionGuarantee, Terms,
-    write_subhistory,
+    CheckSettings, Function, History, Operation, Options, Outcome, Property, Reason,
+    SessionGuarantee, write_subhistory,
 };
 
 use crate::labelled::{Recorded, judge, linearizability, recorded};
@@ -92,7 +92,7 @@ fn certificate(recorded: &Recorded) -> Option<Certificate> {
             return Some(judge.certificate(&recorded.history));
         }
     };
-    promise.certificate(&recorded.history, &Terms::default())
+    promise.certificate(&recorded.history, &CheckSettings::default())
 }
 
 #[test]

@@ -4,8 +4,8 @@ use checker::Verdict::{Invalid, Unknown, Valid};
 use checker::model::FailedCas;
 use checker::selection::inactivity;
 use checker::{
-    Finding, History, Operation, Options, Property, Reason, Ruling, Terms, Verdict, canonical,
-    check_all, for_history,
+    CheckSettings, Finding, History, Operation, Options, Property, Reason, Ruling, Verdict,
+    canonical, check_all, for_history,
 };
 use rand::RngExt;
 
@@ -28,8 +28,8 @@ fn serial(operations: &str) -> History {
     read(&events.collect::<String>())
 }
 
-fn terms() -> Terms {
-    Terms { is_initial_unknown: true, ..Terms::default() }
+fn terms() -> CheckSettings {
+    CheckSettings { is_initial_unknown: true, ..CheckSettings::default() }
 }
 
 fn findings(history: &History) -> Vec<Finding> {

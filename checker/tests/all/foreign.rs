@@ -2,7 +2,7 @@
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use checker::certificate::verify;
-use checker::{History, Options, Property, Terms, Value, check_all, for_history};
+use checker::{CheckSettings, History, Options, Property, Value, check_all, for_history};
 use rand::rngs::ChaCha8Rng;
 use rand::{RngExt, SeedableRng};
 
@@ -20,8 +20,8 @@ pub(crate) fn serial(operations: &str) -> History {
     read(&events.collect::<Vec<_>>().join("\n"))
 }
 
-fn terms() -> Terms {
-    Terms { is_initial_unknown: true, ..Terms::default() }
+fn terms() -> CheckSettings {
+    CheckSettings { is_initial_unknown: true, ..CheckSettings::default() }
 }
 
 pub(crate) fn verdict(history: &History) -> Verdict {
@@ -189,12 +189,12 @@ fn random_register(seed: u64) -> String {
 fn a_register_is_invalid_exactly_if_no_initial_value_explains_it() {
     for log in test_size::sample(0..5_000).map(random_register) {
         let history = read(&log);
-        let is_invalid = |history: &History, terms: &Terms| {
+        let is_invalid = |history: &History, terms: &CheckSettings| {
             Property::Linearizability.checker(terms).check(history).verdict() == Invalid
         };
         let mut values = (0..4).map(Value::Int).chain([Value::Nil]);
-        let always =
-            values.all(|it| is_invalid(&history.clone().starting_with(&it), &Terms::default()));
+        let always = values
+            .all(|it| is_invalid(&history.clone().starting_with(&it), &CheckSettings::default()));
         assert_eq!(is_invalid(&history, &terms()), always, "{log}");
     }
 }

@@ -6,8 +6,8 @@ use std::sync::atomic::AtomicBool;
 
 use crate::support::{Plan, Shape, Story, history, interleave, rng};
 use checker::{
-    Activity, Budget, Checker, Convergence, Event, Faults, Finding, History, Keyspace,
-    Linearizability, LostWrites, StaleReads, Terms, Verdict, check_all, for_history,
+    Activity, Budget, CheckSettings, Checker, Convergence, Event, Faults, Finding, History,
+    Keyspace, Linearizability, LostWrites, StaleReads, Verdict, check_all, for_history,
 };
 use test_size::{sample, scaled};
 
@@ -46,7 +46,7 @@ fn findings_do_not_depend_on_the_number_of_threads() {
     let judged = |threads: usize| -> String {
         let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().unwrap();
         let findings =
-            pool.install(|| check_all(&history, &for_history(&history, &Terms::default())));
+            pool.install(|| check_all(&history, &for_history(&history, &CheckSettings::default())));
         serde_json::to_string(&findings).unwrap()
     };
     let alone = judged(1);
@@ -58,7 +58,7 @@ fn findings_do_not_depend_on_the_number_of_threads() {
 
 #[test]
 fn a_finding_survives_being_written_down() {
-    let findings = check_all(&stories(30), &for_history(&stories(30), &Terms::default()));
+    let findings = check_all(&stories(30), &for_history(&stories(30), &CheckSettings::default()));
     let text = serde_json::to_string(&findings).unwrap();
     assert_eq!(serde_json::from_str::<Vec<Finding>>(&text).unwrap(), findings);
 }
@@ -327,7 +327,7 @@ fn a_register_with_compare_and_set_and_delete_gets_a_verdict() {
             })
         });
         let history = History::parse(events.concat().join("\n").as_bytes()).unwrap();
-        let checkers = checker::for_history(&history, &checker::Terms::default());
+        let checkers = checker::for_history(&history, &checker::CheckSettings::default());
         let findings = checker::check_all(&history, &checkers);
         assert_eq!(Verdict::worst(findings.iter().map(Finding::verdict)), verdict, "{findings:?}");
     }

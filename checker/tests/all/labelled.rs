@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use checker::model::{FailedCas, ModelName};
 use checker::{
-    Causal, Checker, Eventual, Finding, History, Keyspace, Linearizability, Options, Property,
-    Sequential, Sessions, SetFull, Terms, Value, check_all, for_history,
+    Causal, CheckSettings, Checker, Eventual, Finding, History, Keyspace, Linearizability, Options,
+    Property, Sequential, Sessions, SetFull, Value, check_all, for_history,
 };
 
 /// A recorded history.
@@ -69,8 +69,8 @@ pub(crate) fn linearizability(folder: &str) -> Option<Linearizability> {
 
 /// The options that `schism check` uses by default: even the initial values of registers are
 /// unknown.
-fn unasked() -> Terms {
-    Terms { is_initial_unknown: true, ..Terms::default() }
+fn unasked() -> CheckSettings {
+    CheckSettings { is_initial_unknown: true, ..CheckSettings::default() }
 }
 
 pub(crate) fn judge(recorded: &Recorded) -> Finding {
@@ -88,7 +88,7 @@ pub(crate) fn judge(recorded: &Recorded) -> Finding {
         "causal" => Box::new(Causal::new(all())),
         "sequential" => Box::new(Sequential::new(all()).of_each_key()),
         "liveness" | "bank" | "constant-sum" => {
-            recorded.folder.parse::<Property>().unwrap().checker(&Terms::default())
+            recorded.folder.parse::<Property>().unwrap().checker(&CheckSettings::default())
         }
         folder => Box::new(linearizability(folder).expect("a folder is a judgement")),
     };

@@ -1,6 +1,6 @@
 //! Tests predicate reads in transactions.
 
-use checker::{Finding, Property, Terms, Verdict};
+use checker::{CheckSettings, Finding, Property, Verdict};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -12,7 +12,7 @@ fn check(level: &str, transactions: &str) -> Finding {
     };
     let operations: Vec<_> = transactions.split(';').enumerate().map(operation).collect();
     let history = crate::objects::history(&operations.join(";"));
-    Property::Isolation(level.parse().unwrap()).checker(&Terms::default()).check(&history)
+    Property::Isolation(level.parse().unwrap()).checker(&CheckSettings::default()).check(&history)
 }
 
 #[test]

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use checker::model::ModelName;
 use checker::{
-    Checker, Finding, History, Linearizability, StaleReads, Terms, Verdict, canonical, check_all,
-    for_history,
+    CheckSettings, Checker, Finding, History, Linearizability, StaleReads, Verdict, canonical,
+    check_all, for_history,
 };
 
 fn recorded() -> Vec<PathBuf> {
@@ -43,7 +43,7 @@ fn judge_as(model: Option<ModelName>, name: &str, history: &History) -> Vec<Find
     let panel: Vec<Box<dyn Checker>> = if name.starts_with("strict-set") {
         vec![Box::new(Linearizability::set("set")), Box::new(StaleReads::new("set"))]
     } else {
-        for_history(history, &Terms { model, ..Terms::default() })
+        for_history(history, &CheckSettings { model, ..CheckSettings::default() })
     };
     check_all(history, &panel)
 }

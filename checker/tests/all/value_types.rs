@@ -2,7 +2,7 @@
 
 use checker::Verdict::{Invalid, Valid};
 use checker::certificate::{Certificate, verify};
-use checker::{History, Keys, Options, Property, Terms, Value, mixed_types, write_edn};
+use checker::{CheckSettings, History, Keys, Options, Property, Value, mixed_types, write_edn};
 
 use crate::foreign::{certified, read, serial, verdict};
 
@@ -66,7 +66,7 @@ fn a_stored_certificate_keeps_the_type_of_the_initial_value() {
     for initial in [Value::parse_number("2.5").unwrap(), Value::Text("2.5".into())] {
         let history = serial(&format!("ok read {initial}; ok write 1")).starting_with(&initial);
         let certificate =
-            Property::Linearizability.certificate(&history, &Terms::default()).unwrap();
+            Property::Linearizability.certificate(&history, &CheckSettings::default()).unwrap();
         let stored: Certificate =
             serde_json::from_str(&serde_json::to_string(&certificate).unwrap()).unwrap();
         assert_eq!(verify(&history, &stored), Ok(Valid));

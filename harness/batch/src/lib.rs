@@ -19,7 +19,7 @@ use plan::{Plan, references};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use self::outcome::{RunOutcome, kinds};
+pub use self::outcome::{RunOutcome, anomaly_kinds};
 pub use self::seeds::Seeds;
 
 /// Writes a suite or a plan to `path`, and creates its directory.
@@ -44,13 +44,13 @@ pub fn read_plan(path: &Path) -> Result<Plan> {
 }
 
 /// Returns the path of this process's output directory below `runs`, named after the time and the process ID.
-pub fn home(runs: &Path) -> PathBuf {
+pub fn timestamped_dir(runs: &Path) -> PathBuf {
     let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
     runs.join(format!("{now}-{}", std::process::id()))
 }
 
 /// Reads a JSON file of a run.
-pub fn read<T: DeserializeOwned>(path: &Path) -> Result<T> {
+pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
     let text =
         decoding::read(path).with_context(|| format!("failed to read {}", path.display()))?;
     serde_json::from_slice(&text).with_context(|| format!("{} is corrupted", path.display()))

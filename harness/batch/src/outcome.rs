@@ -18,7 +18,7 @@ pub struct RunOutcome {
     /// The distinct kinds of failure, each with the signature that identifies it across runs.
     pub symptoms: Vec<Symptom>,
     /// Which of the failures that the suite lists as known (expected) occurred.
-    pub known: Option<KnownOutcome>,
+    pub known_failures: Option<KnownOutcome>,
     /// Number of operations of all clients.
     pub operations: u64,
     /// Time from the start of the process to its end.
@@ -28,21 +28,21 @@ pub struct RunOutcome {
 }
 
 /// Returns each distinct pair of checker and anomaly type in `findings` as a signature, in order of appearance.
-pub fn kinds(findings: &[Finding]) -> Vec<Signature> {
+pub fn anomaly_kinds(findings: &[Finding]) -> Vec<Signature> {
     let symptoms = Symptom::all(findings, None, None).into_iter().map(|symptom| symptom.signature);
     symptoms.map(|kind| Signature::new(&kind.checker, &kind.anomaly)).unique().collect()
 }
 
 impl RunOutcome {
     /// Returns the verdict that remains if the suite's known failures are ignored.
-    pub fn conclusion(&self) -> Verdict {
-        self.known.as_ref().map_or(self.verdict, |known| known.conclusion)
+    pub fn verdict_ignoring_known(&self) -> Verdict {
+        self.known_failures.as_ref().map_or(self.verdict, |known| known.conclusion)
     }
 
     /// Returns the findings that remain if the suite's known failures are ignored.
-    pub fn unlisted(&self) -> Vec<Finding> {
-        let Some(known) = &self.known else { return self.findings.clone() };
-        known.unlisted(&self.findings)
+    pub fn unexpected_findings(&self) -> Vec<Finding> {
+        let Some(known) = &self.known_failures else { return self.findings.clone() };
+        known.unexpected_findings(&self.findings)
     }
 
     /// Returns the anomalies found by the checker `name`.

@@ -11,7 +11,7 @@ use results::{RunDirectory, printable};
 use run::checking;
 use run::pipeline::{RunObserver, format_error_chain, run_cluster, setup};
 use run::progress::{ProgressDisplay, status_line};
-use vm::{Ending, Recording, StopPoint, Tools};
+use vm::{Recording, RunEnd, StopPoint, Tools};
 
 use super::executor::{signal_count, watch_signals};
 
@@ -40,7 +40,7 @@ pub fn record(
     directory: &RunDirectory,
     network_mode: NetworkMode,
     observer: &dyn RunObserver,
-) -> Result<Ending> {
+) -> Result<RunEnd> {
     setup::prepare(plan, observer)?;
     let mut options = plan.suite.record.clone().unwrap_or_default();
     // The guest expands the plan's references to environment variables again, so it needs those variables.
@@ -51,7 +51,7 @@ pub fn record(
         directory: directory.path(),
         arguments: Vec::from_iter(uses_relays.then(|| "--relays".to_owned())),
         options,
-        timeout: 2 * (plan.working_time() + plan.suite.recovery_timeout()) + HANG_MARGIN,
+        timeout: 2 * (plan.workload_duration() + plan.suite.recovery_timeout()) + HANG_MARGIN,
     };
     Ok(run_guest(observer, |console| Tools::find()?.record(&run, console)))
 }
@@ -62,19 +62,19 @@ pub fn replay(
     directory: &RunDirectory,
     stop: Option<StopPoint>,
     observer: &dyn RunObserver,
-) -> Ending {
+) -> RunEnd {
     run_guest(observer, |console| recording.replay(directory.path(), stop, console))
 }
 
 /// Installs the signal handlers, and calls `run`. Its error is stored in the returned outcome.
 fn run_guest(
     observer: &dyn RunObserver,
-    run: impl FnOnce(&GuestConsole<'_>) -> Result<Ending>,
-) -> Ending {
+    run: impl FnOnce(&GuestConsole<'_>) -> Result<RunEnd>,
+) -> RunEnd {
     let result = watch_signals().and_then(|()| run(&GuestConsole(observer)));
-    let mut outcome = result.unwrap_or_else(|error| Ending {
+    let mut outcome = result.unwrap_or_else(|error| RunEnd {
         error: Some(format_error_chain(&error)),
-        ..Ending::default()
+        ..RunEnd::default()
     });
     // With findings present, the host does not run the plan's checker commands, which belong in the guest.
     outcome.command_findings.get_or_insert_default();
@@ -91,7 +91,7 @@ pub fn run_in_guest(
     let mut outcome =
         run_cluster(plan, directory, network_mode, &ProgressDisplay::new(plan.faults.len()), None);
     // Checker commands may read files that exist only in the guest. A cluster that never started has no history.
-    if outcome.origin.is_some() && !checking::commands(plan).is_empty() {
+    if outcome.origin.is_some() && !checking::checker_commands(plan).is_empty() {
         let history = checking::read_history(&directory.history())?;
         outcome.command_findings =
             Some(checking::run_checker_commands(plan, &history, &directory.history()));

@@ -18,7 +18,7 @@ pub struct SeedSearch {
     /// How long one suite is searched for an expected violation.
     pub timeout: Duration,
     /// The parent of all run directories. A suite's runs are kept only if its result is unexpected.
-    pub runs: PathBuf,
+    pub runs_dir: PathBuf,
     /// Starts and stops the runs.
     pub executor: Executor,
 }
@@ -50,7 +50,7 @@ pub struct NextRun {
 
 impl SeedSearch {
     /// Runs `suite` with new seeds below `output_dir` until `progress` needs no more runs.
-    pub fn repeat<P: SearchProgress>(
+    pub fn run_until_done<P: SearchProgress>(
         &self,
         suite: &Suite,
         output_dir: &Path,

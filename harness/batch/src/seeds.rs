@@ -16,12 +16,12 @@ pub struct Seeds {
 
 impl Seeds {
     /// Returns the range that has only `seed`.
-    pub fn only(seed: u64) -> Seeds {
+    pub fn single(seed: u64) -> Seeds {
         Seeds { first: seed, last: seed }
     }
 
     /// Returns `count` seeds from `first` on, which may wrap around. *Requires* at least one.
-    pub fn counted(first: u64, count: u64) -> Seeds {
+    pub fn starting_at(first: u64, count: u64) -> Seeds {
         Seeds { first, last: first.wrapping_add(count - 1) }
     }
 

@@ -59,7 +59,7 @@ impl RunSubject {
     }
 
     /// Returns the command of `schism` that runs it.
-    pub fn command(&self) -> &'static str {
+    pub fn subcommand(&self) -> &'static str {
         match self.document {
             SubjectFile::Suite(_) => "run",
             SubjectFile::Plan(_) => "replay",
@@ -73,7 +73,7 @@ impl RunSubject {
         let (SubjectFile::Suite(suite)
         | SubjectFile::Plan(Plan { suite, .. })
         | SubjectFile::Benchmark(suite, _)) = &mut document;
-        if suite.cluster.target().info.is_own_program {
+        if suite.cluster.target().info.is_schism_subcommand {
             return Ok(RunSubject { program: Some(build.to_owned()), ..self.clone() });
         }
         // A bare file name would be looked up in `PATH`, where another build may be.
@@ -84,7 +84,7 @@ impl RunSubject {
             TargetSpec::Described(Box::new(Description { program, ..target.description() }))
         });
         ensure!(
-            suite.cluster.target().info.uses_program,
+            suite.cluster.target().info.can_replace_program,
             "{} would start the same server for every build: use \"{{{{program}}}}\" in `cluster.target.start`",
             self.source.display()
         );
@@ -102,7 +102,7 @@ impl RunSubject {
 
     /// Returns the command line of a run with `seed` below `directory`. A plan ignores `seed`, because it has its own.
     pub fn job(&self, seed: u64, directory: PathBuf) -> Job {
-        let mut arguments = vec![self.command().into(), self.source.clone().into()];
+        let mut arguments = vec![self.subcommand().into(), self.source.clone().into()];
         arguments.extend(self.options.iter().cloned());
         if !matches!(self.document, SubjectFile::Plan(_)) {
             arguments.extend(["--seed".into(), seed.to_string().into()]);

@@ -37,12 +37,12 @@ fn members(suite: &Suite, node: &NodeContext) -> Vec<store::Member> {
     let members = suite.member_names();
     let is_spare = !members.contains(&node.name);
     let known = node.nodes.iter().filter(|peer| is_spare || members.contains(&peer.name));
-    known.map(|peer| member(suite, peer)).collect()
+    known.map(|peer| member_entry(suite, peer)).collect()
 }
 
-pub(super) fn member(suite: &Suite, peer: &Peer) -> store::Member {
+pub(super) fn member_entry(suite: &Suite, peer: &Peer) -> store::Member {
     let (Site { datacentre, rack }, weight) = (suite.site(&peer.name), suite.weight(&peer.name));
-    let member = store::Member::new(&peer.name, peer.address, peer.link);
+    let member = store::Member::new(&peer.name, peer.address, peer.link_address);
     store::Member { weight, datacentre, rack, ..member }
 }
 

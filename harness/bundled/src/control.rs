@@ -33,17 +33,17 @@ pub struct BackgroundWork {
 
 impl BackgroundWork {
     /// Parses the reply to `INFO`.
-    pub(crate) fn of(info: &str) -> Result<BackgroundWork> {
+    pub(crate) fn from_info(info: &str) -> Result<BackgroundWork> {
         Ok(BackgroundWork {
-            hints_pending: field(info, "hints_pending")?,
-            awaiting_replies: field(info, "late_tasks")?,
-            nodes_down: field(info, "nodes_down")?,
-            catching_up: field(info, "catching_up")?,
+            hints_pending: info_field(info, "hints_pending")?,
+            awaiting_replies: info_field(info, "late_tasks")?,
+            nodes_down: info_field(info, "nodes_down")?,
+            catching_up: info_field(info, "catching_up")?,
         })
     }
 
     /// Describes the first kind of pending work as a predicate for the node's name, such as "has 3 hints to hand over".
-    pub fn pending(&self) -> Option<String> {
+    pub fn describe_pending(&self) -> Option<String> {
         let kinds = [
             ("has", self.hints_pending, "hints to hand over"),
             ("waits for", self.awaiting_replies, "late answers"),
@@ -58,17 +58,20 @@ impl BackgroundWork {
 pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status> {
     let info = info(node, timeout).await?;
     // A healthy node under load always waits for some replies.
-    let work = BackgroundWork { awaiting_replies: 0, ..BackgroundWork::of(&info)? };
+    let work = BackgroundWork { awaiting_replies: 0, ..BackgroundWork::from_info(&info)? };
     Ok(Status {
         catching_up: work.catching_up,
-        peers: field(&info, "nodes_connected").ok().map(|count| count as usize),
-        degraded: work.pending(),
-        tombstones_reaped: field(&info, "tombstones_reaped").ok(),
+        peers: info_field(&info, "nodes_connected").ok().map(|count| count as usize),
+        degraded: work.describe_pending(),
+        tombstones_reaped: info_field(&info, "tombstones_reaped").ok(),
     })
 }
 
 /// Returns the node's cluster map, which lists the members and any membership change in progress.
-pub(crate) async fn map(node: impl Into<Endpoint>, timeout: Duration) -> Result<ClusterMap> {
+pub(crate) async fn cluster_map(
+    node: impl Into<Endpoint>,
+    timeout: Duration,
+) -> Result<ClusterMap> {
     match request(node, &["KV.MAP"], timeout).await? {
         Reply::Bulk(text) => yaml::parse(&text).context("KV.MAP did not return a map"),
         other => bail!("KV.MAP returned {other:?}"),
@@ -83,7 +86,7 @@ pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result
 }
 
 /// Returns the name and Merkle root of every replica set that a node belongs to.
-pub async fn roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, String)>> {
+pub async fn merkle_roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, String)>> {
     let Reply::Array(rows) = request(node, &["KV.ROOTS"], timeout).await? else {
         bail!("KV.ROOTS did not return a list")
     };
@@ -110,7 +113,7 @@ pub(crate) async fn request(
 }
 
 /// Returns a numeric field of `INFO`.
-pub(crate) fn field(info: &str, name: &str) -> Result<u64> {
+pub(crate) fn info_field(info: &str, name: &str) -> Result<u64> {
     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     let value = value.with_context(|| format!("INFO has no field {name}"))?.trim();
     value.parse().with_context(|| format!("{name} is not a number: {value}"))
@@ -123,9 +126,9 @@ mod tests {
     #[test]
     fn a_field_of_info_is_found_by_its_whole_name() {
         let info = "# Cluster\r\nhints_pending_bytes:7\r\nhints_pending:3\r\n";
-        assert_eq!(field(info, "hints_pending").expect("a number"), 3);
-        assert!(field(info, "hints").is_err());
-        assert!(field("nodes_down:many", "nodes_down").is_err());
+        assert_eq!(info_field(info, "hints_pending").expect("a number"), 3);
+        assert!(info_field(info, "hints").is_err());
+        assert!(info_field("nodes_down:many", "nodes_down").is_err());
     }
 
     #[test]
@@ -133,9 +136,9 @@ mod tests {
         let info = "hints_pending:1\r\nlate_tasks:2\r\nnodes_down:3\r\ncatching_up:4\r\n";
         let work =
             BackgroundWork { hints_pending: 1, awaiting_replies: 2, nodes_down: 3, catching_up: 4 };
-        assert_eq!(BackgroundWork::of(info).expect("whole"), work);
+        assert_eq!(BackgroundWork::from_info(info).expect("whole"), work);
         for line in info.lines() {
-            assert!(BackgroundWork::of(&info.replace(line, "")).is_err(), "without {line}");
+            assert!(BackgroundWork::from_info(&info.replace(line, "")).is_err(), "without {line}");
         }
     }
 }

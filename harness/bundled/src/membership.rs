@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use async_trait::async_trait;
 use plan::targets::NodeContext;
-use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
+use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, MembershipView};
 use resp::{Endpoint, Reply};
 use store::client::command::ChangeOfMembers;
 use store::cluster::map::ClusterMap;
@@ -17,12 +17,12 @@ use crate::control;
 
 #[async_trait]
 impl MembershipApi for BundledStore {
-    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View> {
-        let mut view = view_of(&control::map(node.address, timeout).await?);
+    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<MembershipView> {
+        let mut view = view_of(&control::cluster_map(node.address, timeout).await?);
         let rows = control::request(node.address, &["KV.MEMBERS"], timeout).await?;
         add_health(&mut view, &rows).context("KV.MEMBERS did not return members")?;
         let info = control::info(node.address, timeout).await?;
-        let field = |name| control::field(&info, name);
+        let field = |name| control::info_field(&info, name);
         view.received_bytes = field("exchange_received_bytes")?;
         view.backlog = match (field("catching_up")?, field("misplaced_records")?) {
             (0, 0) => None,
@@ -65,7 +65,7 @@ pub(crate) async fn request(
     connection.request(&request).await.map(drop).map_err(|error| classify(&error))
 }
 
-fn view_of(map: &ClusterMap) -> View {
+fn view_of(map: &ClusterMap) -> MembershipView {
     let members = map.members.iter().map(|entry| {
         let weight = map.change.as_ref().map_or(Some(entry.weight), |change| {
             let planned = change.to.iter().find(|(node, _)| node.as_str() == entry.node);
@@ -81,11 +81,16 @@ fn view_of(map: &ClusterMap) -> View {
         (entry.node.clone(), member)
     });
     let phase = map.change.as_ref().map(|change| change.phase.to_string());
-    View { epoch: map.epoch, members: members.collect(), phase, ..View::default() }
+    MembershipView {
+        epoch: map.epoch,
+        members: members.collect(),
+        phase,
+        ..MembershipView::default()
+    }
 }
 
 /// Fills in each member's share of the ring and health from the reply to `KV.MEMBERS`. `None` if it is malformed.
-fn add_health(view: &mut View, rows: &Reply) -> Option<()> {
+fn add_health(view: &mut MembershipView, rows: &Reply) -> Option<()> {
     let Reply::Array(rows) = rows else { return None };
     for row in rows {
         let Reply::Array(row) = row else { return None };
@@ -121,7 +126,7 @@ mod tests {
     use super::*;
 
     /// Returns a map of n1, n2 and n3, with this change under way.
-    fn map(change: &str) -> View {
+    fn map(change: &str) -> MembershipView {
         let member = |number| {
             format!("{{ node: n{number}, client: 127.0.0.1:1, peer: 127.0.0.1:2, weight: 1 }}")
         };
@@ -139,9 +144,9 @@ mod tests {
         let leave = Change::Leave { node: "n3".to_owned() };
         let remove = Change::Remove { node: "n3".to_owned(), accept_loss: false };
         let reweigh = Change::Reweigh { node: "n1".to_owned(), weight: 2 };
-        let found = |map: &View| {
+        let found = |map: &MembershipView| {
             [join(None), join(Some("n2")), leave.clone(), remove.clone(), reweigh.clone()]
-                .map(|entry| entry.is_in(map))
+                .map(|entry| entry.has_begun_in(map))
         };
         assert_eq!(found(&map("")), [true, false, false, false, false]);
         assert_eq!(found(&map("dead: [n3]")), [true, false, false, true, false]);

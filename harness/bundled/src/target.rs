@@ -10,7 +10,7 @@ use cluster::marks;
 use cluster::network::{CLIENT_PORT, PEER_PORT};
 use plan::Plan;
 use plan::configuration::Configuration;
-use plan::suite::store_options::TARGET as NAME;
+use plan::suite::store_options::BUNDLED_STORE_NAME;
 use plan::suite::validate::PLANTED_BUGS;
 use plan::suite::{PlantedBug, Suite, ValidationError};
 use plan::targets::inspection::Inspector;
@@ -54,7 +54,7 @@ impl Target for BundledStore {
         };
         TargetInfo {
             protocol: Some(Protocol::Resp),
-            environment: Some(Arc::new(BundledStore)),
+            client_environment: Some(Arc::new(BundledStore)),
             ports: vec![CLIENT_PORT, PEER_PORT],
             interactive_port: Some(REDIS_PORT),
             capabilities: vec![
@@ -68,15 +68,16 @@ impl Target for BundledStore {
             ],
             needs_sandbox: false,
             is_lightweight: true,
-            is_own_program: true,
-            refuses_foreign_data: true,
+            is_schism_subcommand: true,
+            rejects_foreign_data_dir: true,
             quorums,
-            ..TargetInfo::new(NAME, Arc::new(StoreDriver))
+            ..TargetInfo::new(BUNDLED_STORE_NAME, Arc::new(StoreDriver))
         }
     }
 
     fn launch(&self, plan: &Plan, node: &NodeContext) -> Result<Launch> {
-        let (schism, path) = (node.schism.to_string_lossy(), node.home.join(CONFIG_FILE));
+        let (schism, path) =
+            (node.schism_program.to_string_lossy(), node.directory.join(CONFIG_FILE));
         let mut launch = Launch::new([&*schism, "node", "--config", &path.to_string_lossy()]);
         if let Some(bug) = plan.suite.bug {
             launch.command.extend(["--bug".to_owned(), bug.to_string()]);
@@ -84,13 +85,13 @@ impl Target for BundledStore {
         let config = serde_yaml::to_string(&config::for_node(plan, node));
         let config = config.context("failed to write its configuration")?;
         launch.files.insert(CONFIG_FILE.to_owned(), config);
-        let mut environment = marks::environment(&node.home);
+        let mut environment = marks::environment(&node.directory);
         environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
-        Ok(Launch { environment, startup: node.timeouts.startup(), ..launch })
+        Ok(Launch { environment, startup_timeout: node.timeouts.startup(), ..launch })
     }
 
     fn validate(&self, suite: &Suite) -> Result<(), ValidationError> {
-        validate::options(suite)
+        validate::store_options(suite)
     }
 
     async fn ready(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
@@ -107,7 +108,7 @@ impl Target for BundledStore {
 }
 
 impl ClientEnvironment for BundledStore {
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+    fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
         let member = node.nodes.iter().find(|peer| !peer.is_spare).context("it has no member")?;
         Ok([("REDIS_URL".to_owned(), format!("redis://{}", member.address))].into())
     }
@@ -116,8 +117,9 @@ impl ClientEnvironment for BundledStore {
 #[async_trait]
 impl Replicas for BundledStore {
     async fn state(&self, node: &NodeContext, timeout: Duration) -> Result<ReplicaState> {
-        let busy = BackgroundWork::of(&control::info(node.address, timeout).await?)?.pending();
-        let digests = control::roots(node.address, timeout).await?;
+        let busy = BackgroundWork::from_info(&control::info(node.address, timeout).await?)?
+            .describe_pending();
+        let digests = control::merkle_roots(node.address, timeout).await?;
         Ok(ReplicaState { busy, digests, position: None })
     }
 
@@ -125,10 +127,11 @@ impl Replicas for BundledStore {
         control::status(node.address, timeout).await
     }
 
-    fn count(&self, suite: &Suite, keyspace: &str) -> usize {
+    fn replication_factor(&self, suite: &Suite, keyspace: &str) -> usize {
         let keyspace = suite.cluster.keyspaces.get(keyspace);
-        keyspace
-            .map_or(1, |keyspace| Configuration::initial(suite).replicas(keyspace.n).iter().sum())
+        keyspace.map_or(1, |keyspace| {
+            Configuration::initial(suite).replicas_per_datacentre(keyspace.n).iter().sum()
+        })
     }
 
     fn inspector(&self) -> Option<&dyn Inspector> {

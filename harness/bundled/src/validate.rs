@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::Function;
 use plan::configuration::{Configuration, validate_weights};
-use plan::suite::{DURATION_MAX, Suite, ValidationError, steps};
+use plan::suite::{DURATION_MAX, Suite, ValidationError, yaml_path};
 use store::Policy;
 use store::config::Quorum;
 use store::peer::gossip::GOSSIP_EVERY_MS;
@@ -14,15 +14,18 @@ use workloads::{Datatype, WorkloadSpec};
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
 /// Returns an error for the first option that the nodes would refuse.
-pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
+pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.timeout.is_zero() {
-        return Err(ValidationError::at(steps!["cluster", "timeout"], "must be greater than zero"));
+        return Err(ValidationError::at(
+            yaml_path!["cluster", "timeout"],
+            "must be greater than zero",
+        ));
     }
     for (key, time) in [("reap-every", cluster.reap_every), ("hint-age", cluster.hint_age)] {
         if let Some(time) = time.filter(|time| !(TIMER_MIN..=DURATION_MAX).contains(time)) {
             let message = format!("must be between {TIMER_MIN:?} and a week, not {time:?}");
-            return Err(ValidationError::at(steps!["cluster", key], message));
+            return Err(ValidationError::at(yaml_path!["cluster", key], message));
         }
     }
     if let Some(interval) = cluster.gossip_every
@@ -30,27 +33,31 @@ pub(super) fn options(suite: &Suite) -> Result<(), ValidationError> {
     {
         let (min, max) = GOSSIP_EVERY_MS.into_inner();
         let message = format!("must be from {min}ms to {max}ms, not {interval:?}");
-        return Err(ValidationError::at(steps!["cluster", "gossip-every"], message));
+        return Err(ValidationError::at(yaml_path!["cluster", "gossip-every"], message));
     }
     if cluster.memtable_bytes == Some(0) {
-        return Err(ValidationError::at(steps!["cluster", "memtable-bytes"], "must be at least 1"));
+        return Err(ValidationError::at(
+            yaml_path!["cluster", "memtable-bytes"],
+            "must be at least 1",
+        ));
     }
-    validate_weights(suite, &cluster.weights, steps!["cluster", "weights"])?;
+    validate_weights(suite, &cluster.weights, yaml_path!["cluster", "weights"])?;
     for (name, keyspace) in &cluster.keyspaces {
         if name.is_empty() || name.contains(':') {
             let message =
                 format!("a keyspace's name is a prefix of keys, without `:`, not `{name}`");
-            return Err(ValidationError::at(steps!["cluster", "keyspaces"], message));
+            return Err(ValidationError::at(yaml_path!["cluster", "keyspaces"], message));
         }
         if let Some((field, reason)) = keyspace.contradictions().into_iter().next() {
-            let path = steps!["cluster", "keyspaces", name.as_str(), field];
+            let path = yaml_path!["cluster", "keyspaces", name.as_str(), field];
             return Err(ValidationError::at(path, reason));
         }
     }
     validate_atomicity(suite)?;
     validate_expiry(suite)?;
     let placement_check = Configuration::initial(suite).check();
-    placement_check.map_err(|reason| reason.below(steps!["cluster", "keyspaces"]))
+    placement_check
+        .map_err(|reason| reason.into_validation_error(yaml_path!["cluster", "keyspaces"]))
 }
 
 /// Rejects the workload option `expiry` on a keyspace that would refuse every expiry command.
@@ -62,7 +69,7 @@ fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
             && (keyspace.quorum == Quorum::Sloppy || keyspace.policy == Policy::Siblings)
         {
             return Err(ValidationError::at(
-                steps!["cluster", "keyspaces", options.keyspace.as_str()],
+                yaml_path!["cluster", "keyspaces", options.keyspace.as_str()],
                 "`expiry` needs strict quorums and a policy other than `siblings`",
             ));
         }
@@ -85,7 +92,7 @@ fn validate_atomicity(suite: &Suite) -> Result<(), ValidationError> {
         });
         if needs_atomicity && !is_atomic {
             let message = format!("`{}` needs policy `consensus`", info.name);
-            let path = steps!["cluster", "keyspaces", info.keyspace, "policy"];
+            let path = yaml_path!["cluster", "keyspaces", info.keyspace, "policy"];
             return Err(ValidationError::at(path, message));
         }
     }

@@ -13,7 +13,7 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::leadership;
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 use crate::tasks::{JoinSet, join_all};
 
 /// How long a node may take to report its state, and the interval between two polls.
@@ -24,21 +24,21 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 pub type CatchUpBacklog = BTreeMap<String, Result<u64, String>>;
 
 /// Returns the first node that has not caught up and why, or `None` if all have.
-pub fn lag(backlog: &CatchUpBacklog) -> Option<String> {
+pub fn describe_lagging_node(backlog: &CatchUpBacklog) -> Option<String> {
     backlog.iter().find_map(|(node, pending)| match pending {
         Ok(0) => None,
-        Ok(replicas) => Some(behind(node, *replicas)),
+        Ok(replicas) => Some(describe_backlog(node, *replicas)),
         Err(why) => Some(format!("{node} does not answer: {why}")),
     })
 }
 
 /// Returns the message for a node that has not caught up.
-pub fn behind(node: &str, replicas: u64) -> String {
+pub fn describe_backlog(node: &str, replicas: u64) -> String {
     format!("{node} has yet to sync with {replicas} replicas")
 }
 
 /// Queries the catch-up status of all `nodes` concurrently.
-pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
+pub async fn query_backlogs(nodes: &BTreeMap<String, NodeProbe>) -> CatchUpBacklog {
     let queries = nodes.iter().map(|(name, node)| async move {
         let pending = node.status(REPLY_TIMEOUT).await.map(|status| status.catching_up);
         (name.clone(), pending.map_err(|error| format!("{error:#}")))
@@ -47,10 +47,13 @@ pub async fn ask(nodes: &BTreeMap<String, Probe>) -> CatchUpBacklog {
 }
 
 /// Waits until all `nodes` have caught up, for at most `limit`. The error names a node that still lags.
-pub(crate) async fn wait(nodes: &BTreeMap<String, Probe>, limit: Duration) -> Result<(), String> {
+pub(crate) async fn await_caught_up(
+    nodes: &BTreeMap<String, NodeProbe>,
+    limit: Duration,
+) -> Result<(), String> {
     let deadline = Instant::now() + limit;
     loop {
-        match lag(&ask(nodes).await) {
+        match describe_lagging_node(&query_backlogs(nodes).await) {
             None => return Ok(()),
             Some(why) if Instant::now() > deadline => {
                 return Err(format!("not within {limit:?}: {why}"));
@@ -91,11 +94,11 @@ pub enum RecoveryCondition {
 
 impl RestartWatch {
     /// Starts to measure the recovery of the `started` nodes, which `fault` has restarted. `nodes` are all members.
-    pub fn follow(
+    pub fn watch_recovery(
         &mut self,
         fault: u64,
         started: Vec<String>,
-        nodes: BTreeMap<String, Probe>,
+        nodes: BTreeMap<String, NodeProbe>,
         recovery: RecoveryCondition,
     ) {
         let must_catch_up = recovery != RecoveryCondition::Answers;
@@ -128,7 +131,7 @@ impl RestartWatch {
     }
 
     /// Returns the recovery times of one fault whose nodes have recovered, without waiting. Each is returned once.
-    pub fn seen(&mut self) -> Option<RecoveredNodes> {
+    pub fn try_next(&mut self) -> Option<RecoveredNodes> {
         self.tasks.try_join_next()?.ok()
     }
 
@@ -148,7 +151,7 @@ struct Poller {
 
 impl Poller {
     /// Polls until `is_enough` accepts the node's backlog. Replies to requests sent before `since` are ignored.
-    async fn poll_until(&self, node: &Probe, since: Instant, is_enough: impl Fn(u64) -> bool) {
+    async fn poll_until(&self, node: &NodeProbe, since: Instant, is_enough: impl Fn(u64) -> bool) {
         let is_satisfied = |(sent_at, replicas)| sent_at >= since && is_enough(replicas);
         loop {
             let mut last = self.last.lock().await;
@@ -168,7 +171,7 @@ impl Poller {
 /// Waits until all `nodes` are healthy and the restarted node `name` has caught up. Reports progress to `waits_for`.
 pub async fn await_healthy(
     name: &str,
-    nodes: &BTreeMap<String, Probe>,
+    nodes: &BTreeMap<String, NodeProbe>,
     waits_for: &watch::Sender<String>,
 ) {
     let others = nodes.len() - 1;
@@ -191,7 +194,7 @@ pub async fn await_healthy(
 
 /// Waits until the server `name` reaches the highest replication position that its peers reported when it first
 /// answered. Returns at once if its client cannot report positions, or if it has no peers.
-async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, Probe>) {
+async fn await_replication(name: &str, server: &NodeProbe, nodes: &BTreeMap<String, NodeProbe>) {
     let mut nodes = nodes.clone();
     let group = server.node.group();
     // A `ready_made` group runs a built-in target as a cluster of its own.
@@ -200,14 +203,14 @@ async fn await_replication(name: &str, server: &Probe, nodes: &BTreeMap<String, 
         None => probe.node.group().serves_clients,
     });
     if nodes.len() == 1
-        || !group.ready_made.map_or(group.serves_clients, |it| it.has_standing)
+        || !group.ready_made.map_or(group.serves_clients, |it| it.can_query_role)
         || !server.target.supports(Capability::Leader)
     {
         return;
     }
     let mut target_position = None;
     loop {
-        let roles = leadership::ask(nodes.clone()).await;
+        let roles = leadership::query_roles(nodes.clone()).await;
         if let Some(own_role) = roles.get(name) {
             target_position =
                 target_position.or_else(|| highest_position(name, &own_role.group, &roles));
@@ -241,9 +244,9 @@ mod tests {
     use super::*;
 
     /// Starts a node that is at rest. Returns it, and the number of questions it has got.
-    async fn node_at_rest() -> (BTreeMap<String, Probe>, Arc<AtomicUsize>) {
+    async fn node_at_rest() -> (BTreeMap<String, NodeProbe>, Arc<AtomicUsize>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let probe = Probe::at(Arc::new(BundledStore), listener.local_addr().unwrap());
+        let probe = NodeProbe::for_address(Arc::new(BundledStore), listener.local_addr().unwrap());
         let questions = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&questions);
         tokio::spawn(async move {
@@ -260,9 +263,14 @@ mod tests {
     }
 
     /// Follows `n1` for so many faults at once, until all have ended.
-    async fn follow(watch: &mut RestartWatch, nodes: &BTreeMap<String, Probe>, faults: u64) {
+    async fn follow(watch: &mut RestartWatch, nodes: &BTreeMap<String, NodeProbe>, faults: u64) {
         for fault in 0..faults {
-            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), RecoveryCondition::Answers);
+            watch.watch_recovery(
+                fault,
+                vec!["n1".to_owned()],
+                nodes.clone(),
+                RecoveryCondition::Answers,
+            );
         }
         for fault in 0..faults {
             assert!(watch.next(Duration::from_mins(1)).await.is_some(), "only {fault} have ended");
@@ -282,11 +290,16 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let nodes = BTreeMap::from([(
             "n1".to_owned(),
-            Probe::at(Arc::new(BundledStore), listener.local_addr().unwrap()),
+            NodeProbe::for_address(Arc::new(BundledStore), listener.local_addr().unwrap()),
         )]);
         let mut watch = RestartWatch::default();
         for fault in 0..50 {
-            watch.follow(fault, vec!["n1".to_owned()], nodes.clone(), RecoveryCondition::Answers);
+            watch.watch_recovery(
+                fault,
+                vec!["n1".to_owned()],
+                nodes.clone(),
+                RecoveryCondition::Answers,
+            );
         }
         let next = async || {
             let accepted = timeout(Duration::from_mins(1), listener.accept()).await;
@@ -326,7 +339,10 @@ mod tests {
     fn only_a_cluster_in_which_every_node_says_so_has_caught_up() {
         let lag = |n2: Result<u64, &str>| {
             let n2 = n2.map_err(str::to_owned);
-            lag(&CatchUpBacklog::from([("n1".to_owned(), Ok(0)), ("n2".to_owned(), n2)]))
+            describe_lagging_node(&CatchUpBacklog::from([
+                ("n1".to_owned(), Ok(0)),
+                ("n2".to_owned(), n2),
+            ]))
         };
         assert_eq!(lag(Ok(0)), None);
         let message = lag(Ok(2)).expect("it lags");
@@ -337,9 +353,9 @@ mod tests {
     #[tokio::test]
     async fn a_wait_in_vain_says_what_it_saw() {
         // Port 1 of this host accepts no connections.
-        let nowhere = Probe::at(Arc::new(BundledStore), ([127, 0, 0, 1], 1).into());
+        let nowhere = NodeProbe::for_address(Arc::new(BundledStore), ([127, 0, 0, 1], 1).into());
         let nodes = BTreeMap::from([("n1".to_owned(), nowhere)]);
-        let why = wait(&nodes, Duration::ZERO).await.expect_err("no node listens there");
+        let why = await_caught_up(&nodes, Duration::ZERO).await.expect_err("no node listens there");
         assert!(why.contains("n1 does not answer"), "{why}");
     }
 }

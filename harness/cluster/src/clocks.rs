@@ -71,7 +71,7 @@ impl Clock<'_> {
     }
 
     /// Subtracts the other skews from a reading, which leaves the offset that the skew in `slot` has caused.
-    pub fn attribute(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
+    pub fn isolate_skew(mut self, timed: &TimedReading, slot: SkewSlot) -> Result<Reading> {
         let after: ClockState = self.request(ClockRequest::State)?;
         let start = timed.before.true_micros;
         let period = start..=start + timed.elapsed.as_micros() as u64 + 1;

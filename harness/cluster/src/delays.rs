@@ -13,9 +13,9 @@ use crate::tasks::try_join_all;
 /// The longest delays that the test machines have caused. A field is `None` if it was not measured.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MachineDelays {
-    pub(crate) sync: Option<Duration>,
+    pub(crate) slowest_fsync: Option<Duration>,
     /// The longest delay of a remote host's reply to a heartbeat. Client requests use the same network path.
-    pub(crate) link: Option<Duration>,
+    pub(crate) slowest_heartbeat: Option<Duration>,
 }
 
 /// A measurement in progress.
@@ -34,7 +34,7 @@ impl Cluster {
             return Ok(DelayWatch::Local(FsyncWatch::start(run)));
         }
         for agent in &agents {
-            agent.ask::<()>(NodeCall::WatchDisk).await?;
+            agent.call_node::<()>(NodeCall::WatchDisk).await?;
             agent.take_longest_delay();
         }
         Ok(DelayWatch::Hosts(agents))
@@ -46,13 +46,16 @@ impl DelayWatch {
     pub async fn finish(self) -> Result<MachineDelays> {
         match self {
             DelayWatch::Local(watch) => {
-                Ok(MachineDelays { sync: watch.finish().await?, link: None })
+                Ok(MachineDelays { slowest_fsync: watch.finish().await?, slowest_heartbeat: None })
             }
             DelayWatch::Hosts(agents) => {
-                let syncs = agents.iter().map(|agent| agent.ask(NodeCall::SlowestSync));
+                let syncs = agents.iter().map(|agent| agent.call_node(NodeCall::SlowestSync));
                 let syncs: Vec<Option<Duration>> = try_join_all(syncs.collect()).await?;
                 let link = agents.iter().map(Agent::take_longest_delay).max();
-                Ok(MachineDelays { sync: syncs.into_iter().flatten().max(), link })
+                Ok(MachineDelays {
+                    slowest_fsync: syncs.into_iter().flatten().max(),
+                    slowest_heartbeat: link,
+                })
             }
         }
     }

@@ -12,10 +12,12 @@ use plan::seed::Seed;
 use plan::targets::NodeContext;
 use rand::RngExt;
 use sandbox::disk::recording::Model;
-use sandbox::disk::{Erased, Hits, LossReport, Orders, RestoredState, Trace};
+use sandbox::disk::{
+    DataSize, DiskFaultCounts, DiskFaultSettings, LossReport, RestoredState, Trace,
+};
 use sandbox::process::ExitEvidence;
 
-use crate::instance::{DataLocation, MachineRequest, ProcessOrder};
+use crate::instance::{DataLocation, MachineRequest, ProcessCommand};
 use crate::node::{ExpectedExit, Node};
 
 /// The data directory of one node.
@@ -26,7 +28,7 @@ pub struct Disk<'a> {
 
 impl Disk<'_> {
     /// Deletes all data of a killed node. Leaves the file `wiped`, so its start command can tell that it ran before.
-    pub fn erase(&mut self) -> Result<Erased> {
+    pub fn erase(&mut self) -> Result<DataSize> {
         assert!(!self.node.is_running(), "a node must be stopped before its disk is erased");
         self.node.has_new_disk = true;
         self.node.has_corrupted_disk = false;
@@ -46,7 +48,7 @@ impl Disk<'_> {
     }
 
     /// Copies the data directory of a paused node, and returns the size of the copy.
-    pub fn save_copy(&mut self) -> Result<Erased> {
+    pub fn save_copy(&mut self) -> Result<DataSize> {
         self.node.runner.request(MachineRequest::CopyDisk)
     }
 
@@ -58,13 +60,13 @@ impl Disk<'_> {
     }
 
     /// Returns the exit status if the node has rejected rolled-back or corrupted data. It can then be restarted.
-    pub fn exit_on_old_copy(&mut self) -> Result<Option<ExitEvidence>> {
+    pub fn exit_on_bad_data(&mut self) -> Result<Option<ExitEvidence>> {
         if let Some(exit) = self.node.poll_exit()?
             && self.node.classify_exit(exit)? == Some(ExpectedExit::BadDisk)
         {
             self.node.is_started = false;
         }
-        Ok(self.node.exit_on_old_copy)
+        Ok(self.node.exit_on_bad_data)
     }
 
     /// Counts further exits of a node as crashes again.
@@ -109,13 +111,13 @@ impl Disk<'_> {
 
     /// Sets which file operations fail from now on; `fault` seeds the random choice. When this returns, the previous
     /// settings have no further effect, and `fault_counts` includes all operations that they affected.
-    pub fn set_faults(&mut self, fault: u64, config: &Orders) -> Result<()> {
+    pub fn set_faults(&mut self, fault: u64, config: &DiskFaultSettings) -> Result<()> {
         let seed = Seed(self.plan.seed).stream(&format!("disk/{fault}")).random();
-        self.node.runner.request(MachineRequest::OrderDisk(Orders { seed, ..*config }))
+        self.node.runner.request(MachineRequest::OrderDisk(DiskFaultSettings { seed, ..*config }))
     }
 
     /// Makes the node pause at its crash point for a power loss, instead of killing itself. Returns whether it will.
-    pub fn set_stop_at_point(&mut self, stops: bool) -> Result<bool> {
+    pub fn set_pause_at_crash_point(&mut self, stops: bool) -> Result<bool> {
         self.node.runner.request(MachineRequest::StopAtPoint(stops))
     }
 
@@ -125,14 +127,14 @@ impl Disk<'_> {
         fault: u64,
         cuts_power: bool,
     ) -> Result<Option<ExitEvidence>> {
-        self.set_faults(fault, &Orders::default())?;
-        let kill = if cuts_power { ProcessOrder::PowerOff } else { ProcessOrder::Kill };
+        self.set_faults(fault, &DiskFaultSettings::default())?;
+        let kill = if cuts_power { ProcessCommand::PowerOff } else { ProcessCommand::Kill };
         self.node.exit_at_crash_point(kill).await
     }
 
     /// Returns how many file operations the injected faults have affected since the start of the run.
-    pub fn hits(&mut self) -> Result<Hits> {
-        self.node.hits()
+    pub fn fault_counts(&mut self) -> Result<DiskFaultCounts> {
+        self.node.disk_fault_counts()
     }
 
     /// Returns how many matching file operations a node has begun since the first call with `pattern`.
@@ -142,18 +144,23 @@ impl Disk<'_> {
     }
 
     /// Kills a node when it hits `breakpoint`. The node need not be running yet.
-    pub fn arm(&mut self, fault: u64, breakpoint: Breakpoint, cuts_power: bool) -> Result<()> {
+    pub fn set_breakpoint(
+        &mut self,
+        fault: u64,
+        breakpoint: Breakpoint,
+        cuts_power: bool,
+    ) -> Result<()> {
         self.node.runner.request(MachineRequest::Arm { fault, breakpoint, cuts_power })
     }
 
     /// Removes the breakpoint of `fault`, and returns its trace. After a hit, call `exit_at_breakpoint`.
-    pub fn disarm(&mut self, fault: u64, only_if_hit: bool) -> Result<Option<Trace>> {
+    pub fn remove_breakpoint(&mut self, fault: u64, only_if_hit: bool) -> Result<Option<Trace>> {
         self.node.runner.request(MachineRequest::Disarm { fault, only_if_hit })
     }
 
     /// Waits until a node that hit a breakpoint has exited. Returns `None` if it had exited for another reason.
     pub async fn exit_at_breakpoint(&mut self) -> Result<Option<ExitEvidence>> {
-        self.node.exit_at_crash_point(ProcessOrder::Kill).await
+        self.node.exit_at_crash_point(ProcessCommand::Kill).await
     }
 
     /// Corrupts a file of a killed node, and describes the change. Until its disk is erased, an exit is then no crash.
@@ -174,7 +181,7 @@ impl Disk<'_> {
     }
 
     /// Records which files the server writes, to detect data outside this disk. Call it before a disk fault.
-    pub fn survey_files(&mut self) -> Result<()> {
+    pub fn record_written_files(&mut self) -> Result<()> {
         self.node.runner.request(MachineRequest::SurveyFiles)
     }
 

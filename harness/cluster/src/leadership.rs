@@ -13,7 +13,7 @@ use workloads::Leadership;
 
 use super::Cluster;
 use crate::node::Node;
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 use crate::tasks::{JoinSet, join_all};
 
 /// How long a node may take to say whether it leads. It is short, because a paused node uses all of it.
@@ -23,18 +23,18 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(100);
 pub type ReportedRoles = BTreeMap<String, Leadership>;
 
 /// Queries the roles of all `nodes` concurrently. Unless a majority answers, retries with `timeouts.connect`.
-pub async fn ask(nodes: BTreeMap<String, Probe>) -> ReportedRoles {
+pub async fn query_roles(nodes: BTreeMap<String, NodeProbe>) -> ReportedRoles {
     let roles = query_roles_within(nodes.clone(), |_| REPLY_TIMEOUT).await;
     if roles.len() > nodes.len() / 2 {
         return roles;
     }
-    query_roles_within(nodes, Probe::request_timeout).await
+    query_roles_within(nodes, NodeProbe::request_timeout).await
 }
 
 /// Asks all of `nodes` for their roles once, each with the timeout that `timeout` returns.
 pub async fn query_roles_within(
-    nodes: BTreeMap<String, Probe>,
-    timeout: fn(&Probe) -> Duration,
+    nodes: BTreeMap<String, NodeProbe>,
+    timeout: fn(&NodeProbe) -> Duration,
 ) -> ReportedRoles {
     let queries = nodes
         .into_iter()
@@ -73,7 +73,7 @@ impl LeaderQuery {
                 if is_retry {
                     sleep(Self::RETRY_PAUSE).await;
                 }
-                (ask(probes).await, Instant::now())
+                (query_roles(probes).await, Instant::now())
             });
         }
         Err(if self.has_completed { "there is no leader" } else { NO_ANSWER })
@@ -84,7 +84,7 @@ const NO_ANSWER: &str = "nodes have not reported yet whether they are the leader
                          slow, or a `client-partition` blocks the query";
 
 /// Polls a node's role forever; the probe records each reply in the journal. Slow queries are repeated less often.
-async fn watch_role(probe: Probe, node_count: u32) {
+async fn watch_role(probe: NodeProbe, node_count: u32) {
     const TICK: Duration = Duration::from_millis(100);
     /// The pauses are long enough that the queries of all nodes together take at most `1 / COST_FACTOR` of the time.
     const COST_FACTOR: u32 = 40;
@@ -115,7 +115,7 @@ impl Cluster {
     pub fn watches_leaders(&self) -> bool {
         // A partition of clients would drop these queries too, and count them as proof that it hit the workload.
         let blocks_clients =
-            self.plan.faults.iter().any(|fault| fault.act.has(FaultTag::BlocksClients));
+            self.plan.faults.iter().any(|fault| fault.act.has_tag(FaultTag::BlocksClients));
         self.tested_nodes().count() > 1
             && !blocks_clients
             && self.plan.suite.cluster.supports(Capability::Leader)
@@ -159,6 +159,6 @@ impl Cluster {
         let is_peer =
             |node: &&mut Node| node.probe.node.group().shares_target_with(primary.group());
         let mut peers = self.nodes.values_mut().filter(is_peer);
-        peers.try_for_each(|node| node.write("leader", address.clone()))
+        peers.try_for_each(|node| node.write_file("leader", address.clone()))
     }
 }

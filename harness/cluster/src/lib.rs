@@ -55,11 +55,11 @@ use workloads::antithesis::Assertions;
 
 use crate::clocks::Clock;
 use crate::hosts::Agent;
-use crate::instance::{Instance, MachineRequest, ProcessOrder};
+use crate::instance::{Instance, MachineRequest, ProcessCommand};
 use crate::members::{MemberState, Members};
 use crate::network::Network;
 pub use crate::network::{DroppedPackets, LinkStatistics};
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 use crate::space::DiskSpaceWatch;
 use crate::starvation::CpuWaitSample;
 use crate::tasks::join_all;
@@ -70,7 +70,7 @@ const READY_CHECK_TIMEOUT: Duration = Duration::from_millis(250);
 const LEADER_STOP_DELAY: Duration = Duration::from_millis(400);
 
 /// How the process of each node ended. `None`: it was not running.
-pub type Exits = BTreeMap<String, Option<ExitEvidence>>;
+pub type ExitsByNode = BTreeMap<String, Option<ExitEvidence>>;
 
 /// Controls the processes of all nodes, and gives access to their [links](Cluster::links) and [disks](Cluster::disk).
 pub struct Cluster {
@@ -91,7 +91,7 @@ pub struct Cluster {
     /// The nodes that had a disk fault, and are still watched for reading their data back from outside that disk.
     pub watched_disks: BTreeSet<String>,
     /// Notices when the disk with the run directory is full.
-    pub space: DiskSpaceWatch,
+    pub disk_space: DiskSpaceWatch,
 }
 
 impl Cluster {
@@ -101,7 +101,7 @@ impl Cluster {
     }
 
     /// Returns a probe, which queries a node's state, for each tested node except the spares.
-    pub fn probes(&self) -> BTreeMap<String, Probe> {
+    pub fn probes(&self) -> BTreeMap<String, NodeProbe> {
         let members = self.tested_nodes().filter(|(name, _)| !self.is_spare(name));
         members.map(|(name, node)| (name.clone(), node.probe.clone())).collect()
     }
@@ -138,7 +138,7 @@ impl Cluster {
 
     /// Returns whether a node is a spare: not a member, and not running.
     pub fn is_spare(&self, name: &str) -> bool {
-        self.nodes.get(name).is_some_and(|node| matches!(node.state, MemberState::Spare(_)))
+        self.nodes.get(name).is_some_and(|node| matches!(node.member_state, MemberState::Spare(_)))
     }
 
     /// Returns a node, or an error if the name is unknown.
@@ -156,16 +156,16 @@ impl Cluster {
 
     /// Kills nodes concurrently (SIGKILL), and suspends their restart policies until [`Cluster::restart`]. The exit
     /// status is `None` for a node that had already exited, unless its policy was about to restart it.
-    pub async fn kill(&mut self, names: &[String]) -> Result<Exits> {
-        self.kill_by(ProcessOrder::Kill, names).await
+    pub async fn kill(&mut self, names: &[String]) -> Result<ExitsByNode> {
+        self.kill_by(ProcessCommand::Kill, names).await
     }
 
     /// Kills nodes as [`Cluster::kill`] does, and interrupts their fsyncs.
-    pub async fn power_off(&mut self, names: &[String]) -> Result<Exits> {
-        self.kill_by(ProcessOrder::PowerOff, names).await
+    pub async fn power_off(&mut self, names: &[String]) -> Result<ExitsByNode> {
+        self.kill_by(ProcessCommand::PowerOff, names).await
     }
 
-    async fn kill_by(&mut self, command: ProcessOrder, names: &[String]) -> Result<Exits> {
+    async fn kill_by(&mut self, command: ProcessCommand, names: &[String]) -> Result<ExitsByNode> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let kills = selected.map(|(name, node)| async {
@@ -187,7 +187,7 @@ impl Cluster {
         names.sort_by_key(|name| self.nodes.get(name).map(|it| it.supervision.first_started_at));
         for name in &names {
             let node = self.node(name)?;
-            if !node.is_started && node.restart.is_none() && !self.is_spare(name) {
+            if !node.is_started && node.pending_restart.is_none() && !self.is_spare(name) {
                 self.node(name)?.start().await?;
             }
         }
@@ -197,9 +197,9 @@ impl Cluster {
     /// Stops a node (SIGSTOP). Returns `None` if it had ended by itself.
     pub async fn pause(&mut self, name: &str) -> Result<Option<StateEvidence>> {
         self.node(name)?.skip_backoff().await?;
-        let evidence = self.signal(name, ProcessOrder::Pause).await?;
+        let evidence = self.send_signal(name, ProcessCommand::Pause).await?;
         if evidence.is_some() {
-            self.node(name)?.record(EventKind::Pause, "");
+            self.node(name)?.record_event(EventKind::Pause, "");
         }
         Ok(evidence)
     }
@@ -207,18 +207,22 @@ impl Cluster {
     /// Continues a stopped node (SIGCONT). Returns `None` if it has ended meanwhile.
     pub async fn resume(&mut self, name: &str) -> Result<Option<StateEvidence>> {
         // Record the event first, because the node may answer clients before its thread states have been read.
-        self.node(name)?.record(EventKind::Resume, "");
-        self.signal(name, ProcessOrder::Resume).await
+        self.node(name)?.record_event(EventKind::Resume, "");
+        self.send_signal(name, ProcessCommand::Resume).await
     }
 
-    async fn signal(&mut self, name: &str, command: ProcessOrder) -> Result<Option<StateEvidence>> {
+    async fn send_signal(
+        &mut self,
+        name: &str,
+        command: ProcessCommand,
+    ) -> Result<Option<StateEvidence>> {
         self.finish_restarts(&[name.to_owned()]).await?;
         let node = self.node(name)?;
         if node.is_started { node.runner.control(command).await } else { Ok(None) }
     }
 
     /// Returns how long each running node has waited for a CPU since it was started.
-    pub fn waits(&self) -> CpuWaitSample {
+    pub fn cpu_waits(&self) -> CpuWaitSample {
         let cpu_wait =
             |(name, node): (&String, &Node)| Some((name.clone(), node.runner.cpu_wait()?));
         self.tested_nodes().filter_map(cpu_wait).collect()
@@ -231,7 +235,8 @@ impl Cluster {
 
     /// Returns a future that completes with the cause when the connection to a remote host is lost.
     pub fn lost_host(&self) -> impl Future<Output = anyhow::Error> + use<> {
-        let mut losses: FuturesUnordered<_> = self.agents().into_iter().map(Agent::lost).collect();
+        let mut losses: FuturesUnordered<_> =
+            self.agents().into_iter().map(Agent::wait_until_lost).collect();
         async move {
             let Some(loss) = losses.next().await else { return pending().await };
             loss
@@ -291,7 +296,7 @@ impl Cluster {
 impl Drop for Cluster {
     /// Ends all processes before the first disk is unmounted.
     fn drop(&mut self) {
-        self.nodes.values_mut().for_each(|node| node.runner.abandon());
+        self.nodes.values_mut().for_each(|node| node.runner.kill_without_wait());
     }
 }
 

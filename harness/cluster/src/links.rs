@@ -62,7 +62,7 @@ impl Links {
     }
 
     /// Queues the packets of `links` until the fault heals. On relays this is a partition, which holds data back.
-    pub fn hold(&mut self, fault: u64, links: &Grudge) -> Result<()> {
+    pub fn queue_packets(&mut self, fault: u64, links: &Grudge) -> Result<()> {
         if !matches!(self.network, Network::Namespaces(_)) {
             return self.partition(fault, links);
         }
@@ -186,7 +186,7 @@ impl Links {
     }
 
     /// Returns the packet counters of each link that was ever impaired.
-    pub fn carried(&self) -> LinkStatistics {
+    pub fn packet_counters(&self) -> LinkStatistics {
         match &self.network {
             Network::Namespaces(fabric) => fabric.carried(),
             Network::Relays(relays) => relays.carried(),
@@ -195,13 +195,15 @@ impl Links {
     }
 
     /// Returns how many packets `links` have queued and dropped since the start of the run.
-    pub fn held_packets(&mut self, links: &Grudge) -> Result<PacketQueueCounts> {
+    pub fn queue_counts(&mut self, links: &Grudge) -> Result<PacketQueueCounts> {
         let mut total = PacketQueueCounts::default();
         if !matches!(self.network, Network::Namespaces(_)) {
             let held = self.dropped()?.into_iter().filter(|((from, to), _)| links.cuts(from, to));
             return Ok(PacketQueueCounts { queued: held.map(|(_, chunks)| chunks).sum(), ..total });
         }
-        for (_, link) in self.carried().iter().filter(|((from, to), _)| links.cuts(from, to)) {
+        for (_, link) in
+            self.packet_counters().iter().filter(|((from, to), _)| links.cuts(from, to))
+        {
             total.queued += link.packets - link.lost;
             total.dropped += link.overflowed + link.cut + link.lost;
         }
@@ -218,11 +220,11 @@ impl Links {
 
     /// Replaces all partitions of the network. On this machine, that is atomic.
     fn apply_partitions(&mut self) -> Result<()> {
-        let blocked = self.faults.partition();
+        let blocked = self.faults.partitioned_links();
         let result: Result<()> = match &mut self.network {
             Network::Namespaces(fabric) => fabric.set_cut(&blocked).map_err(Into::into),
             Network::Relays(relays) => relays.set_cut(&blocked).map_err(Into::into),
-            Network::Hosts(hosts) => hosts.set_cut(&blocked),
+            Network::Hosts(hosts) => hosts.set_partition(&blocked),
         };
         result.context("failed to change the partition")
     }

@@ -27,9 +27,11 @@ impl Shell for Machine {
             Machine::Local => {
                 Box::pin(async move { command::run_with(argv, &environment, timeout).await })
             }
-            Machine::Host(agent) => {
-                Box::pin(agent.ask(NodeCall::Run { environment, words: argv.to_vec(), timeout }))
-            }
+            Machine::Host(agent) => Box::pin(agent.call_node(NodeCall::Run {
+                environment,
+                words: argv.to_vec(),
+                timeout,
+            })),
         }
     }
 }
@@ -44,7 +46,7 @@ impl Machine {
     ) -> Result<Reading> {
         match self {
             Machine::Local => clocks::measure_clock_offset(client, timeout).await,
-            Machine::Host(agent) => agent.ask(NodeCall::ReadClock { client, timeout }).await,
+            Machine::Host(agent) => agent.call_node(NodeCall::ReadClock { client, timeout }).await,
         }
     }
 }

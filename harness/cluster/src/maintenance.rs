@@ -9,7 +9,7 @@ use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::node::{Node, PANIC_EXIT_CODE};
-use super::{Cluster, Exits};
+use super::{Cluster, ExitsByNode};
 use crate::tasks::join_all;
 
 /// How long a started node may take to answer or exit. After that, its outcome is unknown.
@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StartOutcome {
     /// The node answers clients.
-    Runs,
+    Running,
     /// The node exited by itself. Contains the end of its log.
     Refused(String),
     /// The node is still starting, or it crashed, which is reported like any crash.
@@ -31,7 +31,7 @@ pub enum StartOutcome {
 
 impl Cluster {
     /// Stops nodes concurrently with their stop signal. The exit status is `None` for nodes that were not running.
-    pub async fn stop_gracefully(&mut self, names: &[String]) -> Result<Exits> {
+    pub async fn stop_gracefully(&mut self, names: &[String]) -> Result<ExitsByNode> {
         self.finish_restarts(names).await?;
         let selected = self.nodes.iter_mut().filter(|(name, _)| names.contains(name));
         let stops =
@@ -52,7 +52,7 @@ impl Cluster {
         let deadline = Instant::now() + START_TIMEOUT;
         for name in names {
             let node = self.node(name)?;
-            while node.is_running() && node.probe.answers(REPLY_TIMEOUT).await.is_err() {
+            while node.is_running() && node.probe.check_ready(REPLY_TIMEOUT).await.is_err() {
                 if Instant::now() >= deadline {
                     return Ok(Some(name.clone()));
                 }
@@ -99,8 +99,8 @@ async fn await_start_outcome(node: &mut Node, deadline: Instant) -> Result<Start
                 return Ok(StartOutcome::Refused(node.end_of_log()));
             }
             Some(_) => return Ok(StartOutcome::Unknown),
-            None if node.probe.answers(REPLY_TIMEOUT).await.is_ok() => {
-                return Ok(StartOutcome::Runs);
+            None if node.probe.check_ready(REPLY_TIMEOUT).await.is_ok() => {
+                return Ok(StartOutcome::Running);
             }
             None => sleep(POLL_INTERVAL).await,
         }

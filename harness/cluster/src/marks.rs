@@ -44,7 +44,7 @@ pub struct MetricScrapers {
 impl MetricScrapers {
     /// Starts a task for each node, if marks depend on metrics.
     pub fn start(suite: &Suite, cluster: &Cluster) -> MetricScrapers {
-        let sources = suite.cluster.target().info.marks.clone();
+        let sources = suite.cluster.target().info.coverage_marks.clone();
         let names = sources.values().filter_map(|source| match source {
             MarkSource::Metric(name) => Some(name),
             MarkSource::Log(_) => None,
@@ -116,7 +116,7 @@ pub fn collect(suite: &Suite, run: &RunDirectory, counters: &[Counter]) -> Resul
     let node_dirs: Vec<_> = suite.node_names().iter().map(|node| run.node(node)).collect();
     let mut marks = Marks::new();
     let (mut names, mut patterns) = (Vec::new(), Vec::new());
-    for (name, source) in target.info.marks.clone() {
+    for (name, source) in target.info.coverage_marks.clone() {
         let hits = match &source {
             MarkSource::Log(pattern) => {
                 names.push(name.clone());

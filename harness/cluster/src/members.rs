@@ -14,13 +14,13 @@ use plan::configuration::Configuration;
 use plan::fault::MembershipSnapshot;
 use plan::targets::NodeGroup;
 use plan::targets::keyspaces::{CONFIG_FILE, ConfigEdit};
-use plan::targets::membership::View;
+use plan::targets::membership::MembershipView;
 use sandbox::process::ExitEvidence;
 
 use super::Cluster;
 use super::maintenance::is_error_exit;
 use super::node::Node;
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 use crate::tasks::join_all;
 
 const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
@@ -40,15 +40,15 @@ pub enum MemberState {
 }
 
 /// All nodes by name, spare ones included.
-pub type NodeProbes = BTreeMap<String, Probe>;
+pub type NodeProbes = BTreeMap<String, NodeProbe>;
 
 /// The views of all nodes at one time.
 #[derive(Clone, Debug)]
 pub struct MembershipViews {
     /// The view with the highest epoch.
-    pub latest: View,
+    pub latest: MembershipView,
     /// The view of each node, or why it gave none.
-    pub views: BTreeMap<String, Result<View, String>>,
+    pub views: BTreeMap<String, Result<MembershipView, String>>,
 }
 
 /// Tracks which nodes of a cluster are members, and starts and stops those that join and leave.
@@ -76,7 +76,7 @@ impl Members<'_> {
         let target = self.cluster.target.clone();
         let Some(api) = target.keyspaces() else { return Ok(()) };
         let node = self.cluster.node(name)?;
-        node.write(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
+        node.write_file(CONFIG_FILE, api.edit_config(&node.probe.node, edit)?)
     }
 
     /// Returns the members and spares of `group`, to choose the next change. `busy` nodes are in use by other faults.
@@ -103,7 +103,7 @@ impl Members<'_> {
                 snapshot.replicas =
                     keyspaces.values().map(|keyspace| keyspace.n).max().unwrap_or(1);
             }
-            if let MemberState::Spare(_) = node.state {
+            if let MemberState::Spare(_) = node.member_state {
                 snapshot.spares.insert(name.clone(), weight);
                 continue;
             }
@@ -119,11 +119,11 @@ impl Members<'_> {
     pub fn state(&mut self, name: &str) -> Result<MemberState> {
         let node = self.cluster.node(name)?;
         node.update_member_state()?;
-        Ok(node.state.clone())
+        Ok(node.member_state.clone())
     }
 
     /// Starts a spare on an empty directory, so that it joins. With `replaces`, it takes that dead member's place.
-    pub async fn admit(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
+    pub async fn start_joining(&mut self, name: &str, replaces: Option<&str>) -> Result<()> {
         self.cluster.disk(name)?.erase()?;
         self.edit_config(name, ConfigEdit::Join { replaces })?;
         self.join_again(name).await
@@ -132,16 +132,20 @@ impl Members<'_> {
     /// Retries a refused join. The node keeps its data, because the join may have succeeded before a member refused it.
     pub async fn join_again(&mut self, name: &str) -> Result<()> {
         let node = self.cluster.node(name)?;
-        node.state = MemberState::Joining(None);
+        node.member_state = MemberState::Joining(None);
         node.start().await
     }
 
     /// Turns refused nodes outside `view` back into spares. Fails if a node outside it is still joining or leaving.
-    pub fn reset_failed_joins(&mut self, group: &NodeGroup, view: &View) -> Result<(), String> {
+    pub fn reset_failed_joins(
+        &mut self,
+        group: &NodeGroup,
+        view: &MembershipView,
+    ) -> Result<(), String> {
         let is_absent = |name: &str| group.contains(name) && !view.has_member(name);
         for (name, node) in self.cluster.nodes.iter_mut().filter(|(name, _)| is_absent(name)) {
-            match node.state {
-                MemberState::Joining(Some(_)) => node.state = MemberState::Spare(None),
+            match node.member_state {
+                MemberState::Joining(Some(_)) => node.member_state = MemberState::Spare(None),
                 MemberState::Joining(None) => return Err(format!("{name} has yet to join")),
                 MemberState::Leaving => {
                     return Err(format!("{name} is no longer a member, but has not exited yet"));
@@ -154,32 +158,32 @@ impl Members<'_> {
 
     /// Records that a member is leaving or being removed, so that its exit is not a crash.
     pub fn mark_leaving(&mut self, name: &str) -> Result<()> {
-        self.cluster.node(name)?.state = MemberState::Leaving;
+        self.cluster.node(name)?.member_state = MemberState::Leaving;
         Ok(())
     }
 
     /// Undoes [`Members::mark_leaving`] for a node that remains a member.
     pub fn cancel_leave(&mut self, name: &str) -> Result<()> {
         let node = self.cluster.node(name)?;
-        if node.state == MemberState::Leaving {
-            node.state = MemberState::Member;
+        if node.member_state == MemberState::Leaving {
+            node.member_state = MemberState::Member;
         }
         Ok(())
     }
 
     /// Kills a former member, unless the target's nodes exit by themselves when they are removed.
-    pub async fn retire(&mut self, name: &str) -> Result<()> {
+    pub async fn stop_removed(&mut self, name: &str) -> Result<()> {
         let node = self.cluster.node(name)?;
         if !node.probe.membership().exits_when_removed()
             && let Some(exit) = node.kill().await?
         {
-            node.state = MemberState::Spare(Some(exit));
+            node.member_state = MemberState::Spare(Some(exit));
         }
         Ok(())
     }
 
     /// Kills a member and deletes its data for good. Returns `None` if it had ended by itself.
-    pub async fn lose(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
+    pub async fn destroy(&mut self, name: &str) -> Result<Option<ExitEvidence>> {
         Ok(self.destroy_nodes(&[name.to_owned()]).await?.remove(name))
     }
 
@@ -192,17 +196,17 @@ impl Members<'_> {
         let exits: BTreeMap<_, _> = killed.filter_map(|(name, exit)| Some((name, exit?))).collect();
         for name in exits.keys() {
             self.cluster.disk(name)?.erase()?;
-            self.cluster.node(name)?.state = MemberState::Spare(None);
+            self.cluster.node(name)?.member_state = MemberState::Spare(None);
         }
         Ok(exits)
     }
 
     /// Records a completed change in the nodes' states and files. *Requires* that all members have seen `view`.
-    pub fn record_members(&mut self, view: &View) -> Result<()> {
+    pub fn record_members(&mut self, view: &MembershipView) -> Result<()> {
         for name in view.members.keys() {
             let node = self.cluster.node(name)?;
-            if node.state == MemberState::Joining(None) {
-                node.state = MemberState::Member;
+            if node.member_state == MemberState::Joining(None) {
+                node.member_state = MemberState::Member;
                 self.cluster.disk(name)?.mark_ready()?;
             }
             self.edit_config(name, ConfigEdit::Members(view, &self.cluster.plan.clone().suite))?;
@@ -214,7 +218,7 @@ impl Members<'_> {
 impl Node {
     /// Updates the state if a leaving node has exited, or a joining node has exited with a refusal. Neither is a crash.
     pub(super) fn update_member_state(&mut self) -> Result<()> {
-        if !matches!(self.state, MemberState::Joining(_) | MemberState::Leaving) {
+        if !matches!(self.member_state, MemberState::Joining(_) | MemberState::Leaving) {
             return Ok(());
         }
         let Some(exit) = self.poll_exit()? else { return Ok(()) };
@@ -222,12 +226,12 @@ impl Node {
         if is_error_exit(exit) && self.has_disk_failed()? {
             return Ok(());
         }
-        let has_left =
-            self.state == MemberState::Leaving && (exit.code == Some(0) || is_error_exit(exit));
+        let has_left = self.member_state == MemberState::Leaving
+            && (exit.code == Some(0) || is_error_exit(exit));
         if has_left {
-            self.state = MemberState::Spare(Some(exit));
+            self.member_state = MemberState::Spare(Some(exit));
         } else if is_error_exit(exit) {
-            self.state = MemberState::Joining(Some(self.end_of_log()));
+            self.member_state = MemberState::Joining(Some(self.end_of_log()));
         } else {
             return Ok(());
         }
@@ -237,7 +241,7 @@ impl Node {
 }
 
 /// Asks all `nodes` for their views. Returns an error if none answers.
-pub async fn survey(nodes: &NodeProbes) -> Result<MembershipViews> {
+pub async fn query_views(nodes: &NodeProbes) -> Result<MembershipViews> {
     query_views_during(nodes, None).await
 }
 
@@ -248,7 +252,7 @@ pub async fn query_views_during(
     subject: Option<&str>,
 ) -> Result<MembershipViews> {
     let queries = nodes.iter().map(async |(name, node)| {
-        let view = node.view(REPLY_TIMEOUT).await;
+        let view = node.membership_view(REPLY_TIMEOUT).await;
         (name.clone(), view.map_err(|why| format!("{name} does not answer: {why:#}")))
     });
     let views: BTreeMap<_, _> = join_all(queries).await.into_iter().collect();
@@ -257,7 +261,8 @@ pub async fn query_views_during(
     });
     let trusted: Vec<_> = trusted.map(|(_, view)| view).collect();
     let without_epoch = || trusted.iter().copied().flatten().filter(|it| it.lacks_epoch);
-    let votes = |view: &View| without_epoch().filter(|it| it.has_same_members(view)).count();
+    let votes =
+        |view: &MembershipView| without_epoch().filter(|it| it.has_same_members(view)).count();
     let latest =
         trusted.iter().max_by_key(|view| view.as_ref().ok().map(|it| (it.epoch, votes(it))));
     let latest = latest.copied().ok_or_else(|| anyhow!("there is no other member"))?;
@@ -276,7 +281,7 @@ impl MembershipViews {
 
     /// Fails with the reason unless all members agree on the latest view, and have finished the change.
     pub fn check_converged(&self) -> Result<(), String> {
-        let View { epoch, members, phase, .. } = &self.latest;
+        let MembershipView { epoch, members, phase, .. } = &self.latest;
         if let Some(phase) = phase {
             return Err(format!("a membership change is in progress (phase `{phase}`)"));
         }

@@ -44,7 +44,7 @@ impl EnteredNetwork {
         hosts: &BTreeMap<String, Host>,
         on_wait: impl Fn(&Host),
     ) -> Result<EnteredNetwork> {
-        hosts::turn::take(hosts, on_wait)?;
+        hosts::turn::lock_hosts(hosts, on_wait)?;
         isolation::stay_outside()?;
         Ok(EnteredNetwork { network_mode: "hosts".to_owned(), fallback_reason: None })
     }
@@ -55,7 +55,7 @@ impl NetworkMode {
     /// harness. *Requires* a single-threaded process. After an error the process must exit, see [`isolation::enter`].
     pub fn enter(self) -> Result<EnteredNetwork> {
         let fallback_reason = match self {
-            NetworkMode::Auto => doctor::obstacle()?,
+            NetworkMode::Auto => doctor::namespace_obstacle()?,
             NetworkMode::Namespaces | NetworkMode::Relays => None,
         };
         if fallback_reason.is_some() || self == NetworkMode::Relays {
@@ -68,7 +68,7 @@ impl NetworkMode {
     }
 
     /// Returns the argument that selects this mode in a repro command, with a leading space, or "" for the default.
-    pub fn words(self) -> &'static str {
+    pub fn as_argument(self) -> &'static str {
         match self {
             NetworkMode::Auto => "",
             NetworkMode::Namespaces => " --network-mode namespaces",

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use plan::suite::{NodesByLocation, Timeouts};
-use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use plan::targets::membership::{Change, ChangeError, MembershipApi, MembershipView};
 use plan::targets::{Leader, NodeContext, NodeGroup, ReplicaState, ResolvedTarget, Status, Target};
 use results::events::Journal;
 use workloads::{BoxFuture, Leadership};
@@ -19,7 +19,7 @@ use crate::machine::Machine;
 
 /// A handle for querying one node.
 #[derive(Clone)]
-pub struct Probe {
+pub struct NodeProbe {
     /// The system under test, which implements the queries.
     pub target: Arc<ResolvedTarget>,
     /// The node's name, addresses and directories.
@@ -32,14 +32,21 @@ pub struct Probe {
     pub(super) health_timeout: Duration,
 }
 
-impl Probe {
-    pub(crate) fn new(target: Arc<ResolvedTarget>, node: NodeContext) -> Probe {
+impl NodeProbe {
+    pub(crate) fn new(target: Arc<ResolvedTarget>, node: NodeContext) -> NodeProbe {
         let (journal, is_stopping, after_start, health_timeout) = Default::default();
-        Probe { target, node: Arc::new(node), journal, is_stopping, after_start, health_timeout }
+        NodeProbe {
+            target,
+            node: Arc::new(node),
+            journal,
+            is_stopping,
+            after_start,
+            health_timeout,
+        }
     }
 
     /// Fails unless the node's `after-start` command has succeeded and the node passes the target's ready check.
-    pub async fn answers(&self, timeout: Duration) -> Result<()> {
+    pub async fn check_ready(&self, timeout: Duration) -> Result<()> {
         self.after_start.check()?;
         self.run_ready_check(timeout).await
     }
@@ -74,7 +81,8 @@ impl Probe {
     /// Asks whether the node is the leader, and records the reply in the run's event journal.
     pub async fn role(&self, timeout: Duration) -> Result<Leadership> {
         let sent_at = std::time::Instant::now();
-        let role = self.with_timeout(timeout, self.leader()?.role(&self.node, timeout)).await?;
+        let role =
+            self.with_timeout(timeout, self.leader()?.leadership(&self.node, timeout)).await?;
         self.journal.record_role(&self.node.name, sent_at, role.leads);
         Ok(role)
     }
@@ -88,7 +96,7 @@ impl Probe {
         self.target.membership().expect("the suite was checked for the target's capabilities")
     }
 
-    pub(crate) async fn view(&self, timeout: Duration) -> Result<View> {
+    pub(crate) async fn membership_view(&self, timeout: Duration) -> Result<MembershipView> {
         let mut view =
             self.with_timeout(timeout, self.membership().view(&self.node, timeout)).await?;
         // Each group has its own members, even if the server lists those of all groups.
@@ -99,7 +107,11 @@ impl Probe {
     }
 
     /// Requests a membership change through this node. A timeout is indeterminate.
-    pub async fn request(&self, change: &Change, timeout: Duration) -> Result<(), ChangeError> {
+    pub async fn request_change(
+        &self,
+        change: &Change,
+        timeout: Duration,
+    ) -> Result<(), ChangeError> {
         let query = async { Ok(self.membership().request(&self.node, change, timeout).await) };
         let result = self.with_timeout(timeout, Box::pin(query)).await;
         result.map_err(|error| ChangeError::Indeterminate(error.to_string()))?
@@ -135,7 +147,7 @@ impl Probe {
     }
 
     /// For tests: returns the probe of a local node of which only the address is known.
-    pub fn at(target: Arc<dyn Target>, address: SocketAddr) -> Probe {
+    pub fn for_address(target: Arc<dyn Target>, address: SocketAddr) -> NodeProbe {
         let target = Arc::new(ResolvedTarget::new(target, &[address.to_string()]));
         let [home, local_home, data, schism] = <[PathBuf; 4]>::default();
         let (name, nodes) = (address.to_string(), Vec::new());
@@ -144,18 +156,18 @@ impl Probe {
         let node = NodeContext {
             name,
             address,
-            home,
+            directory: home,
             data,
             nodes,
             support_nodes: Vec::new(),
             program: None,
-            local_home,
-            schism,
+            local_directory: local_home,
+            schism_program: schism,
             groups,
             datacentres: NodesByLocation::new(),
             timeouts,
-            machine,
+            shell: machine,
         };
-        Probe::new(target, node)
+        NodeProbe::new(target, node)
     }
 }

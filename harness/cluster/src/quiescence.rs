@@ -10,7 +10,7 @@ use std::time::Duration;
 use plan::targets::ReplicaState;
 use tokio::time::{Instant, sleep};
 
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 
 /// The state of one node, or why it did not answer.
 pub(crate) type ReplicaReply = Result<ReplicaState, String>;
@@ -39,7 +39,7 @@ pub(crate) fn find_divergence(replies: &BTreeMap<String, ReplicaReply>) -> Optio
 /// Waits until the cluster has been quiescent for `settle`, for at most `timeout` plus `settle`. Returns how long that
 /// took, or after a timeout why the cluster was not quiescent.
 pub async fn quiesce(
-    nodes: &BTreeMap<String, Probe>,
+    nodes: &BTreeMap<String, NodeProbe>,
     timeout: Duration,
     settle: Duration,
 ) -> Result<Duration, String> {
@@ -70,7 +70,7 @@ pub async fn quiesce(
 }
 
 /// Fails unless the replicas of each database behind the service under test agree. [`quiesce`] skips that comparison.
-pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
+pub async fn compare_dependencies(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
     let mut roles = BTreeMap::<&str, BTreeMap<String, ReplicaReply>>::new();
     for (name, probe) in nodes.iter().filter(|(_, probe)| probe.node.group().is_dependency()) {
         let reply = query_replica(probe).await;
@@ -81,7 +81,7 @@ pub async fn compare_dependencies(nodes: &BTreeMap<String, Probe>) -> Result<(),
     })
 }
 
-async fn query_replica(probe: &Probe) -> ReplicaReply {
+async fn query_replica(probe: &NodeProbe) -> ReplicaReply {
     probe.replica_state(Duration::from_secs(1)).await.map_err(|error| format!("{error:#}"))
 }
 
@@ -97,7 +97,7 @@ mod tests {
     ) -> ReplicaState {
         let quiet = BackgroundWork { hints_pending, awaiting_replies, nodes_down, catching_up };
         let digests = vec![("set/n1,n2".to_owned(), root.to_owned())];
-        ReplicaState { busy: quiet.pending(), digests, position: None }
+        ReplicaState { busy: quiet.describe_pending(), digests, position: None }
     }
 
     fn of(replies: [ReplicaReply; 2]) -> BTreeMap<String, ReplicaReply> {

@@ -9,7 +9,7 @@ use sandbox::process::ExitEvidence;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
-use super::instance::{MachineRequest, ProcessEnd, ProcessOrder};
+use super::instance::{MachineRequest, ProcessCommand, StopResult};
 use super::node::ShutdownScope;
 
 const DEFAULT_STOP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,7 +52,8 @@ impl Cluster {
         node.runner.request::<()>(MachineRequest::BeginShutdown)?;
         node.is_started = false;
         node.probe.is_stopping.store(true, Ordering::Relaxed);
-        node.restart = Some(PendingRestart { fault, began: Instant::now(), log_length, program });
+        node.pending_restart =
+            Some(PendingRestart { fault, began: Instant::now(), log_length, program });
         self.advance_restart(name, QUICK_SHUTDOWN).await.map(|()| true)
     }
 
@@ -74,7 +75,7 @@ impl Cluster {
     async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
         let stops_by_kill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
-        let Some(PendingRestart { fault, began, log_length, .. }) = node.restart else {
+        let Some(PendingRestart { fault, began, log_length, .. }) = node.pending_restart else {
             return Ok(());
         };
         let timeout = node.launch.stop_timeout.unwrap_or(DEFAULT_STOP_TIMEOUT);
@@ -82,8 +83,8 @@ impl Cluster {
             if let Some(exit) = node.runner.request(MachineRequest::PollShutdown)? {
                 break Shutdown { exit, killed_after: None };
             } else if began.elapsed() >= timeout {
-                let ProcessEnd { was_running, exit } =
-                    node.runner.control(ProcessOrder::Kill).await?;
+                let StopResult { was_running, exit } =
+                    node.runner.control(ProcessCommand::Kill).await?;
                 break Shutdown { exit, killed_after: was_running.then_some(timeout) };
             } else if began.elapsed() >= wait {
                 return Ok(());
@@ -96,7 +97,7 @@ impl Cluster {
         }
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);
-        let program = node.restart.take().and_then(|restart| restart.program);
+        let program = node.pending_restart.take().and_then(|restart| restart.program);
         let plan = self.plan.clone();
         self.node(name)?.set_program(&plan, program)?;
         self.restart(&[name.to_owned()]).await

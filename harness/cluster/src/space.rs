@@ -24,7 +24,7 @@ const MESSAGES: [&str; 4] = ["no space left", "enospc", "storagefull", "disk is 
 
 /// The disk with the run directory is full.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("{}. {}", self.gap(), Reason::ResultsDiskFull.remedy())]
+#[error("{}. {}", self.unknown_reason(), Reason::ResultsDiskFull.remedy())]
 pub struct DiskFull {
     directory: PathBuf,
     /// How the full disk was detected.
@@ -33,14 +33,14 @@ pub struct DiskFull {
 
 impl DiskFull {
     /// Returns a `DiskFull` if the cause of `error` is a failed write to a full disk. It keeps the error's text.
-    pub fn behind(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
+    pub fn from_error(error: &anyhow::Error, directory: &Path) -> Option<DiskFull> {
         let mut causes = error.chain().filter_map(|cause| cause.downcast_ref::<io::Error>());
         let evidence = error.to_string();
         causes.any(is_out_of_space).then(|| DiskFull { directory: directory.to_owned(), evidence })
     }
 
     /// Returns this error as a reason for the verdict `Unknown`.
-    pub fn gap(&self) -> Undecided {
+    pub fn unknown_reason(&self) -> Undecided {
         let DiskFull { directory, evidence } = self;
         Reason::ResultsDiskFull
             .because(format!("the disk with {} is full: {evidence}", directory.display()))
@@ -90,26 +90,27 @@ impl DiskSpaceWatch {
 impl Cluster {
     /// Fails if the disk is full, or was at an earlier call. Checks at most every `POLL_INTERVAL`, unless `is_urgent`.
     pub(super) fn check_space(&mut self, is_urgent: bool) -> Result<(), DiskFull> {
-        let is_due =
-            is_urgent || self.space.checked_at.is_none_or(|last| last.elapsed() >= POLL_INTERVAL);
-        if is_due && self.space.full.is_none() {
-            self.space.checked_at = Some(Instant::now());
-            let directory = self.space.directory.clone();
-            self.space.full =
+        let is_due = is_urgent
+            || self.disk_space.checked_at.is_none_or(|last| last.elapsed() >= POLL_INTERVAL);
+        if is_due && self.disk_space.full.is_none() {
+            self.disk_space.checked_at = Some(Instant::now());
+            let directory = self.disk_space.directory.clone();
+            self.disk_space.full =
                 self.detect_full_disk().map(|evidence| DiskFull { directory, evidence });
         }
-        self.space.full.clone().map_or(Ok(()), Err)
+        self.disk_space.full.clone().map_or(Ok(()), Err)
     }
 
     fn detect_full_disk(&mut self) -> Option<String> {
-        let free_bytes = self.space.free_bytes().filter(|free| *free < LOW_BYTES)?;
-        if free_bytes < PROBE_BYTES as u64 && self.space.refuses_write() {
+        let free_bytes = self.disk_space.free_bytes().filter(|free| *free < LOW_BYTES)?;
+        if free_bytes < PROBE_BYTES as u64 && self.disk_space.refuses_write() {
             return Some("it has no free space".to_owned());
         }
         let mut reporter = None;
         for (name, node) in self.nodes.iter().filter(|(_, node)| !node.runner.is_remote()) {
             let length = node.log_length();
-            let start = self.space.log_lengths.insert(name.clone(), length).unwrap_or_default();
+            let start =
+                self.disk_space.log_lengths.insert(name.clone(), length).unwrap_or_default();
             if length != start {
                 let text = node.log_since(start).to_ascii_lowercase();
                 let reports_full = MESSAGES.iter().any(|message| text.contains(message));
@@ -118,8 +119,10 @@ impl Cluster {
         }
         let reporter = reporter?;
         // A node may log the error that a fault has injected into its peer.
-        let is_injected =
-            self.nodes.values_mut().any(|node| node.hits().is_ok_and(|hits| hits.full > 0));
+        let is_injected = self
+            .nodes
+            .values_mut()
+            .any(|node| node.disk_fault_counts().is_ok_and(|hits| hits.full > 0));
         let free_mib = free_bytes >> 20;
         (!is_injected).then(|| {
             format!("{reporter} has logged that it has no space, and {free_mib} MiB are free")

@@ -26,7 +26,7 @@ use super::machine::Machine;
 use super::members::MemberState;
 use super::network::Network;
 use super::node::{Node, NodeRunner, instance_setup};
-use super::probe::Probe;
+use super::probe::NodeProbe;
 use super::space::DiskSpaceWatch;
 use super::{Cluster, Links, catch_up};
 
@@ -36,18 +36,22 @@ const CATCH_UP_PER_PAIR: Duration = Duration::from_millis(40);
 impl Cluster {
     /// Builds and starts the cluster for a benchmark, and waits until all nodes answer. The nodes record no events or
     /// request traces, which would slow them down.
-    pub async fn start(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
-        let mut cluster = Cluster::build(plan, directory, /* records_events */ false).await?;
-        cluster.launch().await?;
+    pub async fn start_without_events(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
+        let mut cluster = Cluster::create_with(plan, directory, /* records_events */ false).await?;
+        cluster.start_nodes().await?;
         Ok(cluster)
     }
 
     /// Builds the network and writes the files of every node, without starting any.
-    pub async fn create(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
-        Cluster::build(plan, directory, /* records_events */ true).await
+    pub async fn create_stopped(plan: &Plan, directory: &RunDirectory) -> Result<Cluster> {
+        Cluster::create_with(plan, directory, /* records_events */ true).await
     }
 
-    async fn build(plan: &Plan, directory: &RunDirectory, records_events: bool) -> Result<Cluster> {
+    async fn create_with(
+        plan: &Plan,
+        directory: &RunDirectory,
+        records_events: bool,
+    ) -> Result<Cluster> {
         workloads::exported::clear();
         let links = Links::new(Network::build(plan, directory).await?, &plan.suite)?;
         let mut cluster = Cluster {
@@ -57,14 +61,14 @@ impl Cluster {
             target: plan.suite.cluster.target(),
             hosts_file: String::new(),
             plan: Arc::new(plan.clone()),
-            groups: plan.suite.groups().into(),
+            groups: plan.suite.tested_groups().into(),
             timeouts: plan.suite.timeouts,
             watched_disks: BTreeSet::new(),
-            space: DiskSpaceWatch::new(directory.path()),
+            disk_space: DiskSpaceWatch::new(directory.path()),
         };
         let mut launches = Vec::new();
-        for name in [plan.suite.node_names(), plan.suite.support_names()].concat() {
-            let probe = cluster.probe(plan, &name, &directory.node(&name))?;
+        for name in [plan.suite.node_names(), plan.suite.support_node_names()].concat() {
+            let probe = cluster.create_probe(plan, &name, &directory.node(&name))?;
             let launch = probe.target.launch(plan, &probe.node);
             let launch = launch.with_context(|| format!("failed to prepare node {name}"))?;
             launches.push((probe, launch));
@@ -81,9 +85,9 @@ impl Cluster {
                 probe.health_timeout = check.timeout();
             }
             let name = probe.node.name.clone();
-            let mut node = cluster.prepare(probe, launch, directory.node(&name)).await?;
+            let mut node = cluster.prepare_node(probe, launch, directory.node(&name)).await?;
             if node.receives_faults() && !members.contains(&name) {
-                node.state = MemberState::Spare(None);
+                node.member_state = MemberState::Spare(None);
             }
             cluster.nodes.insert(name, node);
         }
@@ -91,8 +95,8 @@ impl Cluster {
     }
 
     /// Fills `hosts_file`. If any node declares `host-names`, installs it as `/etc/hosts` for this run's processes.
-    fn publish_host_names(&mut self, launches: &[(Probe, Launch)]) -> Result<()> {
-        for (Probe { node, .. }, launch) in launches {
+    fn publish_host_names(&mut self, launches: &[(NodeProbe, Launch)]) -> Result<()> {
+        for (NodeProbe { node, .. }, launch) in launches {
             for name in &launch.host_names {
                 let is_valid =
                     !name.is_empty() && !name.contains(|c: char| c.is_whitespace() || c == '#');
@@ -112,7 +116,7 @@ impl Cluster {
     }
 
     /// Records the starts, exits and leader changes of all nodes in `journal` from now on.
-    pub fn record_to(&mut self, journal: &Journal) {
+    pub fn record_events_to(&mut self, journal: &Journal) {
         for node in self.nodes.values_mut() {
             node.probe.journal = journal.clone();
         }
@@ -121,14 +125,14 @@ impl Cluster {
     /// Runs the target's `setup` again. *Requires* a running cluster that has only one group of nodes.
     pub async fn set_up_again(&self) -> Result<()> {
         let (suite, target) = (&self.plan.suite, &self.target);
-        let nodes = self.contexts(&suite.member_names());
+        let nodes = self.node_contexts(&suite.member_names());
         let group = target.setup(suite, SetupScope::Group, &nodes).await;
         group.and(target.setup(suite, SetupScope::Cluster, &nodes).await)
     }
 
     /// Marks all writes so far as durable, so that no simulated power loss undoes the nodes' initialization. From now
     /// on, this is repeated whenever a node becomes ready on an erased disk.
-    pub async fn settle_disks(&mut self) -> Result<()> {
+    pub async fn make_disks_durable(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.syncs_new_disks = true;
             node.runner.request::<()>(MachineRequest::Settle)?;
@@ -140,19 +144,19 @@ impl Cluster {
 
     /// Returns the driver, which creates the workload's clients for this cluster.
     pub fn driver(&self) -> Arc<dyn Driver> {
-        let Probe { target, node, .. } =
+        let NodeProbe { target, node, .. } =
             &self.tested_nodes().next().expect("a cluster has nodes").1.probe;
-        let own = target.info.environment.as_ref().and_then(|hooks| hooks.driver(node));
+        let own = target.info.client_environment.as_ref().and_then(|hooks| hooks.driver(node));
         own.unwrap_or_else(|| Arc::clone(&target.info.driver))
     }
 
     /// Returns the addresses and directories of these nodes. *Panics* if a name is unknown.
-    pub fn contexts(&self, names: &[String]) -> Vec<NodeContext> {
+    pub fn node_contexts(&self, names: &[String]) -> Vec<NodeContext> {
         names.iter().map(|name| (*self.nodes[name].probe.node).clone()).collect()
     }
 
     /// Waits until all nodes have caught up with each other. Before that they refuse reads.
-    pub async fn ready(&self) -> Result<()> {
+    pub async fn await_caught_up(&self) -> Result<()> {
         self.caught_up().await
     }
 
@@ -164,14 +168,19 @@ impl Cluster {
         let is_on_hosts = matches!(self.links.network, Network::Hosts(_));
         let hint = if is_on_hosts { " (the hosts must reach each other's ports)" } else { "" };
         async move {
-            catch_up::wait(&probes, deadline).await.map_err(|why| {
+            catch_up::await_caught_up(&probes, deadline).await.map_err(|why| {
                 anyhow!("the cluster did not become ready (`timeouts.startup`): {why}{hint}")
             })
         }
     }
 
     /// Writes the files of a node, without starting it.
-    async fn prepare(&self, probe: Probe, mut launch: Launch, directory: PathBuf) -> Result<Node> {
+    async fn prepare_node(
+        &self,
+        probe: NodeProbe,
+        mut launch: Launch,
+        directory: PathBuf,
+    ) -> Result<Node> {
         let plan = &*self.plan;
         let name = probe.node.name.as_str();
         let error_context = || format!("failed to prepare node {name}");
@@ -195,7 +204,7 @@ impl Cluster {
             for (file, text) in &setup.files {
                 write_file(&directory.join(file), text)?;
             }
-            hosts.agent(name).ask::<()>(NodeCall::Create(Box::new(setup))).await?;
+            hosts.agent(name).call_node::<()>(NodeCall::Create(Box::new(setup))).await?;
             NodeRunner::Remote(hosts.agent(name).clone())
         } else {
             let network =
@@ -219,17 +228,17 @@ impl Cluster {
         let guest = Guest {
             name: container.map_or(&node.name, |it| &it.hostname).clone(),
             options: container.map(|it| it.options.clone()),
-            home: node.home.clone(),
+            home: node.directory.clone(),
             hosts: container.map_or(&self.hosts_file, |it| &it.hosts).clone(),
             address,
             seed: self.plan.seed,
-            launcher: node.schism.clone(),
+            launcher: node.schism_program.clone(),
         };
         Rootfs::mount(&Image::open(image)?, volume.as_deref(), &guest, network, &launch.environment)
             .map(Some)
     }
 
-    fn probe(&self, plan: &Plan, name: &str, directory: &Path) -> Result<Probe> {
+    fn create_probe(&self, plan: &Plan, name: &str, directory: &Path) -> Result<NodeProbe> {
         let local_home =
             std::path::absolute(directory).context("failed to find the working directory")?;
         let (machine, home, schism) = if let Network::Hosts(hosts) = &self.links.network {
@@ -247,14 +256,14 @@ impl Cluster {
             Network::Namespaces(_) if let Some(port) = interactive_port => {
                 (self.links.network.ip(node), port).into()
             }
-            Network::Relays(_) => self.links.network.client(node),
+            Network::Relays(_) => self.links.network.client_address(node),
             _ => (self.links.network.ip(node), port(node)).into(),
         };
         let members = plan.suite.member_names();
         let peer = |it: String| Peer {
             is_spare: !members.contains(&it),
             address: address(&it),
-            link: self.links.network.peer(&it, name),
+            link_address: self.links.network.peer_address(&it, name),
             name: it,
         };
         let mut data = disk_of(&home);
@@ -265,17 +274,17 @@ impl Cluster {
             name: name.to_owned(),
             address: address(name),
             data,
-            home,
-            local_home,
+            directory: home,
+            local_directory: local_home,
             nodes: plan.suite.node_names().into_iter().map(peer).collect(),
-            support_nodes: plan.suite.support_names().into_iter().map(peer).collect(),
+            support_nodes: plan.suite.support_node_names().into_iter().map(peer).collect(),
             program: None,
-            schism,
+            schism_program: schism,
             groups: Arc::clone(&self.all_groups),
             datacentres: plan.suite.cluster.datacentres.clone(),
             timeouts: self.timeouts,
-            machine: Arc::new(machine),
+            shell: Arc::new(machine),
         };
-        Ok(Probe::new(Arc::clone(&self.target), node))
+        Ok(NodeProbe::new(Arc::clone(&self.target), node))
     }
 }

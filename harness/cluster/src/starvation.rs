@@ -15,7 +15,7 @@ use super::delays::MachineDelays;
 use super::stall_watch::StallWatch;
 
 /// The share of a sampling interval that a node must have waited for its streak to continue.
-const STRETCH_SHARE_MIN: f64 = 0.8;
+const STREAK_SHARE_MIN: f64 = 0.8;
 
 /// A sample of all running nodes: process id, and how long that process has waited so far.
 pub(crate) type CpuWaitSample = BTreeMap<String, (i32, Duration)>;
@@ -31,13 +31,13 @@ pub struct StallTimer {
 impl StallTimer {
     /// Begins a period now.
     pub fn start(cluster: &Cluster) -> StallTimer {
-        let waits = CpuWaits { last: cluster.waits(), totals: BTreeMap::new() };
+        let waits = CpuWaits { last: cluster.cpu_waits(), totals: BTreeMap::new() };
         StallTimer { start: Instant::now(), waits, stalls: StallWatch::start() }
     }
 
     /// Takes a sample, and returns the stall time so far. It never decreases, and never exceeds the elapsed time.
     pub fn total(&mut self, cluster: &Cluster) -> Duration {
-        self.add(cluster.waits()).lost
+        self.add(cluster.cpu_waits()).stall_time
     }
 
     /// Adds a sample that the caller has taken, and returns the elapsed time and the stall time so far.
@@ -77,21 +77,21 @@ pub struct Starvation {
     /// The slowest fsync, and the longest delay of a remote host.
     pub delays: MachineDelays,
     /// The longest time for which the harness did not run.
-    pub stall: Option<Duration>,
+    pub longest_harness_stall: Option<Duration>,
     /// The stall time of the sampled period, as [`StallTimer`] measures it.
-    pub lost: Option<Duration>,
+    pub stall_time: Option<Duration>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 struct NodeWait {
     sum: Duration,
-    current_stretch: Duration,
+    current_streak: Duration,
     longest: Duration,
 }
 
 impl Starvation {
     /// Adds a `sample`, taken at `now`. The origin of `now` must be the same for all samples.
-    pub fn look(&mut self, now: Duration, sample: CpuWaitSample) {
+    pub fn add_sample(&mut self, now: Duration, sample: CpuWaitSample) {
         if let Some((last_time, before)) = &self.last {
             let interval = now.saturating_sub(*last_time);
             self.sampled += interval;
@@ -108,7 +108,7 @@ impl Starvation {
     }
 
     /// Returns the totals in the format of the history.
-    pub fn note(&self) -> Starved {
+    pub fn to_history_note(&self) -> Starved {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let wait = |node: &NodeWait| CpuWait {
             total_ms: millis(node.sum),
@@ -117,10 +117,10 @@ impl Starvation {
         Starved {
             sampled_ms: millis(self.sampled),
             nodes: self.nodes.iter().map(|(node, waits)| (node.clone(), wait(waits))).collect(),
-            slowest_sync_ms: self.delays.sync.map(millis),
-            latest_host_ms: self.delays.link.map(millis),
-            harness_stall_ms: self.stall.map(millis),
-            lost_ms: self.lost.map(millis),
+            slowest_sync_ms: self.delays.slowest_fsync.map(millis),
+            latest_host_ms: self.delays.slowest_heartbeat.map(millis),
+            harness_stall_ms: self.longest_harness_stall.map(millis),
+            lost_ms: self.stall_time.map(millis),
         }
     }
 }
@@ -128,10 +128,10 @@ impl Starvation {
 impl NodeWait {
     fn add(&mut self, waited: Duration, interval: Duration) {
         self.sum += waited;
-        let is_continuous = waited >= interval.mul_f64(STRETCH_SHARE_MIN);
-        self.current_stretch =
-            if is_continuous { self.current_stretch + waited } else { Duration::ZERO };
-        self.longest = self.longest.max(self.current_stretch).max(waited);
+        let is_continuous = waited >= interval.mul_f64(STREAK_SHARE_MIN);
+        self.current_streak =
+            if is_continuous { self.current_streak + waited } else { Duration::ZERO };
+        self.longest = self.longest.max(self.current_streak).max(waited);
     }
 }
 
@@ -161,10 +161,10 @@ mod tests {
         let looks =
             [(0, 1, 5), (50, 1, 10), (100, 1, 60), (150, 1, 105), (200, 1, 110), (300, 2, 7)];
         for (now, process, waited) in looks {
-            starvation.look(ms(now), [("n1".to_owned(), (process, ms(waited)))].into());
+            starvation.add_sample(ms(now), [("n1".to_owned(), (process, ms(waited)))].into());
         }
         let expected =
             json!({ "of ms": 300, "nodes": { "n1": { "waited ms": 105, "at a stretch ms": 95 } } });
-        assert_eq!(json!(starvation.note()), expected);
+        assert_eq!(json!(starvation.to_history_note()), expected);
     }
 }

@@ -92,7 +92,7 @@ impl Recorded {
     pub fn finish(&mut self, disk: &MountedDisk) -> io::Result<usize> {
         (self.sees_syncs, self.has_mapped_writes) = (disk.sees_syncs, disk.has_mapped_writes());
         self.gaps.extend(disk.limits(Lost::default()).into_iter().map(Gap::scope));
-        disk.mark()
+        disk.current_crash_point()
     }
 }
 

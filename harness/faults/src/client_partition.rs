@@ -38,7 +38,7 @@ pub struct ClientPartitionAct {
     drop: Direction,
 }
 
-affects!(ClientPartitionAct.nodes);
+impl_affected!(ClientPartitionAct.nodes);
 
 /// The `client-partition` fault: drops packets between clients and nodes.
 pub struct ClientPartition;

@@ -10,7 +10,7 @@ use std::time::Instant;
 use cluster::clocks::{SkewSlot, TimedReading};
 use cluster::tasks::JoinHandle;
 use plan::skew::Skew;
-use plan::suite::steps;
+use plan::suite::yaml_path;
 use sandbox::clock::SKEWS_MAX;
 use tokio::time::timeout;
 
@@ -33,7 +33,7 @@ pub struct ClockSkewAct {
     skew: Skew,
 }
 
-affects!(ClockSkewAct.node);
+impl_affected!(ClockSkewAct.node);
 
 /// The `clock` fault, and the state of one active skew.
 pub struct Clock {
@@ -79,7 +79,7 @@ impl Fault for Clock {
         for (number, skew) in spec.skews.iter().enumerate() {
             let is_too_late = matches!(skew, Skew::Jump { after, .. } if *after >= spec.lasting);
             if is_too_late || skew.is_none() {
-                let path = [path, steps!["skews", number]].concat();
+                let path = [path, yaml_path!["skews", number]].concat();
                 let message = "does not skew the clock while the fault is active";
                 return Err(ValidationError::at(&path, message));
             }
@@ -91,13 +91,13 @@ impl Fault for Clock {
     fn draw(spec: &ClockSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let candidates = &cx.suite.nodes_or_all(&spec.nodes);
         let is_skewed = |node: &String| {
-            cx.planned.iter().filter(|other| cx.meets(other)).any(|other| {
+            cx.planned.iter().filter(|other| cx.may_overlap(other)).any(|other| {
                 let may_be_any = cx.follows_leader || other.leader.is_some();
                 other.act.data::<Clock>().is_some_and(|clock| may_be_any || clock.node == *node)
             })
         };
         let skew = spec.skews[rng.random_range(0..spec.skews.len())].clone();
-        let wanted = spec.at_once.of(candidates.len());
+        let wanted = spec.at_once.count_among(candidates.len());
         let free = shuffled(candidates, rng).into_iter().filter(|node| !is_skewed(node));
         let act = |node| cx.for_whole_period(ClockSkewAct { node, skew: skew.clone() });
         let acts: Vec<_> = free.take(wanted).map(act).collect();
@@ -143,7 +143,7 @@ impl Clock {
         self.reading = None;
         // The node may be killed or paused. A later reading will succeed.
         let Ok(Ok(measured)) = measured else { return Ok(()) };
-        let measured = cx.cluster.clock(&self.act.node)?.attribute(&measured, slot)?;
+        let measured = cx.cluster.clock(&self.act.node)?.isolate_skew(&measured, slot)?;
         let is_first = cx.evidence.notes().is_empty();
         cx.evidence
             .note(if is_first { "clock at first" } else { "clock at last" }, measured.to_string());

@@ -61,7 +61,7 @@ pub struct CommandAct {
     may_exit: bool,
 }
 
-affects!(CommandAct.nodes);
+impl_affected!(CommandAct.nodes);
 
 impl CommandSpec {
     /// Returns the candidate commands: `run` alone, or those of the target's actions that match `action`.
@@ -81,9 +81,9 @@ impl CommandAct {
     /// Returns the commands `run`, `evidence` and `undo` for one node.
     fn render(&self, templates: &Templates) -> ValidationResult<[Vec<String>; 3]> {
         Ok([
-            templates.command("run", &self.run)?,
-            templates.command("evidence", &self.evidence)?,
-            templates.command("undo", &self.undo)?,
+            templates.render_command("run", &self.run)?,
+            templates.render_command("evidence", &self.evidence)?,
+            templates.render_command("undo", &self.undo)?,
         ])
     }
 }
@@ -100,7 +100,7 @@ pub struct Command {
     /// At most one task, which runs the commands of the current stage. Dropping the task kills the commands.
     task: JoinSet<Outcomes>,
     /// The nodes on which `run` has succeeded.
-    applied: Vec<String>,
+    succeeded_nodes: Vec<String>,
     /// When `run` had ended on all nodes.
     run_ended_at: Option<Instant>,
     /// The exit status of each node that has exited as `may-exit` allows.
@@ -180,10 +180,11 @@ impl Fault for Command {
 impl Command {
     /// Enters `stage`, and starts its commands.
     fn start(&mut self, stage: Stage, cx: &FaultContext<'_>) -> Result<()> {
-        let nodes = if stage == Stage::CheckingEvidence { &self.applied } else { &self.act.nodes };
+        let nodes =
+            if stage == Stage::CheckingEvidence { &self.succeeded_nodes } else { &self.act.nodes };
         let (timeout, mut calls) = (cx.cluster.timeouts.command(), Vec::new());
-        for node in cx.cluster.contexts(nodes) {
-            let [run, evidence, undo] = self.act.render(&Templates::of(&node))?;
+        for node in cx.cluster.node_contexts(nodes) {
+            let [run, evidence, undo] = self.act.render(&Templates::for_node(&node))?;
             let (command, timeout, retry_for) = match stage {
                 Stage::Running => {
                     (run, timeout.saturating_add(self.act.extra_time), Duration::ZERO)
@@ -201,7 +202,7 @@ impl Command {
     }
 
     fn needs_undo(&self, node: &String) -> bool {
-        self.applied.contains(node) && !self.exits.contains_key(node)
+        self.succeeded_nodes.contains(node) && !self.exits.contains_key(node)
     }
 
     /// Records the results of the current stage, and enters the next one.
@@ -227,7 +228,7 @@ impl Command {
         }
         if self.stage == Stage::Running {
             self.run_ended_at = Some(Instant::now());
-            self.applied.clone_from(&succeeded);
+            self.succeeded_nodes.clone_from(&succeeded);
             if !self.act.evidence.is_empty() && !succeeded.is_empty() {
                 return self.start(Stage::CheckingEvidence, cx);
             }
@@ -257,7 +258,7 @@ impl Command {
             if let Some(exit) = cx.cluster.node(node)?.take_allowed_exit()? {
                 self.exits.insert(node.clone(), exit.to_string());
                 cx.evidence.note_each("exit", &self.exits);
-                if self.applied.contains(node)
+                if self.succeeded_nodes.contains(node)
                     || self.run_ended_at.is_none_or(|ended_at| ended_at.elapsed() < EXIT_DELAY_MAX)
                 {
                     cx.evidence.set_effective(true);
@@ -312,7 +313,7 @@ impl Nemesis for Command {
 
     fn progress(&self) -> FaultProgress {
         let has_lasting_effect =
-            self.act.may_exit || !self.act.undo.is_empty() && !self.applied.is_empty();
+            self.act.may_exit || !self.act.undo.is_empty() && !self.succeeded_nodes.is_empty();
         match self.stage {
             Stage::Running | Stage::CheckingEvidence => FaultProgress::Applying,
             Stage::Active if has_lasting_effect => FaultProgress::Active,
@@ -340,7 +341,7 @@ async fn run_with_retries(
 ) -> (String, Result<String>) {
     let start = Instant::now();
     loop {
-        let result = node.machine.run(&command, timeout).await;
+        let result = node.shell.run(&command, timeout).await;
         if result.is_ok() || start.elapsed() >= retry_for {
             return (node.name, result);
         }

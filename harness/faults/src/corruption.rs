@@ -44,7 +44,7 @@ fn is_default(mode: &Decay) -> bool {
     *mode == Decay::default()
 }
 
-affects!(CorruptionAct.node);
+impl_affected!(CorruptionAct.node);
 
 /// The `corruption` fault: corrupts a file, and later replaces the disk.
 pub struct Corruption {
@@ -66,7 +66,7 @@ impl Fault for Corruption {
             replaced, as after a wipe.",
         evidence: "changed files and offsets, and whether the node started on them",
         example: "corruption: { every: 4s, lasting: 500ms }",
-        selects: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk, FaultTag::CorruptsFiles],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("corrupted SSTable", 4, "files: table, every: 600ms, lasting: 600ms")],

@@ -95,7 +95,7 @@ pub struct CrashPointAct {
     model: Option<Model>,
 }
 
-affects!(CrashPointAct.node);
+impl_affected!(CrashPointAct.node);
 
 impl CrashPointSpec {
     fn act(&self, node: String, default_nth: u64) -> CrashPointAct {
@@ -193,7 +193,7 @@ impl Fault for CrashPoint {
             let message = "cannot be combined with `recovery`, during which the node is down";
             return invalid("run", message);
         }
-        let command = Templates::example(suite, &act.node).command("run", &act.run);
+        let command = Templates::example(suite, &act.node).render_command("run", &act.run);
         command.map(drop).or_else(|error| invalid("run", &error.message))
     }
 
@@ -262,7 +262,7 @@ impl CrashPoint {
             );
         }
         if let Some(probe) = cx.cluster.probes().get(&self.act.node).filter(|_| self.act.recovery)
-            && probe.answers(cx.cluster.timeouts.command()).await.is_err()
+            && probe.check_ready(cx.cluster.timeouts.command()).await.is_err()
         {
             cx.evidence
                 .note(FaultWindow::NOT_COMPLETE, "the node was still recovering; raise --window");
@@ -280,7 +280,8 @@ impl CrashPoint {
         let must_crash_now = self.act.before.nth.is_none()
             && (matches!(result, Some(Ok(_))) || is_ending && self.act.run.is_empty());
         let is_over = is_ending || must_crash_now || matches!(result, Some(Err(_)));
-        let Some(trace) = cx.cluster.disk(&self.act.node)?.disarm(cx.fault, !is_over)? else {
+        let Some(trace) = cx.cluster.disk(&self.act.node)?.remove_breakpoint(cx.fault, !is_over)?
+        else {
             return Ok(());
         };
         cx.evidence.note(CrashPointAct::OPERATIONS, trace.shapes);
@@ -307,7 +308,11 @@ impl Nemesis for CrashPoint {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         let must_restart = self.act.recovery && self.crash_now("first exit", &mut cx).await?;
         let cuts_power = self.act.by == CrashKind::PowerLoss;
-        cx.cluster.disk(&self.act.node)?.arm(cx.fault, self.act.before.clone(), cuts_power)?;
+        cx.cluster.disk(&self.act.node)?.set_breakpoint(
+            cx.fault,
+            self.act.before.clone(),
+            cuts_power,
+        )?;
         if must_restart {
             cx.cluster.restart(from_ref(&self.act.node)).await?;
         }
@@ -315,9 +320,9 @@ impl Nemesis for CrashPoint {
             return Ok(());
         }
         cx.evidence.note("command", "had not ended");
-        for node in cx.cluster.contexts(from_ref(&self.act.node)) {
-            let command = Templates::of(&node).command("run", &self.act.run)?;
-            self.command.spawn(async move { node.machine.run(&command, DURATION_MAX).await });
+        for node in cx.cluster.node_contexts(from_ref(&self.act.node)) {
+            let command = Templates::for_node(&node).render_command("run", &self.act.run)?;
+            self.command.spawn(async move { node.shell.run(&command, DURATION_MAX).await });
         }
         Ok(())
     }

@@ -7,7 +7,7 @@
 use std::fmt;
 
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
-use sandbox::disk::{Hits, Orders};
+use sandbox::disk::{DiskFaultCounts, DiskFaultSettings};
 
 use super::power_loss::discard_unsynced;
 use super::prelude::*;
@@ -64,13 +64,13 @@ pub struct DiskAct {
     power_loss: bool,
 }
 
-affects!(DiskAct.node);
+impl_affected!(DiskAct.node);
 
 /// The `disk` fault: makes writes or fsyncs of one node fail, or slows them down.
 pub struct Disk {
     act: DiskAct,
     /// The disk's counts of failed and delayed operations when the fault began.
-    before: Hits,
+    before: DiskFaultCounts,
 }
 
 impl Fault for Disk {
@@ -129,15 +129,15 @@ impl Fault for Disk {
     }
 
     fn nemesis(act: DiskAct) -> Disk {
-        Disk { act, before: Hits::default() }
+        Disk { act, before: DiskFaultCounts::default() }
     }
 }
 
 #[async_trait]
 impl Nemesis for Disk {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.disk(&self.act.node)?.hits()?;
-        cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &orders(self.act.error))
+        self.before = cx.cluster.disk(&self.act.node)?.fault_counts()?;
+        cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &fault_settings(self.act.error))
     }
 
     async fn heal(&mut self, mut cx: FaultContext<'_>) -> Result<Healed> {
@@ -145,8 +145,8 @@ impl Nemesis for Disk {
         let mut exits =
             if self.act.power_loss { Some(cx.cluster.power_off(node).await?) } else { None };
         // Stop injecting errors before reading the counts. Otherwise a failure in between would go unnoticed.
-        cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &Orders::default())?;
-        let now = cx.cluster.disk(&self.act.node)?.hits()?;
+        cx.cluster.disk(&self.act.node)?.set_faults(cx.fault, &DiskFaultSettings::default())?;
+        let now = cx.cluster.disk(&self.act.node)?.fault_counts()?;
         let failed = now.failures().saturating_sub(self.before.failures());
         let slow = now.slow_syncs.saturating_sub(self.before.slow_syncs);
         cx.evidence.set_effective(failed + slow > 0);
@@ -172,12 +172,14 @@ impl Nemesis for Disk {
 }
 
 /// Returns the settings that make the node's file layer produce `error`.
-fn orders(error: DiskError) -> Orders {
-    let no_faults = Orders::default();
+fn fault_settings(error: DiskError) -> DiskFaultSettings {
+    let no_faults = DiskFaultSettings::default();
     match error {
-        DiskError::FailingWrites(failing_writes) => Orders { failing_writes, ..no_faults },
-        DiskError::FailingSyncs(failing_syncs) => Orders { failing_syncs, ..no_faults },
-        DiskError::Full => Orders { full: 1.0, ..no_faults },
-        DiskError::SlowSyncs(slow_syncs) => Orders { slow_syncs, ..no_faults },
+        DiskError::FailingWrites(failing_writes) => {
+            DiskFaultSettings { failing_writes, ..no_faults }
+        }
+        DiskError::FailingSyncs(failing_syncs) => DiskFaultSettings { failing_syncs, ..no_faults },
+        DiskError::Full => DiskFaultSettings { full: 1.0, ..no_faults },
+        DiskError::SlowSyncs(slow_syncs) => DiskFaultSettings { slow_syncs, ..no_faults },
     }
 }

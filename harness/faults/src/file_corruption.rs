@@ -37,10 +37,10 @@ pub struct FileCorruptionAct {
     pub(crate) mode: CorruptionMode,
 }
 
-affects!(FileCorruptionAct.node);
+impl_affected!(FileCorruptionAct.node);
 
 impl FileCorruptionSpec {
-    fn candidates(&self, suite: &Suite) -> CommonOptions {
+    fn victim_options(&self, suite: &Suite) -> CommonOptions {
         let first = suite.node_names()[..1].to_vec();
         let nodes = if self.nodes.is_empty() { first } else { self.nodes.clone() };
         CommonOptions::new(self.timing(), nodes, AtOnce::One)
@@ -69,7 +69,7 @@ impl Fault for FileCorruption {
             not have other faults that lose disks or change members.",
         evidence: "the changed file and offset, and whether the node exited on it",
         example: "file-corruption: { nodes: [n2], files: \"*.wal\", every: 4s, lasting: 500ms }",
-        selects: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK,
         nodes_help: "Targets one of these, which in a cluster must be a minority of the replicas and of each role; default: n1.",
         tags: &[
             FaultTag::ReservesNodes,
@@ -89,7 +89,7 @@ impl Fault for FileCorruption {
                 && let Some(other) = spec.options::<Self>()
             {
                 if !follows_leader {
-                    corrupted.extend(other.candidates(suite).nodes);
+                    corrupted.extend(other.victim_options(suite).nodes);
                 } else if other.every.is_none() {
                     leader_candidates
                         .push(role.map_or_else(|| suite.node_names(), |_| other.nodes.clone()));
@@ -98,8 +98,8 @@ impl Fault for FileCorruption {
                         "could corrupt a majority as the leader changes; use `at`, or name the nodes",
                     );
                 }
-            } else if fault.has(FaultTag::LosesDisk)
-                || fault.has(FaultTag::ChangesPlacement)
+            } else if fault.has_tag(FaultTag::LosesDisk)
+                || fault.has_tag(FaultTag::ChangesPlacement)
                 || fault.changes_members()
             {
                 let name = fault.kind();
@@ -134,7 +134,7 @@ impl Fault for FileCorruption {
         rng: &mut ChaCha8Rng,
     ) -> TimedActs<Self> {
         let act = |node| FileCorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        let victims = spec.candidates(cx.suite).choose_nodes(cx, rng);
+        let victims = spec.victim_options(cx.suite).choose_nodes(cx, rng);
         victims.into_iter().map(|node| cx.for_whole_period(act(node))).collect()
     }
 
@@ -163,7 +163,7 @@ fn faults_and_steps<'s>(
             continue;
         };
         for step in scenario.steps().iter().filter_map(ScenarioStep::fault) {
-            if step.spec.has(FaultTag::KeepsCorruption) && !step.has_fixed_nodes() {
+            if step.spec.has_tag(FaultTag::KeepsCorruption) && !step.has_fixed_nodes() {
                 let message =
                     "must name its nodes as a step, because other choices could corrupt a majority";
                 return Err(ValidationError::at(path, message));

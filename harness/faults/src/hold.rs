@@ -31,18 +31,18 @@ pub struct HoldAct {
 }
 
 impl Affected for HoldAct {
-    fn named(&self) -> &[String] {
-        self.node.named()
+    fn named_nodes(&self) -> &[String] {
+        self.node.named_nodes()
     }
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
-        self.node.rename(new_name);
-        self.peers.rename(new_name);
+    fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
+        self.node.rename_nodes(new_name);
+        self.peers.rename_nodes(new_name);
     }
 }
 
 impl HoldAct {
     fn held_links(&self) -> Grudge {
-        self.direction.between(self.named(), &self.peers)
+        self.direction.links_between(self.named_nodes(), &self.peers)
     }
 }
 
@@ -80,13 +80,13 @@ impl Fault for Hold {
     }
 
     fn validate_act(act: &HoldAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
-        require_distinct_nodes(suite, &[&act.peers, act.named()].concat(), path)
-            .map_err(|error| error.up_to(path))
+        require_distinct_nodes(suite, &[&act.peers, act.named_nodes()].concat(), path)
+            .map_err(|error| error.truncated_to(path))
     }
 
     fn draw(spec: &HoldSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let nodes = shuffled(&candidates(spec, cx.suite), rng);
-        let acts = nodes.iter().take(spec.at_once.of(nodes.len())).map(|node| {
+        let acts = nodes.iter().take(spec.at_once.count_among(nodes.len())).map(|node| {
             let peers = peers(spec, cx.suite, node);
             cx.for_whole_period(HoldAct { node: node.clone(), peers, direction: spec.direction })
         });
@@ -94,7 +94,7 @@ impl Fault for Hold {
     }
 
     fn describe_act(act: &HoldAct) -> ActInfo {
-        ActInfo::new(act, act.held_links().links())
+        ActInfo::new(act, act.held_links().describe_links())
     }
 
     fn describe_options(_: &HoldSpec) -> OptionsInfo {
@@ -123,16 +123,16 @@ fn peers(spec: &HoldSpec, suite: &Suite, node: &str) -> Vec<String> {
 #[async_trait]
 impl Nemesis for Hold {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        cx.cluster.links().hold(cx.fault, &self.links)?;
-        self.before = cx.cluster.links().held_packets(&self.links)?;
+        cx.cluster.links().queue_packets(cx.fault, &self.links)?;
+        self.before = cx.cluster.links().queue_counts(&self.links)?;
         Ok(())
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
         let links = cx.cluster.links();
-        let queued = links.held_packets(&self.links)?.queued.saturating_sub(self.before.queued);
+        let queued = links.queue_counts(&self.links)?.queued.saturating_sub(self.before.queued);
         links.heal(cx.fault)?;
-        let dropped = links.held_packets(&self.links)?.dropped.saturating_sub(self.before.dropped);
+        let dropped = links.queue_counts(&self.links)?.dropped.saturating_sub(self.before.dropped);
         cx.evidence.set_effective(queued > 0);
         cx.evidence.note("packets held", queued);
         if dropped > 0 {

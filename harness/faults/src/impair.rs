@@ -181,12 +181,12 @@ impl Fault for Impair {
 #[async_trait]
 impl Nemesis for Impair {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
-        self.before = cx.cluster.links().carried();
+        self.before = cx.cluster.links().packet_counters();
         cx.cluster.links().impair(cx.fault, &self.act)
     }
 
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed> {
-        let after = cx.cluster.links().carried();
+        let after = cx.cluster.links().packet_counters();
         cx.cluster.links().heal(cx.fault)?;
         measure_links(&self.act, &self.before, &after, cx.evidence);
         Ok(Healed::Over)

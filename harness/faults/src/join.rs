@@ -18,7 +18,7 @@ impl Fault for Join {
         evidence: EVIDENCE_HELP,
         example: "join: { at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
-        selects: NodeSelection::Spare,
+        node_selection: NodeSelection::Spare,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
@@ -34,8 +34,11 @@ impl Fault for Join {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
-        Ok(vec![members.spare(act)?])
+    fn narrow_to_eligible(
+        act: &Vec<String>,
+        members: &MembershipSnapshot,
+    ) -> Result<Vec<String>, String> {
+        Ok(vec![members.first_spare(act)?])
     }
 
     fn describe_act(act: &Vec<String>) -> ActInfo {

@@ -19,7 +19,7 @@ impl Fault for Leave {
         evidence: EVIDENCE_HELP,
         example: "leave: { nodes: [n1, n2], at: 2s, lasting: 10s }",
         requires: &[Capability::Membership],
-        selects: NodeSelection::ONE_MEMBER,
+        node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
@@ -34,7 +34,10 @@ impl Fault for Leave {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
+    fn narrow_to_eligible(
+        act: &Vec<String>,
+        members: &MembershipSnapshot,
+    ) -> Result<Vec<String>, String> {
         Ok(vec![members.first_removable(act).ok_or("no member can leave now")?.clone()])
     }
 

@@ -21,7 +21,7 @@ use plan::configuration::Configuration;
 use plan::fault::members::require_majority_without;
 use plan::suite::{Load, require_datacentre};
 use plan::targets::NodeGroup;
-use plan::targets::membership::View;
+use plan::targets::membership::MembershipView;
 use settings::Level;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -68,9 +68,10 @@ fn why_not_losable(suite: &Suite, datacentre: &str) -> Option<String> {
     if let Err(why) = require_majority_without(suite.member_names().iter(), nodes) {
         return Some(format!("without `{datacentre}`, {why}"));
     }
-    let has_all =
-        |group: &NodeGroup| group.changes_members && nodes.iter().all(|node| group.contains(node));
-    if !suite.groups().iter().any(has_all) {
+    let has_all = |group: &NodeGroup| {
+        group.has_membership_commands && nodes.iter().all(|node| group.contains(node))
+    };
+    if !suite.tested_groups().iter().any(has_all) {
         return Some(format!("the nodes of `{datacentre}` must have one role, with `membership`"));
     }
     let is_at_risk = |workload: &&Load| may_hold_all_copies(suite, workload, datacentre);
@@ -96,18 +97,19 @@ fn may_hold_all_copies(suite: &Suite, spec: &Load, datacentre: &str) -> bool {
         let copies = [(local_replicas, local_replicas), (0, replicas - local_replicas)];
         (w, settings::may_hold_all_copies(w, &copies))
     };
-    let has_local_clients = suite.nodes_of(&spec.placement).iter().any(|node| nodes.contains(node));
+    let has_local_clients =
+        suite.nodes_for_placement(&spec.placement).iter().any(|node| nodes.contains(node));
     may_hold_all && (!w.is_local() || has_local_clients)
 }
 
-affects!(LostDatacentre.nodes);
+impl_affected!(LostDatacentre.nodes);
 
 /// The `lose-datacentre` fault: destroys, removes and rebuilds a data centre.
 pub struct LoseDatacentre {
     act: LostDatacentre,
     stage: Stage,
     /// Why the removal is not complete yet. It becomes evidence if the fault does not finish.
-    waits_for: watch::Sender<String>,
+    wait_reason: watch::Sender<String>,
     /// The nodes that have yet to join again.
     lost: VecDeque<String>,
     started_at: Instant,
@@ -128,7 +130,7 @@ impl Fault for LoseDatacentre {
             the data centre, time until it was removed, and until it was rebuilt",
         example: "lose-datacentre: { datacentres: [east], at: 2s, lasting: 15s }",
         requires: &[Capability::Membership],
-        selects: NodeSelection::Nothing(
+        node_selection: NodeSelection::Nothing(
             "has no effect, because all nodes of a data centre are lost; select it with `datacentres`",
         ),
         tags: &[FaultTag::ReservesNodes, FaultTag::ChangesMembers, FaultTag::ChangesPlacement],
@@ -165,7 +167,7 @@ impl Fault for LoseDatacentre {
         free.take(1).map(|lost| cx.for_whole_period(lost)).collect()
     }
 
-    fn choose(
+    fn narrow_to_eligible(
         act: &LostDatacentre,
         members: &MembershipSnapshot,
     ) -> Result<LostDatacentre, String> {
@@ -178,7 +180,13 @@ impl Fault for LoseDatacentre {
 
     fn nemesis(act: LostDatacentre) -> LoseDatacentre {
         let (waits_for, lost) = (watch::Sender::new(NO_REPLY_YET.to_owned()), VecDeque::new());
-        LoseDatacentre { act, stage: Stage::Over, waits_for, lost, started_at: Instant::now() }
+        LoseDatacentre {
+            act,
+            stage: Stage::Over,
+            wait_reason: waits_for,
+            lost,
+            started_at: Instant::now(),
+        }
     }
 }
 
@@ -186,7 +194,7 @@ enum Stage {
     /// The members are being asked for their view of the membership, before any node is killed.
     Surveying(JoinHandle<Result<MembershipViews, String>>),
     /// The other members remove the lost ones.
-    Removing(JoinHandle<View>),
+    Removing(JoinHandle<MembershipView>),
     /// One node joins with an empty directory. The evidence of that join is kept apart from the fault's.
     Joining(Box<MembershipChange>, Evidence),
     Over,
@@ -203,13 +211,13 @@ impl Drop for LoseDatacentre {
 }
 
 impl LoseDatacentre {
-    fn survey(&mut self, cx: &mut FaultContext<'_>) {
+    fn start_survey(&mut self, cx: &mut FaultContext<'_>) {
         let nodes = cx.cluster.members().peers_of(&self.act.nodes[0]);
         self.stage = Stage::Surveying(spawn(survey_before_change(nodes)));
     }
 
     /// Kills all nodes of the data centre at once, deletes their data, and starts their removal.
-    async fn lose(&mut self, before: &MembershipViews, cx: &mut FaultContext<'_>) -> Result<()> {
+    async fn destroy(&mut self, before: &MembershipViews, cx: &mut FaultContext<'_>) -> Result<()> {
         self.started_at = Instant::now();
         let exits = cx.cluster.members().destroy_nodes(&self.act.nodes).await?;
         if exits.is_empty() {
@@ -221,14 +229,14 @@ impl LoseDatacentre {
         let outcome = exits.iter().map(|(node, exit)| (node.clone(), exit.to_string())).collect();
         cx.evidence.note_each("exit", &outcome);
         self.lost = exits.into_keys().collect();
-        let (lost, waits_for) = (self.lost.clone().into(), self.waits_for.clone());
+        let (lost, waits_for) = (self.lost.clone().into(), self.wait_reason.clone());
         let nodes = cx.cluster.members().peers_of(&self.act.nodes[0]);
         self.stage = Stage::Removing(spawn(remove_lost_members(nodes, lost, waits_for)));
         Ok(())
     }
 
     /// Lets the next lost node join, or ends the fault if there is none.
-    async fn rebuild(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
+    async fn rejoin_next(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         let Some(node) = self.lost.pop_front() else {
             cx.evidence.note("ms until it was rebuilt", millis(self.started_at.elapsed()));
             self.stage = Stage::Over;
@@ -246,17 +254,17 @@ impl LoseDatacentre {
 #[async_trait]
 impl Nemesis for LoseDatacentre {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.survey(&mut cx);
+        self.start_survey(&mut cx);
         Ok(())
     }
 
     async fn poll(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
         match &mut self.stage {
             Stage::Surveying(task) if task.is_finished() => match task.await? {
-                Ok(before) => self.lose(&before, &mut cx).await?,
+                Ok(before) => self.destroy(&before, &mut cx).await?,
                 Err(why) => {
-                    self.waits_for.send_replace(why);
-                    self.survey(&mut cx);
+                    self.wait_reason.send_replace(why);
+                    self.start_survey(&mut cx);
                 }
             },
             Stage::Removing(task) if task.is_finished() => {
@@ -265,7 +273,7 @@ impl Nemesis for LoseDatacentre {
                 cx.evidence.note("ms until it was taken out", millis(self.started_at.elapsed()));
                 cx.evidence.note("epoch without it", after.epoch);
                 cx.cluster.members().record_members(&after)?;
-                self.rebuild(&mut cx).await?;
+                self.rejoin_next(&mut cx).await?;
             }
             Stage::Joining(join, evidence) => {
                 let (fault, cluster) = (cx.fault, &mut *cx.cluster);
@@ -276,7 +284,7 @@ impl Nemesis for LoseDatacentre {
                             cx.evidence.note(name, value);
                         }
                     }
-                    self.rebuild(&mut cx).await?;
+                    self.rejoin_next(&mut cx).await?;
                 }
             }
             Stage::Surveying(_) | Stage::Removing(_) | Stage::Over => {}
@@ -288,7 +296,7 @@ impl Nemesis for LoseDatacentre {
         if let Stage::Surveying(task) = &self.stage {
             task.abort();
             self.stage = Stage::Over;
-            cx.evidence.note("not applied", &*self.waits_for.borrow());
+            cx.evidence.note("not applied", &*self.wait_reason.borrow());
         }
         Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
     }
@@ -311,7 +319,7 @@ impl Nemesis for LoseDatacentre {
                 cx.evidence.note(FaultWindow::NOT_COMPLETE, waits_for);
             }
             Stage::Removing(_) => {
-                cx.evidence.note(FaultWindow::NOT_COMPLETE, &*self.waits_for.borrow());
+                cx.evidence.note(FaultWindow::NOT_COMPLETE, &*self.wait_reason.borrow());
             }
             Stage::Surveying(_) | Stage::Over => {}
         }
@@ -324,11 +332,11 @@ async fn remove_lost_members(
     nodes: NodeProbes,
     lost: Vec<String>,
     waits_for: watch::Sender<String>,
-) -> View {
+) -> MembershipView {
     // Rotate through the members, because a paused or partitioned member cannot get a removal decided.
     let mut alive = nodes.iter().filter(|(name, _)| !lost.contains(name)).cycle();
     loop {
-        let why = match members::survey(&nodes).await {
+        let why = match members::query_views(&nodes).await {
             Err(why) => format!("{why:#}"),
             Ok(survey) => match next_to_remove(&survey, &lost) {
                 Some(member) if !survey.is_down(member) => {
@@ -341,7 +349,7 @@ async fn remove_lost_members(
                         .take(nodes.len())
                         .find(|(name, _)| survey.latest.has_member(name));
                     let (_, via) = next.expect("more than half of the members are left");
-                    match via.request(&request, REQUEST_TIMEOUT).await {
+                    match via.request_change(&request, REQUEST_TIMEOUT).await {
                         Ok(()) => format!("{member} has just been declared dead"),
                         Err(why) => why.to_string(),
                     }

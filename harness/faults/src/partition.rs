@@ -124,14 +124,14 @@ impl Fault for Partition {
 
     fn draw(spec: &PartitionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
         let PartitionSpec { shapes, primaries_of, .. } = spec;
-        let subset = spec.selection().subset(cx.suite, cx.follows_leader);
+        let subset = spec.selection().partitioned_subset(cx.suite, cx.follows_leader);
         let all = subset.unwrap_or_else(|| cx.suite.node_names());
         if let Some(key) = primaries_of {
-            let configuration = configuration::at(cx.suite, cx.planned, cx.window.at);
+            let configuration = configuration::active_at(cx.suite, cx.planned, cx.window.at);
             let target = cx.suite.cluster.target();
             let primaries = target.keyspaces().map(|ring| ring.primaries(&configuration, key));
             let primaries = primaries.unwrap_or_default();
-            return vec![cx.for_whole_period(spec.direction.between(&primaries, &all))];
+            return vec![cx.for_whole_period(spec.direction.links_between(&primaries, &all))];
         }
         match (!shapes.is_empty()).then(|| shapes[rng.random_range(0..shapes.len())]) {
             Some(Shape::Swizzle) => {
@@ -219,7 +219,7 @@ mod tests {
     use plan::Plan;
     use plan::schedule::PlannedFault;
     use plan::seed::Seed;
-    use plan::suite::{EMBEDDED, EmbeddedSuite, Suite, smoke_suite_with};
+    use plan::suite::{EmbeddedSuite, STORE_SUITES, Suite, smoke_suite_with};
     use plan::targets::keyspaces::Keyspaces;
 
     use super::*;
@@ -269,8 +269,9 @@ mod tests {
 
     #[test]
     fn the_primaries_of_a_key_are_those_the_store_asks() {
-        let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
-        let configuration = configuration::at(&suite, &[], Duration::ZERO);
+        let suite =
+            Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
+        let configuration = configuration::active_at(&suite, &[], Duration::ZERO);
         let primaries = BundledStore.primaries(&configuration, "register:7");
         assert_eq!(primaries.len(), 3);
         assert_ne!(

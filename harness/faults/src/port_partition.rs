@@ -47,7 +47,7 @@ pub struct PortPartitionAct {
     port: NonZeroU16,
 }
 
-affects!(PortPartitionAct.links);
+impl_affected!(PortPartitionAct.links);
 
 /// The `port-partition` fault: blocks one port on some links.
 pub struct PortPartition(PortPartitionAct);

@@ -8,7 +8,7 @@ pub use checker::FaultWindow;
 pub use plan::fault::{
     Act, ActInfo, Affected, AtOnce, CommonOptions, DrawContext, ExplorePreset, Fault, FaultInfo,
     FaultOptions, FaultSpec, FaultTag, MembershipSnapshot, NodeSelection, OptionsInfo, Targeting,
-    TimedAct, affects, fault_options, selector,
+    TimedAct, fault_options, impl_affected, selector,
 };
 pub use plan::grudge::Grudge;
 pub use plan::schema::values::{DurationText, Selectors};

@@ -21,7 +21,7 @@ impl Fault for Remove {
         evidence: EVIDENCE_HELP,
         example: "remove: { at: 2s, lasting: 15s }",
         requires: &[Capability::Membership],
-        selects: NodeSelection::ONE_MEMBER,
+        node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers, FaultTag::ShrinksCluster, FaultTag::CutsLinks],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
@@ -37,7 +37,10 @@ impl Fault for Remove {
         membership::draw_change(&spec.nodes, cx, rng, |nodes, _| nodes)
     }
 
-    fn choose(act: &Vec<String>, members: &MembershipSnapshot) -> Result<Vec<String>, String> {
+    fn narrow_to_eligible(
+        act: &Vec<String>,
+        members: &MembershipSnapshot,
+    ) -> Result<Vec<String>, String> {
         Ok(vec![members.first_removable(act).ok_or("no member can be removed now")?.clone()])
     }
 

@@ -18,7 +18,7 @@ pub struct Replacement {
     pub by: Vec<String>,
 }
 
-affects!(Replacement.lost);
+impl_affected!(Replacement.lost);
 
 /// Replaces a dead member by a spare node, which is a node outside the cluster.
 pub struct Replace;
@@ -36,7 +36,7 @@ impl Fault for Replace {
         evidence: EVIDENCE_HELP,
         example: "replace: { every: 5s, lasting: 5s }",
         requires: &[Capability::Membership],
-        selects: NodeSelection::ONE_MEMBER,
+        node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
@@ -56,9 +56,12 @@ impl Fault for Replace {
         })
     }
 
-    fn choose(act: &Replacement, members: &MembershipSnapshot) -> Result<Replacement, String> {
+    fn narrow_to_eligible(
+        act: &Replacement,
+        members: &MembershipSnapshot,
+    ) -> Result<Replacement, String> {
         let Replacement { lost, by } = act;
-        members.spare(by)?;
+        members.first_spare(by)?;
         members.available_members(lost).next().ok_or("no member can be lost now")?;
         let spares = by.iter().filter(|node| members.spares.contains_key(*node));
         let mut pairs = members.available_members(lost).cartesian_product(spares);

@@ -54,7 +54,7 @@ pub struct ResetAct {
     port: Option<NonZeroU16>,
 }
 
-affects!(ResetAct.links);
+impl_affected!(ResetAct.links);
 
 /// The `reset` fault: resets TCP connections in rounds.
 pub struct Reset {

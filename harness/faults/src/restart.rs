@@ -34,7 +34,7 @@ pub struct RestartAct {
     pub program: Option<String>,
 }
 
-affects!(RestartAct.nodes);
+impl_affected!(RestartAct.nodes);
 
 /// The state of one active rolling restart.
 #[derive(Default)]
@@ -47,7 +47,7 @@ pub struct RollingRestart {
     /// The node that was restarted most recently. `None` once the cluster is healthy again.
     recovering: Option<RecoveringNode>,
     /// Why the next restart cannot begin yet.
-    waits_for: watch::Sender<String>,
+    wait_reason: watch::Sender<String>,
     /// This map and the next two collect the evidence, by node.
     exits: BTreeMap<String, String>,
     recovery_ms: BTreeMap<String, Value>,
@@ -71,7 +71,7 @@ impl Fault for RollingRestart {
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
         // Rejects the option `at-once`, with this message.
-        selects: NodeSelection::FaultDecides(
+        node_selection: NodeSelection::FaultDecides(
             "has no effect, because a rolling restart takes one node after the other",
         ),
         nodes_help: "Affects only these; default: all. The seed chooses the order.",
@@ -143,7 +143,7 @@ impl RollingRestart {
         while let Some(node) = self.pending.pop() {
             let began_at = Instant::now();
             if cx.cluster.begin_restart(cx.fault, &node, self.program.clone()).await? {
-                self.waits_for.send_replace(format!("{node} is shutting down"));
+                self.wait_reason.send_replace(format!("{node} is shutting down"));
                 self.stopping = Some((node, began_at));
                 return self.poll_shutdown(cx).await;
             }
@@ -169,7 +169,8 @@ impl RollingRestart {
             ),
             None => cx.evidence.set_effective(true),
         }
-        let (name, nodes, waits_for) = (node.clone(), cx.cluster.probes(), self.waits_for.clone());
+        let (name, nodes, waits_for) =
+            (node.clone(), cx.cluster.probes(), self.wait_reason.clone());
         let health_check =
             spawn(async move { catch_up::await_healthy(&name, &nodes, &waits_for).await });
         self.recovering = Some(RecoveringNode { node, began_at, health_check });
@@ -213,7 +214,7 @@ impl Nemesis for RollingRestart {
                     format!("it ended before {pending} had the new program; lengthen `lasting`");
                 cx.evidence.note(FaultWindow::NOT_COMPLETE, why);
             }
-            cx.evidence.note("because", &*self.waits_for.borrow());
+            cx.evidence.note("because", &*self.wait_reason.borrow());
         }
         self.pending.clear();
         let stopping = self.stopping.iter().map(|(node, _)| node.clone());

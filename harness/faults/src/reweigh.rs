@@ -28,7 +28,7 @@ pub struct Reweighing {
     pub weight: u32,
 }
 
-affects!(Reweighing.nodes);
+impl_affected!(Reweighing.nodes);
 
 /// The `reweigh` fault: changes a member's share of the ring.
 pub struct Reweigh;
@@ -44,7 +44,7 @@ impl Fault for Reweigh {
         evidence: EVIDENCE_HELP,
         example: "reweigh: { nodes: [n2], weight: 3, at: 2s, lasting: 10s }",
         requires: &[Capability::Membership, Capability::Placement],
-        selects: NodeSelection::ONE_MEMBER,
+        node_selection: NodeSelection::ONE_MEMBER,
         nodes_help: NODES_HELP,
         tags: &[FaultTag::ChangesMembers],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
@@ -67,7 +67,10 @@ impl Fault for Reweigh {
         })
     }
 
-    fn choose(act: &Reweighing, members: &MembershipSnapshot) -> Result<Reweighing, String> {
+    fn narrow_to_eligible(
+        act: &Reweighing,
+        members: &MembershipSnapshot,
+    ) -> Result<Reweighing, String> {
         let weight = act.weight;
         let is_possible = |node: &&String| {
             members.weights[*node] != weight && members.has_enough_replicas_with(node, weight)

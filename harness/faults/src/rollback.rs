@@ -27,7 +27,7 @@ impl Fault for Rollback {
         evidence: "files and bytes copied, wait status, files that had changed since the copy, \
             whether the node kept running, time to catch up",
         example: "rollback: { every: 4s, lasting: 2s }",
-        selects: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk, FaultTag::RestoresOldData],
         ..FaultInfo::DEFAULT
     };
@@ -84,7 +84,7 @@ impl Nemesis for Rollback {
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if self.stage == Stage::Restored
-            && let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_old_copy()?
+            && let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_bad_data()?
         {
             self.stage = Stage::Idle;
             cx.evidence

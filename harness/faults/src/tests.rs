@@ -51,7 +51,7 @@ impl Target for Universal {
 
 #[async_trait]
 impl Leader for Universal {
-    async fn role(&self, _: &NodeContext, _: Duration) -> Result<Leadership> {
+    async fn leadership(&self, _: &NodeContext, _: Duration) -> Result<Leadership> {
         unreachable!("these tests only plan")
     }
 }

@@ -36,7 +36,7 @@ impl Fault for Wipe {
         evidence: "wait status, files and bytes removed, files found at the restart, time to catch \
             up",
         example: "wipe: { every: 4s, lasting: 500ms }",
-        selects: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK,
         tags: &[FaultTag::ReservesNodes, FaultTag::LosesDisk],
         // The variants that `schism explore` draws: (label, relative frequency, options in YAML).
         explore_presets: &[("lost disk", 6, "every: 1200ms, lasting: 300ms")],

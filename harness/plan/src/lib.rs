@@ -128,7 +128,7 @@ impl Plan {
 
     /// Whether faults wait until the workloads have acknowledged writes that could be lost. They do not with a script,
     /// whose timing is fixed, or without a warm-up phase, which asks for faults during start-up.
-    pub fn awaits_updates(&self) -> bool {
+    pub fn faults_await_first_writes(&self) -> bool {
         let has_faults = !self.faults.is_empty() || self.suite.cluster.scale.is_some();
         has_faults && self.script.is_empty() && !self.suite.phases.warm_up.is_zero()
     }
@@ -160,7 +160,7 @@ impl Plan {
         Plan::parse_resolved(name, text).or_else(|error| {
             let migrated = migration::migrate(text).ok_or(error)?;
             let mut plan = Plan::parse_resolved(name, &migrated.text)?;
-            migrated.complete(&mut plan);
+            migrated.apply_old_defaults(&mut plan);
             Ok(plan)
         })
     }
@@ -168,19 +168,19 @@ impl Plan {
     fn parse_resolved(name: &str, text: &str) -> Result<Plan, SuiteError> {
         let plan: Plan = yaml::parse_within(text.as_bytes(), Plan::BYTES_MAX)
             .map_err(|error| SuiteError::syntax(name, text, &error))?;
-        validate::validate(&plan).map_err(|error| SuiteError::meaning(name, text, error))?;
+        validate::validate(&plan).map_err(|error| SuiteError::semantic(name, text, error))?;
         references::exempt_names_from_masking(&plan.suite);
         Ok(plan)
     }
 
     /// Returns the time from the start of the run until clients stop.
-    pub fn working_time(&self) -> Duration {
+    pub fn workload_duration(&self) -> Duration {
         let phases = &self.suite.phases;
         phases.warm_up + phases.faults + phases.recovery
     }
 
     /// Returns the names of the faults that could not be scheduled, for messages: `kill (faults[1])`.
-    pub fn left_out(&self) -> Vec<String> {
+    pub fn unscheduled_faults(&self) -> Vec<String> {
         let named =
             self.unplaced.iter().filter_map(|&entry| Some((entry, self.suite.faults.get(entry)?)));
         named.map(|(entry, fault)| format!("{} (faults[{entry}])", fault.kind())).collect()
@@ -188,12 +188,12 @@ impl Plan {
 
     /// Whether the run may partition nodes: as a fault, to fence a primary, or to read one replica in isolation.
     pub fn cuts_links(&self) -> bool {
-        let cuts = |fault: &PlannedFault| fault.act.has(FaultTag::CutsLinks);
+        let cuts = |fault: &PlannedFault| fault.act.has_tag(FaultTag::CutsLinks);
         self.suite.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
 
     /// Returns a one-line summary: numbers of nodes and clients, working time, faults by kind.
-    pub fn headline(&self) -> String {
+    pub fn summary(&self) -> String {
         let kinds = self.faults.iter().map(|fault| fault.act.kind()).sorted().dedup_with_count();
         let mut counts = kinds.map(|(count, kind)| {
             // Plural: `2 kills`, but `2 swap-disks`, which ends in `s` already.
@@ -203,7 +203,7 @@ impl Plan {
             if self.faults.is_empty() { "no faults".to_owned() } else { counts.join(", ") };
         let nodes = self.suite.cluster.nodes;
         let plural = if nodes == 1 { "" } else { "s" };
-        let (clients, duration) = (self.clients.len(), self.working_time());
+        let (clients, duration) = (self.clients.len(), self.workload_duration());
         format!("{nodes} node{plural}, {clients} clients, {duration:?} of work, {faults}")
     }
 }
@@ -216,7 +216,7 @@ fn place_clients(suite: &Suite, seed: Seed) -> Vec<PlannedClient> {
         // Clients of replicas only read here, so a random placement might leave no client that writes.
         let is_spread = entry.placement == Placement::Any
             && entry.workload.build().describe().reads_from_replicas;
-        let names = suite.nodes_of(&entry.placement);
+        let names = suite.nodes_for_placement(&entry.placement);
         for number in 0..entry.clients {
             let nodes = match if is_spread { &Placement::PerNode } else { &entry.placement } {
                 Placement::Any | Placement::Datacentre(_) | Placement::Role(_) => {

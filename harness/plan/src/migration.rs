@@ -47,12 +47,13 @@ pub(crate) fn migrate(text: &str) -> Option<Migrated> {
 
 impl Migrated {
     /// Sets the defaults of format 1 in the parsed `plan`, and a warning if its power losses now behave differently.
-    pub(crate) fn complete(&self, plan: &mut Plan) {
+    pub(crate) fn apply_old_defaults(&self, plan: &mut Plan) {
         if plan.suite.cluster.supports(Capability::FileOperations) {
             // Without this key, the recording release did not make the files of the first start durable.
             plan.suite.cluster.settle.get_or_insert(false);
         }
-        let loses_power = plan.faults.iter().any(|fault| fault.act.has(FaultTag::InterceptsDisk));
+        let loses_power =
+            plan.faults.iter().any(|fault| fault.act.has_tag(FaultTag::InterceptsDisk));
         plan.replay_note = (loses_power && !self.has_current_disk_model).then_some(
             "this plan was recorded with milder power losses (disk model v1, or closed connections), \
              and is replayed with today's, so its result may differ",

@@ -70,7 +70,7 @@ pub fn require_secrets(suite: &Suite) -> Result<()> {
 
 /// Exempts the names of a suite and its nodes from masking, because results are looked up by these names.
 pub(super) fn exempt_names_from_masking(suite: &Suite) {
-    for name in suite.node_names().iter().chain(&suite.support_names()).chain([&suite.suite]) {
+    for name in suite.node_names().iter().chain(&suite.support_node_names()).chain([&suite.suite]) {
         secrets::add_public_name(name);
     }
 }

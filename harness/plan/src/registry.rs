@@ -42,7 +42,7 @@ static REGISTRY: LazyLock<RwLock<Registry>> = LazyLock::new(|| {
     RwLock::new(built_ins.expect("the crate `harness` is linked, and submits its built-ins").0())
 });
 
-fn read() -> RwLockReadGuard<'static, Registry> {
+fn read_registry() -> RwLockReadGuard<'static, Registry> {
     REGISTRY.read().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -56,7 +56,7 @@ fn name_of(target: &dyn Target) -> String {
 pub fn add_target(target: Arc<dyn Target>) {
     let info = target.describe(&["n1".to_owned()]);
     let name = &info.name;
-    let replaces = built_in(name).is_some_and(|base| {
+    let replaces = find_ready_made(name).is_some_and(|base| {
         matches!(base.description().client, Some(Protocol::Command(_) | Protocol::S3))
     });
     assert!(replaces || !target_names().contains(name), "there is a target `{name}` already");
@@ -65,7 +65,7 @@ pub fn add_target(target: Arc<dyn Target>) {
 }
 
 fn rust_targets() -> Vec<Arc<dyn Target>> {
-    read().targets.clone()
+    read_registry().targets.clone()
 }
 
 fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
@@ -73,29 +73,32 @@ fn rust_target(name: &str) -> Option<Arc<dyn Target>> {
 }
 
 /// Returns all targets that are written in YAML.
-pub fn ready_made() -> &'static [ReadyMadeTarget] {
-    read().ready_made
+pub fn ready_made_targets() -> &'static [ReadyMadeTarget] {
+    read_registry().ready_made
 }
 
 /// Returns the YAML target of this name, unless a registered target replaces it.
-pub fn built_in(name: &str) -> Option<&'static ReadyMadeTarget> {
-    ready_made().iter().find(|target| target.name == name && rust_target(name).is_none())
+pub fn find_ready_made(name: &str) -> Option<&'static ReadyMadeTarget> {
+    ready_made_targets().iter().find(|target| target.name == name && rust_target(name).is_none())
 }
 
 /// Returns the names of all targets.
 pub fn target_names() -> Vec<String> {
     let in_rust = rust_targets().into_iter().map(|target| name_of(&*target));
-    in_rust.chain(ready_made().iter().map(|target| target.name.to_owned())).unique().collect()
+    in_rust
+        .chain(ready_made_targets().iter().map(|target| target.name.to_owned()))
+        .unique()
+        .collect()
 }
 
 /// Returns the target that a suite selects.
 pub fn resolve_target(spec: Option<&TargetSpec>) -> ValidationResult<Arc<dyn Target>> {
     let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
-    let (description, build) = (spec.description(), read().build_target);
+    let (description, build) = (spec.description(), read_registry().build_target);
     let Some(name) = description.like.as_ref().filter(|_| description.compose.is_none()) else {
         return build(&description, None);
     };
-    if let Some(base) = built_in(name) {
+    if let Some(base) = find_ready_made(name) {
         return build(&description, Some(base));
     }
     let Some(target) = rust_target(name) else {
@@ -132,21 +135,21 @@ pub fn add_fault(kind: FaultKind) {
 
 /// Returns the faults that the program submitted, without custom ones.
 pub fn built_in_faults() -> &'static [FaultKind] {
-    read().faults
+    read_registry().faults
 }
 
 /// Returns the built-in faults, then the custom ones.
 pub fn faults() -> impl Iterator<Item = &'static FaultKind> {
-    let custom = read().custom_faults.clone();
+    let custom = read_registry().custom_faults.clone();
     built_in_faults().iter().chain(custom)
 }
 
 /// Returns the fault of this name.
-pub fn fault(name: &str) -> Option<&'static FaultKind> {
+pub fn find_fault(name: &str) -> Option<&'static FaultKind> {
     faults().find(|kind| kind.info.name == name)
 }
 
 /// Returns the bugs that suites can plant.
 pub fn bugs() -> Vec<PlantedBug> {
-    read().bugs.clone()
+    read_registry().bugs.clone()
 }

@@ -75,7 +75,7 @@ pub fn draw(suite: &Suite, seed: Seed) -> (Vec<PlannedFault>, Vec<usize>) {
     let (mut planned, mut unplaced) = (Vec::new(), Vec::new());
     let mut entries = select_entries(suite, seed);
     // Draw exclusive faults first, then those that move keys, because partitions depend on which nodes hold a key.
-    entries.sort_by_key(|(spec, _)| !suite.faults[*spec].has(FaultTag::ChangesPlacement));
+    entries.sort_by_key(|(spec, _)| !suite.faults[*spec].has_tag(FaultTag::ChangesPlacement));
     entries.sort_by_key(|(spec, _)| !suite.faults[*spec].describe().is_exclusive);
     for (spec, speedup) in entries {
         let mut rng = seed.stream(&format!("fault/{spec}"));
@@ -104,17 +104,17 @@ fn draw_entry(
 ) -> Vec<PlannedFault> {
     let fault = &suite.faults[spec];
     let mut drawn = Vec::new();
-    for window in fault.timing().sped_up(speedup).windows(&suite.phases, rng) {
+    for window in fault.timing().sped_up(speedup).draw_windows(&suite.phases, rng) {
         let context = DrawContext { suite, planned, window, follows_leader: false };
         let is_exclusive = |other: &PlannedFault| suite.faults[other.spec].describe().is_exclusive;
-        if planned.iter().any(|other| is_exclusive(other) && context.meets(other)) {
+        if planned.iter().any(|other| is_exclusive(other) && context.may_overlap(other)) {
             continue;
         }
         let Ok(resolved) = ResolvedSpec::new(fault, suite, Some(rng), &[]) else { continue };
         let follows_leader = resolved.follows_leader;
         let acts = resolved.spec.draw(&DrawContext { follows_leader, ..context }, rng);
         let leader = resolved
-            .leader
+            .leader_placeholder
             .or_else(|| acts.first().filter(|_| follows_leader)?.act.most_affected_node());
         let place = |TimedAct { after, lasting, act }| {
             let (at, after_operations) = (window.at + after, window.after_operations);

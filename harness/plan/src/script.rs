@@ -52,7 +52,7 @@ pub struct Script {
 
 impl Script {
     /// Returns the script of `plan`, or `None` if generators draw the operations.
-    pub fn of(plan: &Plan) -> Option<Script> {
+    pub fn from_plan(plan: &Plan) -> Option<Script> {
         if plan.script.is_empty() {
             return None;
         }

@@ -21,7 +21,7 @@ pub fn convert<T: DeserializeOwned>(value: &Value) -> Result<T, String> {
     let result =
         text.and_then(|text| serde_yaml::from_str(&references::resolve(&text, yaml::BYTES_MAX)));
     // Drop the error's position, which refers to generated text that the user has never seen.
-    result.map_err(|error| parser_error::split(&error).0)
+    result.map_err(|error| parser_error::message_and_position(&error).0)
 }
 
 /// For `#[serde(with)]`: writes `value` as its YAML is structured, with secrets replaced by references to variables.

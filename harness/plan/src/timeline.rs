@@ -57,7 +57,7 @@ pub struct Timeline {
     /// Scheduled end and planned duration of each fault.
     ends: BTreeMap<u64, (Duration, Duration)>,
     /// The faults phase: no fault begins before it or ends after it.
-    faults: Range<Duration>,
+    faults_phase: Range<Duration>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -70,13 +70,13 @@ struct WaitingFault {
 
 impl Timeline {
     /// Returns all steps of `plan`.
-    pub fn of(plan: &Plan) -> Timeline {
+    pub fn from_plan(plan: &Plan) -> Timeline {
         let phases = &plan.suite.phases;
         let mut steps = BTreeSet::from([
             (Duration::ZERO, TimelineStep::Phase(Phase::WarmUp)),
             (phases.warm_up, TimelineStep::Phase(Phase::Faults)),
             (phases.warm_up + phases.faults, TimelineStep::Phase(Phase::Recovery)),
-            (plan.working_time(), TimelineStep::Phase(Phase::Over)),
+            (plan.workload_duration(), TimelineStep::Phase(Phase::Over)),
         ]);
         let (mut waiting, mut ends) = (Vec::new(), BTreeMap::new());
         for planned in &plan.faults {
@@ -88,11 +88,11 @@ impl Timeline {
             waiting.extend(count.map(|operations| WaitingFault { operations, fault, at, lasting }));
         }
         let faults = phases.warm_up..phases.warm_up + phases.faults;
-        Timeline { steps, waiting, ends, faults }
+        Timeline { steps, waiting, ends, faults_phase: faults }
     }
 
     /// Returns the scheduled time of the next step, relative to the start of the run.
-    pub fn next(&self) -> Option<Duration> {
+    pub fn next_step_time(&self) -> Option<Duration> {
         self.steps.first().map(|(at, _)| *at)
     }
 
@@ -102,12 +102,12 @@ impl Timeline {
     }
 
     /// Removes and returns the next step. If it starts a fault late at `now`, the fault's end may be postponed.
-    pub fn take(&mut self, now: Duration) -> Option<TimelineStep> {
+    pub fn pop_step(&mut self, now: Duration) -> Option<TimelineStep> {
         let (_, step) = self.steps.pop_first()?;
         if let TimelineStep::Begin(fault) = step {
             self.waiting.retain(|waiting| waiting.fault != fault);
             if let Some(&(end, lasting)) = self.ends.get(&fault) {
-                let earliest_end = (now + lasting / 2).min(self.faults.end);
+                let earliest_end = (now + lasting / 2).min(self.faults_phase.end);
                 self.reschedule_end(fault, end.max(earliest_end));
             }
         }
@@ -121,13 +121,13 @@ impl Timeline {
     }
 
     /// Returns whether any fault still waits for operations.
-    pub fn waits(&self) -> bool {
+    pub fn awaits_operations(&self) -> bool {
         !self.waiting.is_empty()
     }
 
     /// Reports that clients have invoked `operations` operations, and moves the faults that waited for them to `now`.
-    pub fn reached(&mut self, operations: u64, now: Duration) {
-        if now < self.faults.start {
+    pub fn observe_operation_count(&mut self, operations: u64, now: Duration) {
+        if now < self.faults_phase.start {
             return;
         }
         let is_triggered =

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::schedule::PlannedFault;
 use crate::suite::{
-    ValidationError, ValidationResult, bail_at, require_known_nodes, roles, steps,
-    validate_with_optional_workloads,
+    ValidationError, ValidationResult, bail_at, require_known_nodes, roles,
+    validate_with_optional_workloads, yaml_path,
 };
 use crate::{Plan, configuration};
 
@@ -15,21 +15,27 @@ const COPIES_MAX: u32 = 1000;
 
 /// Returns the first error found, in the order of the file.
 pub fn validate(plan: &Plan) -> ValidationResult {
-    validate_with_optional_workloads(&plan.suite).map_err(|error| error.below("suite"))?;
+    validate_with_optional_workloads(&plan.suite).map_err(|error| error.prefixed_with("suite"))?;
     validate_clients(plan)?;
     let mut numbers = BTreeSet::new();
     for (index, planned) in plan.faults.iter().enumerate() {
         let number = planned.fault;
         if !numbers.insert(number) {
-            bail_at!(steps!["faults", index, "fault"], "duplicate fault number {number}");
+            bail_at!(yaml_path!["faults", index, "fault"], "duplicate fault number {number}");
         }
-        planned.validate_leader(&plan.suite, steps!["faults", index])?;
-        planned.act.validate(&plan.suite, steps!["faults", index, "act"])?;
+        planned.validate_leader(&plan.suite, yaml_path!["faults", index])?;
+        planned.act.validate(&plan.suite, yaml_path!["faults", index, "act"])?;
         validate_times(plan, index, planned)?;
     }
     // Each reconfiguration must lead to a configuration that nodes accept.
     configuration::sequence(&plan.suite, &plan.faults).map_err(|(index, why)| {
-        why.below(steps!["faults", index, "act", plan.faults[index].act.kind(), "keyspaces"])
+        why.into_validation_error(yaml_path![
+            "faults",
+            index,
+            "act",
+            plan.faults[index].act.kind(),
+            "keyspaces"
+        ])
     })?;
     validate_script(plan)
 }
@@ -37,23 +43,24 @@ pub fn validate(plan: &Plan) -> ValidationResult {
 /// Checks that each line of the script uses an existing client, and a key of that client's workload.
 fn validate_script(plan: &Plan) -> ValidationResult {
     if plan.copies == 0 || plan.copies > COPIES_MAX {
-        bail_at!(steps!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);
+        bail_at!(yaml_path!["copies"], "must be from 1 to {COPIES_MAX}, not {}", plan.copies);
     }
     if plan.copies > 1 && plan.script.is_empty() {
-        bail_at!(steps!["copies"], "there is no script to play");
+        bail_at!(yaml_path!["copies"], "there is no script to play");
     }
     for (index, line) in plan.script.iter().enumerate() {
-        if line.at > plan.working_time() {
-            let message = format!("clients have stopped by then: after {:?}", plan.working_time());
-            return Err(ValidationError::at(steps!["script", index, "at"], message));
+        if line.at > plan.workload_duration() {
+            let message =
+                format!("clients have stopped by then: after {:?}", plan.workload_duration());
+            return Err(ValidationError::at(yaml_path!["script", index, "at"], message));
         }
         let Some(client) = plan.clients.get(line.client as usize) else {
-            bail_at!(steps!["script", index, "client"], "there is no client {}", line.client);
+            bail_at!(yaml_path!["script", index, "client"], "there is no client {}", line.client);
         };
         let keyspace = plan.suite.workloads[client.workload].workload.keyspace();
         if line.key.split_once(':').is_none_or(|(prefix, _)| prefix != keyspace) {
             let message = format!("client {} uses keys of `{keyspace}:`", line.client);
-            return Err(ValidationError::at(steps!["script", index, "key"], message));
+            return Err(ValidationError::at(yaml_path!["script", index, "key"], message));
         }
     }
     Ok(())
@@ -64,14 +71,14 @@ fn validate_clients(plan: &Plan) -> ValidationResult {
     for (index, client) in plan.clients.iter().enumerate() {
         if client.client as usize != index {
             let message = format!("clients are numbered from 0, so this is {index}");
-            return Err(ValidationError::at(steps!["clients", index, "client"], message));
+            return Err(ValidationError::at(yaml_path!["clients", index, "client"], message));
         }
         if client.workload >= workloads {
             let message = format!("there is no workload {}: {workloads} in all", client.workload);
-            return Err(ValidationError::at(steps!["clients", index, "workload"], message)
+            return Err(ValidationError::at(yaml_path!["clients", index, "workload"], message)
                 .help("workloads are counted from 0"));
         }
-        let path = steps!["clients", index, "nodes"];
+        let path = yaml_path!["clients", index, "nodes"];
         if client.nodes.is_empty() {
             bail_at!(path, "names no node");
         }
@@ -86,12 +93,12 @@ fn validate_times(plan: &Plan, index: usize, fault: &PlannedFault) -> Validation
     let begin = plan.suite.phases.warm_up;
     let end = begin + plan.suite.phases.faults;
     if fault.lasting.is_zero() {
-        bail_at!(steps!["faults", index, "lasting"], "must be greater than zero");
+        bail_at!(yaml_path!["faults", index, "lasting"], "must be greater than zero");
     }
     let ends = fault.at.checked_add(fault.lasting);
     if fault.at < begin || ends.is_none_or(|ends| ends > end) {
         let message = format!("is not within the faults phase, which is from {begin:?} to {end:?}");
-        return Err(ValidationError::at(steps!["faults", index, "at"], message));
+        return Err(ValidationError::at(yaml_path!["faults", index, "at"], message));
     }
     Ok(())
 }

@@ -22,12 +22,12 @@ pub fn duration_or_seconds(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses an enum's variant from the name that it has in YAML.
-pub fn named<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
+pub fn parse_variant<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Error> {
     T::deserialize(name.into_deserializer())
 }
 
 /// Deserializes a scalar with `T::from_str`. It parses inside the visitor, so that an error has a line number.
-pub fn parsed<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
+pub fn deserialize_from_str<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
 where
     D: Deserializer<'de>,
     T: FromStr<Err = String> + Into<Field>,

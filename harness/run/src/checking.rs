@@ -55,8 +55,8 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
             finding.verdict() != Verdict::Valid || has_command && names.contains(&&*finding.checker)
         });
     }
-    findings.extend(unfinished_reads(history));
-    findings.extend(evidence::assess(plan, history));
+    findings.extend(check_final_reads_finished(history));
+    findings.extend(evidence::check_evidence(plan, history));
     for finding in &mut findings {
         finding.waive(&plan.suite.waive);
     }
@@ -64,7 +64,7 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
 }
 
 /// Returns an unknown finding if the final reads of a run were cut short.
-fn unfinished_reads(history: &History) -> Option<Finding> {
+fn check_final_reads_finished(history: &History) -> Option<Finding> {
     let names = [FinalReadsBegin::NAME, FinalReadsEnd::NAME];
     let last = history.nemesis().iter().map(|it| it.f.name()).rfind(|name| names.contains(name))?;
     let why =
@@ -74,13 +74,13 @@ fn unfinished_reads(history: &History) -> Option<Finding> {
 }
 
 /// Returns the checker commands that `plan` names.
-pub fn commands(plan: &Plan) -> Vec<CheckerCommand> {
+pub fn checker_commands(plan: &Plan) -> Vec<CheckerCommand> {
     plan.suite.workloads.iter().flat_map(|config| config.workload.checker_commands()).collect()
 }
 
 /// Runs the checker commands of a plan that the user trusts. `file` holds `history`.
 pub fn run_checker_commands(plan: &Plan, history: &History, file: &Path) -> Vec<Finding> {
-    commands(plan).iter().map(|command| command.run(history, file)).collect()
+    checker_commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 
 /// Checks a history with all checkers. Runs the checker commands on `file`, unless `saved` has their findings.
@@ -92,7 +92,7 @@ pub fn check_with_commands(
     budget: &Budget,
 ) -> Vec<Finding> {
     let mut findings = derive_findings(plan, history, budget);
-    for (index, command) in commands(plan).iter().enumerate() {
+    for (index, command) in checker_commands(plan).iter().enumerate() {
         let mut placeholder = command.check(history);
         placeholder.waive(&plan.suite.waive);
         if let Some(finding) = findings.iter_mut().find(|finding| **finding == placeholder) {
@@ -109,13 +109,14 @@ pub fn check_with_commands(
 #[cfg(test)]
 mod tests {
     use checker::Verdict;
-    use plan::suite::{EMBEDDED, EmbeddedSuite, Suite};
+    use plan::suite::{EmbeddedSuite, STORE_SUITES, Suite};
 
     use super::*;
 
     /// Returns the verdict on two planned faults, if the nemesis recorded their ends like this.
     fn faults(ends: [&str; 2]) -> Verdict {
-        let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
+        let suite =
+            Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
         let mut plan = Plan::resolve(suite, 1);
         plan.faults.truncate(2);
         let event = |fault: usize, kind: &str, f: &str, more: &str| {
@@ -206,7 +207,8 @@ mod tests {
 
     #[test]
     fn a_run_that_nobody_saw_at_rest_is_unknown() {
-        let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
+        let suite =
+            Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
         let history = History::parse(&b""[..]).expect("an empty history");
         let findings = derive_findings(&Plan::resolve(suite, 1), &history, &Budget::default());
         let of = |name| findings.iter().find(|f| f.checker == name).map(Finding::verdict);

@@ -9,7 +9,7 @@ use cluster::{Cluster, marks};
 use results::events::Journal;
 use workloads::{Invocation, RunHooks, Workload};
 
-use crate::clients::worker::{complete, invoked};
+use crate::clients::worker::{apply_completion, invoke_event};
 use crate::clients::workers::setup_operations;
 use crate::final_reads::read_final_state;
 use crate::history::log_patterns::search_logs;
@@ -26,8 +26,8 @@ use crate::timeline::run_timeline;
 /// Holds the state that the phases share.
 pub struct Conductor<'r> {
     supervisor: Supervisor<'r>,
-    machine: MachineLoad,
-    leaders: LeaderChanges,
+    machine_load: MachineLoad,
+    leader_changes: LeaderChanges,
     /// Whether `stop` has recorded the closing notes, so that `drop` need not.
     is_complete: bool,
 }
@@ -37,25 +37,29 @@ impl<'r> Conductor<'r> {
     pub fn new(run: RunContext<'r>, cluster: Cluster, journal: &Journal) -> Conductor<'r> {
         Conductor {
             supervisor: Supervisor::new(run, cluster),
-            machine: MachineLoad::watch(),
-            leaders: LeaderChanges::new(journal),
+            machine_load: MachineLoad::watch(),
+            leader_changes: LeaderChanges::new(journal),
             is_complete: false,
         }
     }
 
     /// Runs all phases, from the setup of the workloads to the probes, which test availability at the end.
     pub async fn execute_phases(&mut self, containers: &ContainerWorkloads) -> Result<()> {
-        let Conductor { supervisor, machine, leaders, .. } = self;
+        let Conductor { supervisor, machine_load: machine, leader_changes: leaders, .. } = self;
         let RunContext { plan, clients, recorder, .. } = supervisor.run;
         if plan.suite.cluster.syncs_first_start() {
-            supervisor.cluster.settle_disks().await?;
+            supervisor.cluster.make_disks_durable().await?;
         }
-        containers.not_checked.iter().try_for_each(|subject| recorder.not_checked(subject))?;
+        containers.not_checked.iter().try_for_each(|subject| recorder.record_unchecked(subject))?;
         let target = &supervisor.cluster.target;
-        target.info.not_checked.iter().try_for_each(|subject| recorder.not_checked(subject))?;
+        target
+            .info
+            .unchecked_limitations
+            .iter()
+            .try_for_each(|subject| recorder.record_unchecked(subject))?;
         idle_replicas::record_backends(supervisor)?;
         let client_process = clients.keep_process_alive();
-        supervisor.cluster.supervising(clients.await_connectable()).await??;
+        supervisor.cluster.supervise_during(clients.await_connectable()).await??;
         supervisor.find_primary().await;
         invoke_serially(supervisor, "setup", |workload| setup_operations(plan, workload)).await?;
 
@@ -86,24 +90,24 @@ impl<'r> Conductor<'r> {
         };
 
         if !plan.suite.expects_recovery() {
-            recorder.not_checked("whether the cluster recovers (`expect-recovery: false`)")?;
+            recorder.record_unchecked("whether the cluster recovers (`expect-recovery: false`)")?;
         } else if is_quiescent && !containers.has_workload_exited(supervisor) {
             probe_availability(supervisor, &timer, &generators).await?;
         }
         await_stable_nodes(supervisor).await?;
-        idle_replicas::record(supervisor)?;
+        idle_replicas::record_gaps(supervisor)?;
         if let Some(reason) = find_late_outside_read(&mut supervisor.cluster)? {
-            recorder.gap(Reason::DataOutsideDisk.because(&reason))?;
+            recorder.record_gap(Reason::DataOutsideDisk.because(&reason))?;
         }
-        if let Some(changes) = leaders.note(&supervisor.cluster).await {
-            recorder.note(&changes)?;
+        if let Some(changes) = leaders.summarize(&supervisor.cluster).await {
+            recorder.record_note(&changes)?;
         }
         supervisor.finish_elections().await
     }
 
     /// Awaits `work` after the phases, and records any node that crashes meanwhile.
-    pub async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
-        let output = self.supervisor.cluster.supervising(work).await?;
+    pub async fn supervise_during<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
+        let output = self.supervisor.cluster.supervise_during(work).await?;
         self.supervisor.record_crashes()?;
         Ok(output)
     }
@@ -111,7 +115,7 @@ impl<'r> Conductor<'r> {
     /// Stops the cluster, and completes the history with assertions and coverage marks (named hit counters).
     pub async fn stop(mut self, scrapers: marks::MetricScrapers) -> Result<()> {
         let run = self.supervisor.run;
-        run.progress.phase("stopping");
+        run.progress.set_phase("stopping");
         let counters = scrapers.finish().await;
         self.supervisor.record_crashes()?;
         let assertions = self.supervisor.cluster.stop_with_assertions().await?;
@@ -123,7 +127,7 @@ impl<'r> Conductor<'r> {
             let marks = marks
                 .into_iter()
                 .map(|(name, mark)| (name, MarkHits { about: mark.about, hits: mark.hits }));
-            run.recorder.note(&Marks(marks.collect()))?;
+            run.recorder.record_note(&Marks(marks.collect()))?;
         }
         self.is_complete = true;
         run.recorder.finish()?;
@@ -146,12 +150,12 @@ impl Drop for Conductor<'_> {
         }
         let RunContext { recorder, clients, .. } = self.supervisor.run;
         // Errors are ignored here, so that they do not hide the error that ended the run.
-        if let Some(full) = self.supervisor.cluster.space.full() {
+        if let Some(full) = self.supervisor.cluster.disk_space.full() {
             // Skip the nodes' logs and assertions: errors that a full results disk caused are not their fault.
-            let _ = recorder.gap(full.gap());
+            let _ = recorder.record_gap(full.unknown_reason());
             return;
         }
-        let _ = self.machine.record_if_missing(recorder);
+        let _ = self.machine_load.record_if_missing(recorder);
         let _ = self.supervisor.elections.record_open_periods();
         let _ = self.record_log_matches();
         let _ = assertions::record(recorder, &self.supervisor.cluster.local_assertions(), clients);
@@ -171,15 +175,18 @@ async fn invoke_serially(
         if invocations.is_empty() {
             continue;
         }
-        run.progress.phase(phase);
+        run.progress.set_phase(phase);
         let connector = run.clients.connector(&**workload);
         let mut client = connector.connect(address, run.clients.timeout).await?;
         for invocation in invocations {
-            let mut event = invoked(run.recorder.next_process_id(), &node, &invocation);
+            let mut event = invoke_event(run.recorder.next_process_id(), &node, &invocation);
             run.recorder.record(&mut event)?;
-            complete(&mut event, supervisor.cluster.supervising(client.invoke(&invocation)).await?);
+            apply_completion(
+                &mut event,
+                supervisor.cluster.supervise_during(client.invoke(&invocation)).await?,
+            );
             run.recorder.record(&mut event)?;
-            client.broken().cloned().map_or(Ok(()), Err)?;
+            client.fatal_error().cloned().map_or(Ok(()), Err)?;
         }
     }
     Ok(())

@@ -75,11 +75,11 @@ async fn execute(
     progress: &ProgressDisplay,
     session: Option<&LiveSession>,
 ) -> Result<()> {
-    progress.phase("starting");
-    let mut cluster = Cluster::create(plan, directory).await?;
+    progress.set_phase("starting");
+    let mut cluster = Cluster::create_stopped(plan, directory).await?;
     let journal = start_journal(plan, directory, &mut cluster)?;
     let captures = PacketCaptures::start(&mut cluster, directory)?;
-    cluster.launch().await?;
+    cluster.start_nodes().await?;
     let agents = cluster.agents();
     let result = tokio::select! {
         // Check for a lost host first, so that its node is not reported as unresponsive.
@@ -102,10 +102,10 @@ pub fn start_journal(
     directory: &RunDirectory,
     cluster: &mut Cluster,
 ) -> Result<Journal> {
-    let nodes = [plan.suite.node_names(), plan.suite.support_names()].concat();
+    let nodes = [plan.suite.node_names(), plan.suite.support_node_names()].concat();
     let journal = Journal::create(directory, &nodes)
         .with_context(|| format!("failed to create {}", directory.events().display()))?;
-    cluster.record_to(&journal);
+    cluster.record_events_to(&journal);
     Ok(journal)
 }
 
@@ -126,9 +126,9 @@ async fn run_phases(
         hooks.keep_output_in(&directory.outputs());
     }
     let (leader_watch, clock) = (cluster.watch_leaders(), RunClock::start());
-    journal.record_origin(clock.beginning().into_std(), clock.origin);
+    journal.record_origin(clock.started_at().into_std(), clock.wall_start);
     let recorder = Recorder::create(&directory.history(), clock)?;
-    progress.follow(recorder.clone());
+    progress.set_recorder(recorder.clone());
     let service = AvailabilityTracker::new(&clients.workloads);
     let run = RunContext {
         plan,
@@ -136,7 +136,7 @@ async fn run_phases(
         directory,
         progress,
         recorder: &recorder,
-        service: &service,
+        availability: &service,
         session,
     };
     let mut conductor = Conductor::new(run, cluster, journal);
@@ -147,15 +147,16 @@ async fn run_phases(
     let megabytes = disk::measure(&nodes).map_or(0, |found| found.bytes >> 20);
     if megabytes >= LARGE_MEGABYTES {
         let nodes = nodes.display();
-        progress
-            .note(&format!("the nodes have left {megabytes} MB in {nodes}, which you may delete"));
+        progress.print_note(&format!(
+            "the nodes have left {megabytes} MB in {nodes}, which you may delete"
+        ));
     }
     Ok(())
 }
 
 /// Waits until the cluster is available, and returns the means to connect its clients.
 pub async fn await_available(plan: &Plan, cluster: &mut Cluster) -> Result<Clients> {
-    if let Err(error) = cluster.supervising(cluster.caught_up()).await? {
+    if let Err(error) = cluster.supervise_during(cluster.caught_up()).await? {
         cluster.check_exits()?;
         return Err(error);
     }
@@ -164,7 +165,7 @@ pub async fn await_available(plan: &Plan, cluster: &mut Cluster) -> Result<Clien
         // Servers answer before their replicas have found the leader.
         let probes = cluster.probes();
         let joined = quiesce(&probes, plan.suite.timeouts.startup(), Duration::ZERO);
-        cluster.supervising(joined).await?.map_err(|why| {
+        cluster.supervise_during(joined).await?.map_err(|why| {
             anyhow!("the servers did not form a cluster within `timeouts.startup`: {why}")
         })?;
     }

@@ -17,7 +17,7 @@ use crate::progress::ProgressDisplay;
 /// A host that shuts down may stop its node this long before the harness's agent on it stops answering.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
 
-const UNTRUNCATED: &str = "history-untruncated.jsonl";
+const UNTRUNCATED_FILE: &str = "history-untruncated.jsonl";
 
 /// Finishes and truncates the history of a failed run. Does nothing without `agents`, which run on remote hosts.
 pub(super) fn truncate_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
@@ -25,7 +25,7 @@ pub(super) fn truncate_history(agents: &[Agent], progress: &ProgressDisplay) -> 
     let Some(recorder) = progress.recorder() else { return Ok(()) };
     progress.finish_history();
     let failure = HostFailure {
-        worked_until: until.saturating_duration_since(recorder.clock().beginning().into_std()),
+        worked_until: until.saturating_duration_since(recorder.clock().started_at().into_std()),
         longest_delay: agents.iter().map(Agent::take_longest_delay).max().unwrap_or_default(),
     };
     let path = recorder.path();
@@ -43,7 +43,7 @@ struct HostFailure {
 impl HostFailure {
     /// Removes the events that the failure may explain. *Requires* that the history is finished.
     fn truncate(self, history: &Path) -> io::Result<()> {
-        std::fs::copy(history, history.with_file_name(UNTRUNCATED))?;
+        std::fs::copy(history, history.with_file_name(UNTRUNCATED_FILE))?;
         let mut file = OpenOptions::new().read(true).append(true).open(history)?;
         let (mut length, mut is_over, mut summaries) = (0, false, Vec::new());
         for line in BufReader::new(&file).lines() {
@@ -115,7 +115,10 @@ mod tests {
             std::fs::write(&file, HISTORY).unwrap();
             let [worked_until, longest_delay] = [until_ms, 700].map(Duration::from_millis);
             HostFailure { worked_until, longest_delay }.truncate(&file).unwrap();
-            assert_eq!(std::fs::read_to_string(file.with_file_name(UNTRUNCATED)).unwrap(), HISTORY);
+            assert_eq!(
+                std::fs::read_to_string(file.with_file_name(UNTRUNCATED_FILE)).unwrap(),
+                HISTORY
+            );
             let history = read_history(&file).unwrap();
             let findings = derive_findings(&plan, &history, &Budget::default());
             let violated = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);

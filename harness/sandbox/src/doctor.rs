@@ -88,7 +88,7 @@ pub fn probe() -> Vec<Probe> {
 /// `None` if they can.
 ///
 /// *Requires*: the same as [`probe`]. *Errors*: the probes could not be run.
-pub fn obstacle() -> anyhow::Result<Option<String>> {
+pub fn namespace_obstacle() -> anyhow::Result<Option<String>> {
     assert_single_threaded()?;
     let found = try_all(Privilege::of_this_process())
         .context("failed to determine whether this machine allows namespaces")?;

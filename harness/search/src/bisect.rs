@@ -11,7 +11,7 @@ use std::path::Path;
 use anyhow::Result;
 use batch::executor::{Executor, ProcessOutput};
 use batch::subject::RunSubject;
-use batch::{Seeds, kinds};
+use batch::{Seeds, anomaly_kinds};
 use checker::Verdict;
 use itertools::{Itertools as _, iproduct};
 
@@ -26,7 +26,7 @@ pub struct BuildResult {
 
 impl BuildResult {
     /// Runs `build` `times` times with each seed, below `root`. Fails only if `executor` is cancelled.
-    pub fn of(
+    pub fn run_build(
         build: &RunSubject,
         seeds: Seeds,
         times: u8,
@@ -41,7 +41,7 @@ impl BuildResult {
             match outcome {
                 Ok(outcome) => {
                     result.verdicts.push(outcome.verdict);
-                    result.anomalies.extend(kinds(&outcome.findings));
+                    result.anomalies.extend(anomaly_kinds(&outcome.findings));
                 }
                 Err(error) => result.errors.push(error),
             }

@@ -156,7 +156,7 @@ fn run_command_line() -> u8 {
     secrets::take_inherited();
     console::respect_dumb_terminal();
     store_cli::set_host(&store_host::StoreHost);
-    let matches = help::grouped(Arguments::command())
+    let matches = help::group_subcommands(Arguments::command())
         .after_help(format!("{EXIT_CODES}\nManual: {}", help::manual_location()))
         .try_get_matches();
     let arguments = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {

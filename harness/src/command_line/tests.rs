@@ -45,7 +45,7 @@ fn every_command_with_a_verdict_takes_the_options_of_a_result() {
 #[test]
 fn every_command_and_option_is_described() {
     let root = Arguments::command();
-    let text = help::grouped(root.clone()).render_help().to_string();
+    let text = help::group_subcommands(root.clone()).render_help().to_string();
     for command in root.get_subcommands().filter(|it| !it.is_hide_set()) {
         let line = format!("  {:14}{}\n", command.get_name(), command.get_about().unwrap());
         assert!(text.contains(&line), "no `{line}` in:\n{text}");

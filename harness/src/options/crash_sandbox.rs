@@ -10,7 +10,7 @@ use store_cli::Failure;
 use crate::output::Terminal;
 
 /// Classifies an error from the crate `crash` as wrong usage or a harness failure, which decides the exit code.
-pub(crate) fn failure(error: anyhow::Error) -> Failure {
+pub(crate) fn classify_error(error: anyhow::Error) -> Failure {
     if error.is::<UsageError>() { Failure::usage(error) } else { Failure::harness(error) }
 }
 

@@ -36,7 +36,7 @@ pub(crate) struct ExecutorOptions {
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Jobs(Option<usize>);
 
-fn jobs(text: &str) -> Result<Jobs, &'static str> {
+fn parse_jobs(text: &str) -> Result<Jobs, &'static str> {
     match text.parse::<NonZeroU16>() {
         Ok(count) => Ok(Jobs(Some(count.get().into()))),
         Err(_) if text == "auto" => Ok(Jobs(None)),
@@ -53,7 +53,7 @@ impl ExecutorOptions {
     /// Returns an executor that kills unfinished runs at the time limit or on a signal.
     pub(crate) fn executor(&self, network_mode: NetworkMode) -> Result<Executor, Failure> {
         let jobs = self.jobs.and_then(|jobs| jobs.0);
-        Executor::new(jobs, self.time_limit, network_mode.words()).map_err(Failure::harness)
+        Executor::new(jobs, self.time_limit, network_mode.as_argument()).map_err(Failure::harness)
     }
 
     /// Returns an executor that gives cancelled runs time to check the history that they have recorded so far.
@@ -63,15 +63,15 @@ impl ExecutorOptions {
         checkers: CheckerOptions,
     ) -> Result<Executor, Failure> {
         let mut executor = self.executor(network_mode)?;
-        executor.options.extend(checkers.flags().split_whitespace().map(str::to_owned));
-        executor.grace = checkers.time_budget.saturating_add(SHUTDOWN_GRACE);
+        executor.run_options.extend(checkers.flags().split_whitespace().map(str::to_owned));
+        executor.grace_period = checkers.time_budget.saturating_add(SHUTDOWN_GRACE);
         Ok(executor)
     }
 }
 
 /// Returns the exit code from the `verdict` of the finished runs and the executor's `result`. Reaching the time limit
 /// turns valid into unknown. Any other error is a harness failure.
-pub(crate) fn conclude(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
+pub(crate) fn final_exit_code(verdict: Verdict, result: Result<()>) -> Result<u8, Failure> {
     match result {
         Ok(()) => Ok(exit_code(verdict)),
         Err(error) if error.downcast_ref() == Some(&Cancelled::TimeLimit) => {
@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn valid_runs_before_a_stop_give_no_valid_verdict() {
         let code = |verdict, stop: Cancelled| {
-            conclude(verdict, Err(stop.into())).unwrap_or_else(|it| it.code)
+            final_exit_code(verdict, Err(stop.into())).unwrap_or_else(|it| it.code)
         };
         assert_eq!(code(Verdict::Valid, Cancelled::TimeLimit), 2);
         assert_eq!(code(Verdict::Invalid, Cancelled::TimeLimit), 1);

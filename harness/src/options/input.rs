@@ -50,13 +50,13 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
     }
     let text =
         embedded.map_or_else(|| decoding::read_text(Path::new(name)), Ok).with_context(|| {
-            let known = plan::suite::EMBEDDED.iter().map(|suite| suite.name).join(", ");
+            let known = plan::suite::STORE_SUITES.iter().map(|suite| suite.name).join(", ");
             format!(
                 "failed to read the suite {name} (a file, or one of the embedded suites: {known})"
             )
         });
     let text = text.map_err(Failure::usage)?;
-    if compose::is_in(&text) {
+    if compose::is_compose_file(&text) {
         if !values.is_empty() {
             bail_usage!("--set needs a suite, but {name} is a Compose file");
         }
@@ -64,7 +64,7 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
     }
     let parsed = Suite::parse_with(name, &text, values).and_then(|suite| {
         let checked = store_options::reject_ignored_options(&text, &suite.cluster);
-        checked.map(|()| suite).map_err(|error| SuiteError::meaning(name, &text, error))
+        checked.map(|()| suite).map_err(|error| SuiteError::semantic(name, &text, error))
     });
     // No context is added, because a `SuiteError` names the file and shows the line itself.
     if text.len() > yaml::BYTES_MAX / 8 {
@@ -73,13 +73,13 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
     }
     parsed.map_err(|error| match Plan::parse(name, &text) {
         Ok(_) => wrong_kind("plan, not a suite", "replay"),
-        Err(_) if Benchmark::is_in(&text) => wrong_kind("benchmark", "bench"),
+        Err(_) if Benchmark::is_benchmark_file(&text) => wrong_kind("benchmark", "bench"),
         Err(_) if crash::Commands::is_in(&text) => wrong_kind("crash test", "crash-points"),
         Err(_) => Failure::usage(error),
     })
 }
 
-pub(crate) fn seed(requested: Option<u64>) -> Result<u64, Failure> {
+pub(crate) fn seed_or_random(requested: Option<u64>) -> Result<u64, Failure> {
     if let Some(seed) = requested {
         return Ok(seed);
     }

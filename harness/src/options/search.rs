@@ -36,7 +36,7 @@ impl SearchOptions {
         Ok(SeedSearch {
             seeds: self.execution.seeds(),
             timeout: self.timeout,
-            runs: reporter.create_output_dir(&self.runs)?,
+            runs_dir: reporter.create_output_dir(&self.runs)?,
             executor: self.execution.executor(self.network_mode)?,
         })
     }

@@ -15,7 +15,7 @@ use results::{RunDirectory, shell_word};
 use run::pipeline::Pipeline;
 use run::progress::ProgressDisplay;
 use store_cli::Failure;
-use vm::Ending;
+use vm::RunEnd;
 
 use super::check::CheckerOptions;
 use crate::output::{Reporter, Terminal, exit_code, print_run_header, print_verdict, program_name};
@@ -25,19 +25,19 @@ pub(crate) fn plan_yaml(plan: &Plan) -> Result<String, Failure> {
 }
 
 /// Creates a new run directory, and writes the plan into it.
-pub(crate) fn create_directory(
+pub(crate) fn create_run_dir(
     plan: &Plan,
     runs: &Path,
     reporter: &mut Reporter,
 ) -> Result<RunDirectory, Failure> {
-    let directory = reporter.run_directory(runs, &plan.suite.suite, plan.seed)?;
+    let directory = reporter.create_run_dir(runs, &plan.suite.suite, plan.seed)?;
     results::write_atomically(&directory.plan(), plan_yaml(plan)?.as_bytes())
         .map_err(Failure::usage)?;
     Ok(directory)
 }
 
 /// Runs the plan and checks its history. With `is_recorded`, the cluster runs in QEMU for a later exact replay.
-pub(crate) fn execute(
+pub(crate) fn execute_run(
     plan: &Plan,
     directory: &RunDirectory,
     network_mode: NetworkMode,
@@ -63,7 +63,7 @@ pub(crate) fn execute(
 pub(crate) fn check_run(
     plan: &Plan,
     directory: &RunDirectory,
-    outcome: &Ending,
+    outcome: &RunEnd,
     repro: &str,
     checkers: CheckerOptions,
     progress: Option<Arc<ProgressDisplay>>,
@@ -81,7 +81,7 @@ fn with_pipeline(
     let pipeline = Pipeline {
         plan,
         directory,
-        repeat: repro,
+        reproduce_command: repro,
         time_budget: checkers.time_budget,
         is_child: is_child(),
         observer: &Terminal,

@@ -5,7 +5,7 @@ use itertools::Itertools as _;
 use plan::suite::variables::VariableValues;
 use results::shell_word;
 
-use crate::output::invocation::assignment;
+use crate::output::invocation::format_assignment;
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct VariableOptions {
@@ -21,7 +21,7 @@ impl VariableOptions {
 
     /// Formats the `--set` flags, each with a leading space, for the command that reproduces a run.
     pub(crate) fn flags(&self) -> String {
-        let assignments = self.set.iter().map(|(name, value)| assignment(name, value));
+        let assignments = self.set.iter().map(|(name, value)| format_assignment(name, value));
         assignments.map(|text| format!(" --set {}", shell_word(text))).join("")
     }
 }

@@ -24,7 +24,7 @@ const GROUPS: [(&str, &[&str]); 8] = [
 ];
 
 /// Lists the subcommands under the headings of `GROUPS` in the help, because clap supports only one heading.
-pub(crate) fn grouped(root: Command) -> Command {
+pub(crate) fn group_subcommands(root: Command) -> Command {
     let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
     let mut list = String::new();
     for (heading, names) in GROUPS {

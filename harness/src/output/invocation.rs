@@ -24,7 +24,7 @@ pub(crate) fn command_line_with(options: &[String]) -> String {
         if let Some((pair, (name, value))) =
             pair.and_then(|pair| Some((pair, pair.split_once('=')?)))
         {
-            args[i] = arg.replacen(pair, &assignment(name, value), 1).into();
+            args[i] = arg.replacen(pair, &format_assignment(name, value), 1).into();
         }
     }
     args.splice(end..end, options.iter().map(OsString::from));
@@ -40,7 +40,7 @@ pub(crate) fn register_secrets() {
 }
 
 /// Returns `NAME=VALUE` with each secret replaced by a reference to it. A masked secret would break the command.
-pub(crate) fn assignment(name: &str, value: &str) -> String {
+pub(crate) fn format_assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }
 
@@ -60,7 +60,7 @@ pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
     args.join(" ")
 }
 
-pub(crate) fn default_runs() -> PathBuf {
+pub(crate) fn default_runs_dir() -> PathBuf {
     PathBuf::from("runs")
 }
 
@@ -75,5 +75,5 @@ pub(crate) fn program_name() -> String {
 
 /// Returns the option `--runs` for the command that repeats a run, or nothing for the default.
 pub(crate) fn runs_flag(runs: &Path) -> String {
-    if runs == default_runs() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
+    if runs == default_runs_dir() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
 }

@@ -18,7 +18,7 @@ pub(crate) use self::console::{
     style,
 };
 pub(crate) use self::failure::{exit_code, failure_text};
-pub(crate) use self::invocation::{command_line, default_runs, program_name, runs_flag};
+pub(crate) use self::invocation::{command_line, default_runs_dir, program_name, runs_flag};
 pub(crate) use self::result::{Reporter, ResultFormat, ResultOptions, SnapshotForm};
 pub(crate) use self::snapshot::{FindingsOrigin, SnapshotDirectory, SnapshotOptions};
 pub(crate) use self::terminal::{Terminal, print_run_header, print_verdict};

@@ -19,7 +19,7 @@ impl RunObserver for Terminal {
 }
 
 pub(crate) fn print_run_header(plan: &Plan, directory: &RunDirectory, repro_command: &str) {
-    print_error(&format!("suite   {}: {}", plan.suite.suite, plan.headline()));
+    print_error(&format!("suite   {}: {}", plan.suite.suite, plan.summary()));
     print_error(&format!("seed    {}", plan.seed));
     print_error(&format!("repeat  {repro_command}"));
     print_error(&format!("plan    {}", directory.plan().display()));

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
-use plan::words::named;
+use plan::words::parse_variant;
 use serde_json::{Value, json};
 use settings::{Policy, Quorum};
 use workloads::Protocol;
@@ -119,7 +119,7 @@ impl Axes {
         let rows = clients.into_iter().map(|client| {
             let name = client.as_str().unwrap_or(target).to_owned();
             ensure!(name.starts_with(target), "--client {name} is not a client of {target}");
-            let protocol = named::<Protocol>(&name).unwrap_or_default();
+            let protocol = parse_variant::<Protocol>(&name).unwrap_or_default();
             let kind = if protocol == Protocol::Nats { "set" } else { "register" };
             let placement = if protocol.needs_primary() { "any" } else { "per-node" };
             let row = json!({

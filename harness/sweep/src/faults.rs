@@ -57,14 +57,14 @@ pub enum Fault {
 }
 
 /// The values of `--fault` and `--lasting`.
-pub struct Faults {
+pub struct FaultSelection {
     /// The presets to run. If empty, the defaults are run, unless the table file has its own columns.
     pub kinds: Vec<Fault>,
     /// The duration of each fault. `None` chooses one that lets the servers react.
     pub lasting: Option<Duration>,
 }
 
-impl Faults {
+impl FaultSelection {
     /// Returns a column for each requested preset, or else for each of `defaults`, with durations that suit `targets`.
     pub(super) fn columns(
         &self,
@@ -101,8 +101,9 @@ impl Fault {
                 && targets.iter().all(|target| target.supports(Capability::Leader));
         let (nodes, leader_note) =
             if targets_leader { ("nodes: leader,", " It targets the leader.") } else { ("", "") };
-        let fault =
-            self.spec().map(|spec| format!("{{ {spec} {nodes} at: 0s, lasting: {ms}ms }} }}"));
+        let fault = self
+            .yaml_prefix()
+            .map(|spec| format!("{{ {spec} {nodes} at: 0s, lasting: {ms}ms }} }}"));
         let text = format!(
             "{{ about: '{about}, for {lasting:?}.{leader_note}', faults: [{}], \
              phases: {{ warm-up: {warm_up}ms, faults: {ms}ms, recovery: {recovery}ms, quiesce: 30s }} }}",
@@ -113,7 +114,7 @@ impl Fault {
     }
 
     /// Returns the beginning of the fault's YAML in a suite. `column` appends the times and the closing braces.
-    fn spec(self) -> Option<&'static str> {
+    fn yaml_prefix(self) -> Option<&'static str> {
         Some(match self {
             Fault::None => return None,
             Fault::Partition => "partition: { shapes: [halves],",

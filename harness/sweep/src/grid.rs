@@ -109,7 +109,7 @@ impl Cell {
 
     /// Returns whether `checker` should pass in `keyspace`: by the last matching prediction, or else by quorum theory.
     pub(super) fn expected(&self, keyspace: &str, checker: &str) -> Option<Expected> {
-        let theory = || theory::expected(&self.suite, keyspace, self.preset?, checker);
+        let theory = || theory::expected_verdict(&self.suite, keyspace, self.preset?, checker);
         let prediction = self.predictions.iter().rfind(|it| it.covers(keyspace, checker));
         prediction.map(|prediction| prediction.expected.clone()).or_else(theory)
     }

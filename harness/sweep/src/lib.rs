@@ -33,7 +33,7 @@ use run::checking::read_history;
 
 pub use self::axes::Axes;
 pub use self::dynamo::{DynamoTable, SweepSubject};
-pub use self::faults::{Fault, Faults};
+pub use self::faults::{Fault, FaultSelection};
 pub use self::grid::{Cell, Grid};
 pub use self::table::Table;
 pub use self::tally::CellTally;
@@ -44,11 +44,11 @@ pub struct SweepRunner {
     /// The seeds with which each cell is run.
     pub seeds: Seeds,
     /// The output directory, with the run directories below `cells/`.
-    pub home: PathBuf,
+    pub output_dir: PathBuf,
     /// Starts and stops the runs.
     pub executor: Executor,
     /// The command line that reproduces the sweep, for its report.
-    pub repeat: String,
+    pub reproduce_command: String,
 }
 
 /// The results of the runs that finished.
@@ -70,8 +70,11 @@ impl SweepRunner {
         let tasks = iproduct!(self.seeds.iter(), 0..grid.cells.len());
         let total = tasks.size_hint().0;
         let mut runs = 0;
-        let directories: Result<Vec<_>> =
-            grid.cells.iter().map(|cell| cell.write_suite(&self.home.join("cells"))).collect();
+        let directories: Result<Vec<_>> = grid
+            .cells
+            .iter()
+            .map(|cell| cell.write_suite(&self.output_dir.join("cells")))
+            .collect();
         let result = directories.and_then(|directories| {
             let work = |&(seed, index): &(u64, usize)| {
                 self.run(&grid.cells[index], seed, &directories[index])
@@ -91,19 +94,19 @@ impl SweepRunner {
                 for keyspace in keyspaces.unique() {
                     let empty = || {
                         Samples::new(&cell.suite.cluster.datacentres, grid.detection_timeout)
-                            .after(cell.warm_up)
+                            .with_warm_up(cell.warm_up)
                     };
                     samples.entry((index, keyspace)).or_insert_with(empty).add(&history, keyspace);
                 }
                 Ok(())
             })
         });
-        let cells = samples
-            .iter()
-            .map(|(&(index, keyspace), it)| tallies[index].summarize(keyspace, it, &self.home));
+        let cells = samples.iter().map(|(&(index, keyspace), it)| {
+            tallies[index].summarize(keyspace, it, &self.output_dir)
+        });
         let sweep = Sweep {
             format: Sweep::FORMAT,
-            repeat: self.repeat.clone(),
+            repeat: self.reproduce_command.clone(),
             started,
             duration_ms: start.elapsed().as_millis() as u64,
             jobs: self.executor.peak_jobs(),

@@ -8,12 +8,13 @@ use checker::Budget;
 use indexmap::IndexMap;
 use itertools::Itertools as _;
 use plan::suite::{
-    ClusterSpec, Load, PathSegment, Suite, SuiteError, Timeouts, ValidationError, steps, validate,
+    ClusterSpec, Load, PathSegment, Suite, SuiteError, Timeouts, ValidationError, validate,
+    yaml_path,
 };
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
-use super::faults::{Column, Fault, Faults};
+use super::faults::{Column, Fault, FaultSelection};
 use super::grid::{Cell, Grid, heading};
 use super::prediction::{self, Prediction};
 
@@ -60,13 +61,13 @@ impl Table {
     }
 
     /// Returns a grid with a cell for each row under each of the table's columns and each predefined fault in `faults`.
-    pub fn compose(&self, faults: &Faults) -> Result<Grid> {
+    pub fn to_grid(&self, faults: &FaultSelection) -> Result<Grid> {
         if self.rows.is_empty() {
-            let error = ValidationError::at(steps!["rows"], "names no configuration");
+            let error = ValidationError::at(yaml_path!["rows"], "names no configuration");
             return Err(self.locate_error(error));
         }
         let has_predictions = self.predictions.is_some() || !self.properties.is_empty();
-        let predicted = if has_predictions { self.compose_predicted()?.cells } else { Vec::new() };
+        let predicted = if has_predictions { self.to_predicted_grid()?.cells } else { Vec::new() };
         let columns = self.all_columns(faults)?;
         let mut grid = Grid::default();
         for (row, column) in self.rows.iter().cartesian_product(&columns) {
@@ -81,7 +82,7 @@ impl Table {
     }
 
     /// Returns a grid of only the cells that have an entry in the predictions, in that order.
-    pub fn compose_predicted(&self) -> Result<Grid> {
+    pub fn to_predicted_grid(&self) -> Result<Grid> {
         self.predicted_cells().map_err(|error| self.locate_error(error))
     }
 
@@ -89,21 +90,22 @@ impl Table {
         let lines = self.predictions.as_deref().unwrap_or_default();
         let Some(header) = lines.first().filter(|header| header.len() > 1) else {
             let message = "must begin with a header that names at least one column";
-            return Err(ValidationError::at(steps!["table"], message));
+            return Err(ValidationError::at(yaml_path!["table"], message));
         };
         let mut grid = Grid::default();
         for (number, line) in lines.iter().enumerate().skip(1) {
             if line.len() != header.len() {
                 let message =
                     format!("has {} cells, but the header has {}", line.len(), header.len());
-                return Err(ValidationError::at(steps!["table", number], message));
+                return Err(ValidationError::at(yaml_path!["table", number], message));
             }
             let row = look_up(&self.rows, "rows", line[0].as_deref(), [number, 0])?;
             for (index, text) in line.iter().enumerate().skip(1) {
                 let column =
                     look_up(&self.columns, "columns", header[index].as_deref(), [0, index])?;
-                let cell_error =
-                    |message: String| ValidationError::at(steps!["table", number, index], message);
+                let cell_error = |message: String| {
+                    ValidationError::at(yaml_path!["table", number, index], message)
+                };
                 let name = format!("{}-{}", row.0, column.0);
                 if grid.cells.iter().any(|cell| cell.suite.suite == name) {
                     return Err(cell_error(format!("`{name}` appears twice")));
@@ -124,7 +126,7 @@ impl Table {
         prediction::parse(text.unwrap_or_default(), &self.properties, &names)
     }
 
-    fn all_columns(&self, faults: &Faults) -> Result<IndexMap<String, Column>> {
+    fn all_columns(&self, faults: &FaultSelection) -> Result<IndexMap<String, Column>> {
         // An error in a target is reported when its suite is validated.
         let targets =
             self.rows.values().filter_map(|row| row.cluster.try_target().ok()).collect_vec();
@@ -138,7 +140,7 @@ impl Table {
 
     fn locate_error(&self, error: ValidationError) -> anyhow::Error {
         match &self.source {
-            Some((name, text)) => SuiteError::meaning(name, text, error).into(),
+            Some((name, text)) => SuiteError::semantic(name, text, error).into(),
             None => anyhow!("the options give no valid suite: {}", error.message),
         }
     }
@@ -155,7 +157,7 @@ fn look_up<'t, T>(
     entries.get_key_value(name).ok_or_else(|| {
         let message = format!("`{name}` is not among the {kind}");
         let help = format!("there are: {}", entries.keys().sorted().join(", "));
-        ValidationError::at(steps!["table", line, column], message).help(help)
+        ValidationError::at(yaml_path!["table", line, column], message).help(help)
     })
 }
 
@@ -193,9 +195,9 @@ fn add_cell<'g>(
         Some(PathSegment::Key(key))
             if ["cluster", "workloads", "timeouts"].contains(&key.as_str()) =>
         {
-            error.below(configuration).below("rows")
+            error.prefixed_with(configuration).prefixed_with("rows")
         }
-        _ => error.below(fault).below("columns"),
+        _ => error.prefixed_with(fault).prefixed_with("columns"),
     })?;
     let cell =
         grid.push(&heading(configuration, &row.about), &heading(fault, &column.about), suite);
@@ -219,7 +221,7 @@ pub(super) mod tests {
             axes: Axes,
         }
         let line = Line::try_parse_from(["sweep"].into_iter().chain(options.split_whitespace()))?;
-        line.axes.table()?.compose(&Faults { kinds: kinds.to_vec(), lasting: None })
+        line.axes.table()?.to_grid(&FaultSelection { kinds: kinds.to_vec(), lasting: None })
     }
 
     #[test]
@@ -253,8 +255,9 @@ pub(super) mod tests {
 
     #[test]
     fn a_table_of_the_matrix_brings_its_predictions() {
-        let table = Table::parse("matrix.yaml", matrix::EMBEDDED).unwrap();
-        let cells = table.compose(&Faults { kinds: Vec::new(), lasting: None }).unwrap().cells;
+        let table = Table::parse("matrix.yaml", matrix::DEFAULT_TABLE).unwrap();
+        let cells =
+            table.to_grid(&FaultSelection { kinds: Vec::new(), lasting: None }).unwrap().cells;
         let cell =
             cells.iter().find(|it| it.configuration == "weak" && it.fault == "partition").unwrap();
         let expected = |checker| cell.expected("register", checker);

@@ -25,7 +25,7 @@ pub struct CellTally<'c> {
     /// The cell that was run.
     pub cell: &'c Cell,
     /// The total time of its runs.
-    pub took: Duration,
+    pub total_time: Duration,
     /// The runs by seed.
     pub(super) runs: BTreeMap<u64, CellRun>,
 }
@@ -37,11 +37,11 @@ pub(super) struct CellRun {
 
 impl<'c> CellTally<'c> {
     pub(super) fn new(cell: &'c Cell) -> CellTally<'c> {
-        CellTally { cell, took: Duration::ZERO, runs: BTreeMap::new() }
+        CellTally { cell, total_time: Duration::ZERO, runs: BTreeMap::new() }
     }
 
     pub(super) fn add(&mut self, seed: u64, outcome: &RunOutcome) {
-        self.took += outcome.took;
+        self.total_time += outcome.took;
         let run =
             CellRun { directory: outcome.directory.clone(), findings: outcome.findings.clone() };
         self.runs.insert(seed, run);
@@ -97,7 +97,7 @@ impl<'c> CellTally<'c> {
             staleness: samples.staleness(theory::quorum(&self.cell.suite, keyspace)),
             fell_behind: samples.fell_behind(),
             datacentres: samples.clients_by_datacentre(),
-            busy: samples.busy().map(str::to_owned),
+            busy: samples.describe_stalls().map(str::to_owned),
             lacked_clients: samples.lacked_clients(),
         }
     }
@@ -208,7 +208,7 @@ pub(super) mod tests {
             verdict: Verdict::worst(verdicts.iter().map(|it| it.1)),
             findings: verdicts.iter().map(finding).collect(),
             operations: 1,
-            known: None,
+            known_failures: None,
             took: Duration::from_secs(4),
             directory: PathBuf::new(),
         }

@@ -34,7 +34,7 @@ pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
 }
 
 /// Returns what is expected of `checker`, or `None` where these rules do not apply.
-pub(super) fn expected(
+pub(super) fn expected_verdict(
     suite: &Suite,
     keyspace: &str,
     fault: Fault,
@@ -93,7 +93,7 @@ impl Case {
 
     fn non_overlap_reason(&self) -> Option<&'static str> {
         let sloppy = self.is_sloppy.then_some("sloppy quorums need not overlap");
-        (self.quorum.miss() > 0.0).then_some("R + W ≤ N").or(sloppy)
+        (self.quorum.miss_probability() > 0.0).then_some("R + W ≤ N").or(sloppy)
     }
 
     /// Returns the expected violation if the fault itself can lose acknowledged writes.

@@ -6,7 +6,7 @@ use anyhow::{Result, anyhow, bail, ensure};
 use itertools::Itertools as _;
 use plan::suite::{Phases, Suite, validate};
 
-use super::Faults;
+use super::FaultSelection;
 use super::grid::{Grid, heading};
 
 /// More rows would take hours, and are most likely a mistake.
@@ -42,7 +42,12 @@ impl FromStr for Variation {
 }
 
 /// Returns the grid for the suite `text`. Predefined `faults`, if any, replace the suite's faults and phases.
-pub fn vary(file: &str, text: &str, variations: &[Variation], faults: &Faults) -> Result<Grid> {
+pub fn vary(
+    file: &str,
+    text: &str,
+    variations: &[Variation],
+    faults: &FaultSelection,
+) -> Result<Grid> {
     let keeps_faults = faults.kinds.is_empty();
     ensure!(!keeps_faults || faults.lasting.is_none(), "with a suite, --lasting needs --fault");
     let variants = variants(file, text, variations)?;
@@ -138,7 +143,7 @@ faults: [{ kill: { at: 0s, lasting: '{{outage}}' } }]
 
     fn grid(variations: &str, kinds: &[Fault]) -> Result<Grid> {
         let variations = variations.split_whitespace().map(|it| it.parse().unwrap()).collect_vec();
-        vary("s.yaml", SUITE, &variations, &Faults { kinds: kinds.to_vec(), lasting: None })
+        vary("s.yaml", SUITE, &variations, &FaultSelection { kinds: kinds.to_vec(), lasting: None })
     }
 
     #[test]

@@ -10,7 +10,7 @@ use anyhow::{Result, ensure};
 use async_trait::async_trait;
 use compose::{Compose, Condition, Kind, Project, Restart, Service};
 use plan::Plan;
-use plan::suite::{Suite, ValidationError, ValidationResult, steps};
+use plan::suite::{Suite, ValidationError, ValidationResult, yaml_path};
 use plan::targets::membership::MembershipApi;
 use plan::targets::{
     ClientEnvironment, ContainerOptions, Description, Launch, Leader, MayExit, NodeContext,
@@ -105,8 +105,11 @@ fn reject_launch_keys(config: &Description) -> ValidationResult {
         ("host-names", !config.host_names.is_empty()),
     ];
     let Some((key, _)) = keys.into_iter().find(|(_, is_set)| *is_set) else { return Ok(()) };
-    Err(ValidationError::at(steps!["cluster", "target", key], "cannot be combined with `compose`")
-        .help("to change how services run, name a further Compose file in `compose.overrides`"))
+    Err(ValidationError::at(
+        yaml_path!["cluster", "target", key],
+        "cannot be combined with `compose`",
+    )
+    .help("to change how services run, name a further Compose file in `compose.overrides`"))
 }
 
 /// Adds the command, restart policy, dependencies and container options of `service` to `launch`.
@@ -125,7 +128,7 @@ fn with_service(launch: Launch, service: Service) -> Launch {
     let start_timeout = service.health_check.as_ref().map(HealthCheck::start_timeout);
     Launch {
         command: service.options.command.clone(),
-        startup: launch.startup.max(start_timeout.unwrap_or_default()),
+        startup_timeout: launch.startup_timeout.max(start_timeout.unwrap_or_default()),
         depends_on: Some(depends_on.collect()),
         restart,
         restarts_max: service.restart.attempts,
@@ -152,17 +155,17 @@ impl Target for ComposeTarget {
         let mut info = self.inner.describe(nodes);
         info.name.clone_from(&self.project.name);
         let (project, inner) = (Arc::clone(&self.project), self.inner.clone());
-        info.environment = Some(Arc::new(ComposeEnvironment { project, inner }));
-        info.groups.iter_mut().for_each(|group| group.uses_program = true);
+        info.client_environment = Some(Arc::new(ComposeEnvironment { project, inner }));
+        info.groups.iter_mut().for_each(|group| group.can_replace_program = true);
         for container in self.project.containers.iter().filter(|other| !other.kind.is_node()) {
             let kind = if container.kind == Kind::Job { NodeKind::Job } else { NodeKind::Support };
             let group = NodeGroup::new("", std::slice::from_ref(&container.name));
             info.groups.push(NodeGroup { kind, image: Some(container.image.clone()), ..group });
         }
-        (info.uses_program, info.relaunches) = (false, false);
+        (info.can_replace_program, info.relaunches_on_upgrade) = (false, false);
         info.interfaces = Some(self.project.interfaces());
         let describe = |key| format!("what depends on {key}, which schism does not apply");
-        info.not_checked = self.project.ignored.iter().map(describe).collect();
+        info.unchecked_limitations = self.project.ignored.iter().map(describe).collect();
         info.await_setup_hint = self.project.await_setup.then_some(
             "set `await-setup: false` under `compose` in a suite (`schism init --compose`)",
         );
@@ -186,7 +189,7 @@ impl Target for ComposeTarget {
         let mut environment = container.environment.clone();
         if !self.config.promote.is_empty() || self.config.membership.is_some() {
             // An entrypoint reads the files `leader` and `wiped` in this directory to decide how to rejoin.
-            environment.insert("SCHISM_HOME".to_owned(), node.home.display().to_string());
+            environment.insert("SCHISM_HOME".to_owned(), node.directory.display().to_string());
         }
         let launch = with_service(self.inner.launch(plan, node)?, service);
         Ok(Launch {
@@ -222,7 +225,7 @@ impl Target for ComposeTarget {
         if self.config.ready.is_some() && node.group().serves_clients {
             return self.inner.ready(node, timeout).await;
         }
-        let is_listening = is_listening(&node.home)?;
+        let is_listening = is_listening(&node.directory)?;
         // A workload container may inherit a health check that it never passes from the servers' image.
         if self.project.container(&node.name).kind == Kind::Workload {
             return Ok(());
@@ -258,8 +261,8 @@ impl Replicas for ComposeTarget {
         self.ready(node, timeout).await.map(|()| ReplicaState::default())
     }
 
-    fn count(&self, suite: &Suite, keyspace: &str) -> usize {
-        self.inner.count(suite, keyspace)
+    fn replication_factor(&self, suite: &Suite, keyspace: &str) -> usize {
+        self.inner.replication_factor(suite, keyspace)
     }
 
     fn repairer(&self) -> Option<&dyn Repairer> {
@@ -274,8 +277,8 @@ struct ComposeEnvironment {
 }
 
 impl ClientEnvironment for ComposeEnvironment {
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
-        self.inner.connection(node)
+    fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+        self.inner.connection_strings(node)
     }
 
     fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {

@@ -25,8 +25,8 @@ macro_rules! yaml {
     ($name:literal, $install:literal) => {
         ReadyMadeTarget {
             name: $name,
-            install: $install,
-            driver: None,
+            install_hint: $install,
+            python_package: None,
             text: include_str!(concat!("yaml/built-in/", $name, ".yaml")),
         }
     };
@@ -39,21 +39,22 @@ pub const YAML_TARGETS: &[ReadyMadeTarget] = &[
     yaml!("postgres", "Debian: apt-get install postgresql"),
     yaml!("redis-cluster", "Debian: apt-get install redis-server"),
     yaml!("nats", "Debian: apt-get install nats-server"),
-    yaml!("mysql", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
-    yaml!("galera", "Debian: apt-get install mariadb-server").with_driver("pymysql"),
-    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
-    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb").with_driver("pymongo"),
-    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_driver("pika"),
+    yaml!("mysql", "Debian: apt-get install mariadb-server").with_python_package("pymysql"),
+    yaml!("galera", "Debian: apt-get install mariadb-server").with_python_package("pymysql"),
+    yaml!("mongodb", "Conda: conda install -c conda-forge mongodb").with_python_package("pymongo"),
+    yaml!("mongodb-sharded", "Conda: conda install -c conda-forge mongodb")
+        .with_python_package("pymongo"),
+    yaml!("rabbitmq", "Debian: apt-get install rabbitmq-server").with_python_package("pika"),
     yaml!(
         "zookeeper",
         "Debian: apt-get install zookeeper, and add /usr/share/zookeeper/bin to PATH"
     )
-    .with_driver("kazoo"),
+    .with_python_package("kazoo"),
     yaml!("consul", "Conda: conda install -c conda-forge consul"),
     yaml!("garage", "Conda: conda install -c conda-forge garage"),
     yaml!("minio", "Conda: conda install -c conda-forge minio-server"),
     yaml!("cassandra", "unpack a release of Apache Cassandra, and add its bin to PATH")
-        .with_driver("cassandra-driver"),
+        .with_python_package("cassandra-driver"),
     yaml!("couchdb", "Conda: conda install -c conda-forge couchdb"),
 ];
 

@@ -10,7 +10,7 @@ use harness::api::{
     async_trait,
 };
 use plan::Plan;
-use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, View};
+use plan::targets::membership::{Change, ChangeError, Member, MembershipApi, MembershipView};
 use workloads::{RegisterOptions, Workload, WorkloadOptions};
 
 use crate::faults::custom::schism;
@@ -18,11 +18,11 @@ use crate::require;
 use crate::workspace::{SCHISM, Workspace, assert_has};
 
 /// Servers that share no data. Their list of members is in the harness's process.
-pub(crate) struct Standalone(Mutex<View>);
+pub(crate) struct Standalone(Mutex<MembershipView>);
 
 impl Default for Standalone {
     fn default() -> Standalone {
-        Standalone(Mutex::new(View::new(0, ["n1", "n2", "n3"].map(str::to_owned))))
+        Standalone(Mutex::new(MembershipView::new(0, ["n1", "n2", "n3"].map(str::to_owned))))
     }
 }
 
@@ -39,7 +39,7 @@ impl Target for Standalone {
         let config = format!(
             "{{ cluster: c, node: n, data: '{data}', members: [{member}], insecure: true }}"
         );
-        let path = node.home.join("server.yaml").display().to_string();
+        let path = node.directory.join("server.yaml").display().to_string();
         let mut launch = Launch::new([SCHISM, "node", "--config", &path]);
         launch.files.insert("server.yaml".to_owned(), config);
         launch.program = Some(launch.command[0].clone());
@@ -66,7 +66,7 @@ impl Replicas for Standalone {
 
 #[async_trait]
 impl MembershipApi for Standalone {
-    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View> {
+    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<MembershipView> {
         self.ready(node, timeout).await.map(|()| self.0.lock().unwrap().clone())
     }
 

@@ -31,7 +31,7 @@ use std::time::Duration;
 
 pub use gdb::StopPoint;
 pub use options::RecordOptions;
-pub use protocol::Ending;
+pub use protocol::RunEnd;
 pub use record::{Run, Tools};
 pub use replay::Recording;
 

@@ -47,7 +47,7 @@ pub(crate) enum Request {
     /// Reports the guest's time. The data is the new output of the harness.
     Poll(Timestamp),
     /// The data is a JSON list of [`Process`].
-    Exit(Ending),
+    Exit(RunEnd),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -101,7 +101,7 @@ impl Attributes {
 
 /// How a cluster's run has ended, before its history is checked.
 #[derive(Default, Serialize, Deserialize)]
-pub struct Ending {
+pub struct RunEnd {
     /// The network mode, as reports name it.
     pub network_mode: String,
     /// When the history began. `None`: there is no history to check.

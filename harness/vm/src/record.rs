@@ -17,7 +17,7 @@ use crate::format::{self, Boot, Digests, Manifest, digest_file, hash_request};
 use crate::machine::{Kernel, Machine, Mode, Qemu, initramfs};
 use crate::outputs::Outputs;
 use crate::packages::Packages;
-use crate::protocol::{Attributes, Ending, Job, Reply, Request};
+use crate::protocol::{Attributes, Job, Reply, Request, RunEnd};
 use crate::{Console, RecordOptions};
 
 /// A run to record.
@@ -82,7 +82,7 @@ impl Tools {
     }
 
     /// Records `run`. *Requires* that its images are open.
-    pub fn record(&self, run: &Run<'_>, console: &dyn Console) -> Result<Ending> {
+    pub fn record(&self, run: &Run<'_>, console: &dyn Console) -> Result<RunEnd> {
         console.print(&format!(
             "record  QEMU {}, {}",
             self.qemu.version,
@@ -156,7 +156,7 @@ struct Recorder<'a> {
 }
 
 impl Recorder<'_> {
-    fn run(&mut self, qemu: &Qemu) -> Result<Ending> {
+    fn run(&mut self, qemu: &Qemu) -> Result<RunEnd> {
         let boot = &self.manifest.boot;
         self.files.add(&boot.kernel)?;
         for path in boot.initramfs.values() {

@@ -15,7 +15,7 @@ use crate::format::{self, Manifest, digest_file, hash_request};
 use crate::gdb::Debugger;
 use crate::machine::{Machine, Mode, Qemu};
 use crate::outputs::Outputs;
-use crate::protocol::{Ending, Reply, Request};
+use crate::protocol::{Reply, Request, RunEnd};
 use crate::{Console, StopPoint, divergence};
 
 /// A recording whose files are all present and unchanged.
@@ -138,7 +138,7 @@ impl Recording {
         into: &Path,
         stop: Option<StopPoint>,
         console: &dyn Console,
-    ) -> Result<Ending> {
+    ) -> Result<RunEnd> {
         self.warn_of_edits(console);
         let debugger = stop.map(Debugger::new).transpose()?;
         let mode = debugger.as_ref().map_or(Mode::Replay, |it| Mode::Debug(it.directory()));
@@ -158,7 +158,7 @@ impl Recording {
         Ok(ending)
     }
 
-    fn serve(&self, machine: &mut Machine, outputs: &Outputs<'_>) -> Result<Ending> {
+    fn serve(&self, machine: &mut Machine, outputs: &Outputs<'_>) -> Result<RunEnd> {
         let mut verified_until = self.manifest.boot.time;
         for line in fs::read_to_string(self.part(format::REPLIES))?.lines() {
             let (hash, reply) = line.split_once(' ').unwrap_or_default();

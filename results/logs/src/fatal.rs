@@ -12,16 +12,16 @@ const SEPARATOR: &str = " / ";
 
 /// The summary of a log's end.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ending {
+pub struct ExitSummary {
     /// The failed assertion, panic, uncaught exception, sanitizer's report or other fatal message.
     pub cause: Option<String>,
     /// The fatal messages and the last lines as they were logged, in one line.
     pub excerpt: String,
 }
 
-impl Ending {
+impl ExitSummary {
     /// Returns `None` if `log` is blank.
-    pub fn of(log: &str) -> Option<Ending> {
+    pub fn of(log: &str) -> Option<ExitSummary> {
         let lines: Vec<&str> = log.lines().map(str::trim).filter(|it| !it.is_empty()).collect();
         if lines.is_empty() {
             return None;
@@ -33,7 +33,7 @@ impl Ending {
             .map(|it| it.describe(&lines))
             .collect();
         let cause = (!causes.is_empty()).then(|| causes.join(SEPARATOR));
-        Some(Ending { cause, excerpt: excerpt(&lines, &messages) })
+        Some(ExitSummary { cause, excerpt: excerpt(&lines, &messages) })
     }
 }
 
@@ -237,7 +237,7 @@ fn excerpt(lines: &[&str], messages: &[Message]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::Ending;
+    use super::ExitSummary;
 
     #[test]
     fn the_cause_is_found_in_the_output_of_each_runtime() {
@@ -245,7 +245,7 @@ mod tests {
             let (expected, log) = sample.split_once('\n').unwrap();
             let survived = "panic: recovered\n".to_owned() + &"serving\n".repeat(20);
             for before in ["", &survived] {
-                let ending = Ending::of(&format!("{before}{log}")).unwrap();
+                let ending = ExitSummary::of(&format!("{before}{log}")).unwrap();
                 assert_eq!(ending.cause.as_deref(), Some(expected));
             }
         }
@@ -254,7 +254,7 @@ mod tests {
     #[test]
     fn an_error_that_the_server_survived_is_no_cause() {
         for error in ["FATAL: no such role", "File \"db.py\", line 1, in f\nBrokenPipeError"] {
-            let cause = |later| Ending::of(&(error.to_owned() + &"\nok".repeat(later)))?.cause;
+            let cause = |later| ExitSummary::of(&(error.to_owned() + &"\nok".repeat(later)))?.cause;
             assert!(cause(1).is_some() && cause(20).is_none(), "{error}");
         }
     }
@@ -262,7 +262,8 @@ mod tests {
     #[test]
     fn a_failed_health_check_is_no_cause() {
         let fatal = "F0103 wal.cc:7] Check failed: n > 0";
-        let ending = Ending::of(&format!("{fatal}\nWARN health check failed: timeout")).unwrap();
+        let ending =
+            ExitSummary::of(&format!("{fatal}\nWARN health check failed: timeout")).unwrap();
         assert_eq!(ending.cause.as_deref(), Some(fatal));
     }
 
@@ -276,11 +277,11 @@ mod tests {
             let frames = "frame\n".repeat(50);
             let log = format!("ready\n{cause}\nwhy\n{frames}main\n__libc_start_main\n_start\n");
             assert_eq!(
-                Ending::of(&log).unwrap().excerpt,
+                ExitSummary::of(&log).unwrap().excerpt,
                 format!("{cause} / why / … / main / __libc_start_main / _start")
             );
         }
-        assert_eq!(Ending::of("a\nb\n\npanic: c\nd\n").unwrap().excerpt, "b / panic: c / d");
-        assert_eq!(Ending::of("\n"), None);
+        assert_eq!(ExitSummary::of("a\nb\n\npanic: c\nd\n").unwrap().excerpt, "b / panic: c / d");
+        assert_eq!(ExitSummary::of("\n"), None);
     }
 }

@@ -14,7 +14,7 @@ mod search;
 mod watcher;
 
 pub use excerpt::{head, last_line, tail, tail_of};
-pub use fatal::Ending;
+pub use fatal::ExitSummary;
 pub use forward::Forwarder;
 pub use reader::{LINE_BYTES_MAX, Line, LogReader};
 pub use search::{Example, Matches, Search};

@@ -66,7 +66,7 @@ pub fn record_token(run: &Path, name: &str) -> io::Result<()> {
 }
 
 /// Returns the directory on this machine that also has the withheld files of `run`, or else `run`.
-pub fn complete_copy(run: &Path) -> PathBuf {
+pub fn with_withheld_files(run: &Path) -> PathBuf {
     let copy = Inventory::load(run).ok().and_then(|it| it.complete_copy);
     copy.filter(|it| it.is_dir()).unwrap_or_else(|| run.to_owned())
 }

@@ -12,7 +12,9 @@ mod layout;
 mod screen;
 mod upload;
 
-pub use self::inventory::{complete_copy, has_withheld_files, record_private_copy, record_token};
+pub use self::inventory::{
+    has_withheld_files, record_private_copy, record_token, with_withheld_files,
+};
 pub use self::layout::is_masked;
-pub use self::screen::{Screen, seal, seal_with_data};
+pub use self::screen::{SecretScanner, seal, seal_with_data};
 pub use self::upload::{Withheld, withhold};

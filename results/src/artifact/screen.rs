@@ -11,14 +11,14 @@ use super::layout::{is_evidence, is_masked, parts};
 use crate::events::working_directory;
 
 /// Finds the secrets of a run in its files.
-pub struct Screen {
+pub struct SecretScanner {
     run: PathBuf,
     pub(super) inventory: Inventory,
 }
 
-impl Screen {
+impl SecretScanner {
     /// Also registers the secrets that the run had, as far as their sources still exist.
-    pub fn new(run: &Path) -> io::Result<Screen> {
+    pub fn new(run: &Path) -> io::Result<SecretScanner> {
         let directory = working_directory(run).filter(|it| it.is_dir()).unwrap_or_default();
         secrets::add_env_file(&directory.join(".env"));
         let plan = decoding::read_text(run.join("plan.yaml")).unwrap_or_default();
@@ -28,7 +28,7 @@ impl Screen {
         if !["summary.json", "bench.json"].iter().any(|it| run.join(it).exists()) {
             inventory.unsealed_token = inventory.unsealed_token.or(missing);
         }
-        Ok(Screen { run: run.to_owned(), inventory })
+        Ok(SecretScanner { run: run.to_owned(), inventory })
     }
 
     /// Returns the name of a secret that `path` held when the run ended, and that is no longer known.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fmt, fs, io};
 
-use super::Screen;
+use super::SecretScanner;
 use super::layout::{entries, is_masked, is_run, parts};
 
 /// A file or directory that is kept out of an upload.
@@ -67,7 +67,7 @@ fn withhold_below(results: &Path, private: Option<&Private<'_>>) -> io::Result<V
 }
 
 fn withhold_from_run(run: &Path, private: Option<&Private<'_>>) -> io::Result<Vec<Withheld>> {
-    let mut screen = Screen::new(run)?;
+    let mut screen = SecretScanner::new(run)?;
     let mut withheld = Vec::new();
     for part in parts(run)? {
         let path = run.join(&part);

@@ -59,7 +59,7 @@ impl Run {
         let title = format!("{}: {}", self.title(), self.status.word());
         Annotation {
             file: self.file.clone(),
-            ..Annotation::new(severity, &title, &self.account(false))
+            ..Annotation::new(severity, &title, &self.failure_text(false))
         }
     }
 }

@@ -43,7 +43,7 @@ impl Report {
     fn cases(&self) -> Vec<(&Run, TestCase)> {
         let groups = self.groups();
         let mut cases =
-            fitting(&groups, DETAILED_BYTES, |it| case(it.first, it.first.account(true)));
+            fitting(&groups, DETAILED_BYTES, |it| case(it.first, it.first.failure_text(true)));
         let distinct = groups[cases.len()..].iter().map(|it| (it.first, String::new()));
         let repeated = groups.iter().flat_map(|group| {
             let remark = format!("The same failure as {}.\n", group.first.name());
@@ -51,7 +51,7 @@ impl Report {
         });
         let brief: Vec<_> = distinct.chain(repeated).collect();
         cases.extend(fitting(&brief, BRIEF_BYTES, |&(run, ref remark)| {
-            case(run, format!("{remark}{}", run.account(false)))
+            case(run, format!("{remark}{}", run.failure_text(false)))
         }));
         let mut passed: Vec<_> = self.runs.iter().filter(|run| run.status.is_success()).collect();
         passed.sort_by_key(|run| {

@@ -185,7 +185,7 @@ impl Run {
             && known.occurred().next().is_some()
         {
             self.status = known.conclusion.into();
-            let unlisted = known.unlisted(findings);
+            let unlisted = known.unexpected_findings(findings);
             self.describe(&unlisted, Some(summary));
             self.identify(&unlisted, &summary.anomalies);
             if summary.run.interrupted && self.status != Status::Invalid {
@@ -296,7 +296,7 @@ impl Run {
     }
 
     /// Returns the message, the details if asked for, the files that are kept, and last the command that repeats the run.
-    pub fn account(&self, with_details: bool) -> String {
+    pub fn failure_text(&self, with_details: bool) -> String {
         let is_detailed = with_details && !self.details.is_empty();
         let details = is_detailed.then(|| format!("\n{}\n", self.short_details()));
         let files = self.directory.as_ref().map(|path| format!("Files   {}", path.display()));

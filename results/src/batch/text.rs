@@ -56,7 +56,7 @@ impl Report {
 fn failure(group: &Group<'_>, with_details: bool, style: Style) -> String {
     let Group { first, others } = group;
     let title = replace_control_characters(&format!("{}: {}", first.title(), first.status.word()));
-    let mut lines = vec![first.account(with_details)];
+    let mut lines = vec![first.failure_text(with_details)];
     lines.extend(group.recurrence());
     let others = others.iter().filter(|run| run.repeat != first.repeat).take(REPEATS_MAX);
     lines.extend(others.map(|run| format!("Repeat  {}", run.repeat)));

@@ -11,7 +11,7 @@ use crate::latency::percentiles::{Latencies, Percentiles};
 
 /// The histogram of a [`Recording`](super::Recording) to which an operation belongs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Slot {
+pub struct HistogramId {
     interval: usize,
     kind: Option<usize>,
 }
@@ -19,7 +19,7 @@ pub struct Slot {
 /// Times from when unanswered operations were due until their node next answered.
 #[derive(Clone, Debug, Default)]
 pub struct Estimates {
-    by_slot: BTreeMap<Slot, Latencies>,
+    by_slot: BTreeMap<HistogramId, Latencies>,
     /// How many of them are lower bounds, because the node did not answer again.
     pub lower_bounds: u64,
 }
@@ -36,16 +36,16 @@ pub struct Estimated {
     pub latency_us: Percentiles,
 }
 
-impl Slot {
+impl HistogramId {
     /// Takes indices into the recording's intervals and kinds. A shed operation has no kind.
-    pub fn new(interval: usize, kind: Option<usize>) -> Slot {
-        Slot { interval, kind }
+    pub fn new(interval: usize, kind: Option<usize>) -> HistogramId {
+        HistogramId { interval, kind }
     }
 }
 
 impl Estimates {
     /// Adds `count` operations with the same estimate.
-    pub fn record(&mut self, slot: Slot, latency: Duration, count: u64) {
+    pub fn record(&mut self, slot: HistogramId, latency: Duration, count: u64) {
         self.by_slot.entry(slot).or_default().record_many(latency.as_nanos() as u64, count);
     }
 
@@ -59,11 +59,11 @@ impl Estimates {
     }
 
     pub(super) fn of_interval(&self, interval: usize) -> impl Iterator<Item = &Latencies> {
-        let slots = Slot::new(interval, None)..Slot::new(interval + 1, None);
+        let slots = HistogramId::new(interval, None)..HistogramId::new(interval + 1, None);
         self.by_slot.range(slots).map(|(_, latencies)| latencies)
     }
 
-    pub(super) fn of_slot(&self, slot: Slot) -> Option<&Latencies> {
+    pub(super) fn of_slot(&self, slot: HistogramId) -> Option<&Latencies> {
         self.by_slot.get(&slot)
     }
 }

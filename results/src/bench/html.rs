@@ -81,7 +81,7 @@ fn by_rate(steps: &[&Step], y: &Axis) -> String {
     let lines = steps.chunk_by(|_, next| next.asked_per_second.is_some()).flat_map(|steps| {
         LINES.map(|percentile| {
             let points = steps.iter().filter_map(|step| {
-                let us = step.plotted_us().at(percentile);
+                let us = step.latency_with_estimates_us().at(percentile);
                 let (name, ok) = (step.name(), rate(step.ok_per_second));
                 Some((
                     offered(step),

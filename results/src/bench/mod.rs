@@ -23,7 +23,7 @@ use checker::Ruling;
 use serde::{Deserialize, Serialize};
 
 pub use self::check::Check;
-pub use self::estimates::{Estimated, Estimates, Slot};
+pub use self::estimates::{Estimated, Estimates, HistogramId};
 pub use self::gate::{Gate, GateMetric};
 pub use self::periods::PeriodFigures;
 use self::recording::unmeasured;
@@ -159,7 +159,7 @@ impl Step {
     /// Sums up a recording.
     pub fn of(recording: &Recording) -> Step {
         let Recording { asked_per_second, duration, generator_busy, .. } = *recording;
-        let (due, troubles) = (recording.due(), recording.troubles.clone());
+        let (due, troubles) = (recording.scheduled_count(), recording.troubles.clone());
         let seconds = (duration + recording.queue_growth).as_secs_f64();
         let ok_per_second = recording.service_times.count() as f64 / seconds;
         let lags =
@@ -226,7 +226,7 @@ impl Step {
     pub fn undelayed_share(&self, percentile: Percentile) -> f64 {
         let undelayed = self.undelayed_us.and_then(|it| it.at(percentile));
         undelayed
-            .zip(self.plotted_us().at(percentile))
+            .zip(self.latency_with_estimates_us().at(percentile))
             .map_or(1.0, |(part, whole)| part as f64 / whole as f64)
     }
 
@@ -252,7 +252,7 @@ impl Step {
     }
 
     /// Returns the percentiles of measured and estimated latencies together.
-    pub fn plotted_us(&self) -> Percentiles {
+    pub fn latency_with_estimates_us(&self) -> Percentiles {
         self.estimated.map_or(self.latency_us, |it| it.latency_us)
     }
 

@@ -46,7 +46,7 @@ impl PeriodFigures {
         PeriodFigures {
             period,
             duration_ms: sample.duration.as_millis() as u64,
-            due: sample.due(),
+            due: sample.scheduled_count(),
             unsuccessful: sample.unsuccessful,
             estimated: sample.estimated.count(),
             latency_us: sample.plotted().percentiles(),

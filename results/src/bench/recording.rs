@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Estimates, KEEPS_UP, Period, Sample, Slot, Timeline, Troubles};
+use super::{Estimates, HistogramId, KEEPS_UP, Period, Sample, Timeline, Troubles};
 use crate::latency::percentiles::{Latencies, Percentiles};
 use crate::latency::unmeasured::Unmeasured;
 use crate::run::estimates;
@@ -79,7 +79,7 @@ pub struct Interval {
 
 impl Recording {
     /// Returns the number of operations that were due.
-    pub fn due(&self) -> u64 {
+    pub fn scheduled_count(&self) -> u64 {
         self.service_times.count() + self.troubles.failed + self.troubles.shed
     }
 
@@ -110,7 +110,9 @@ impl Recording {
         let asked = self
             .asked_per_second
             .map(|it| f64::from(it) * sample.duration.as_secs_f64() + of_spike);
-        asked.filter(|it| *it > 0.0 && sample.due() > 0).map_or(1.0, |it| sample.due() as f64 / it)
+        asked
+            .filter(|it| *it > 0.0 && sample.scheduled_count() > 0)
+            .map_or(1.0, |it| sample.scheduled_count() as f64 / it)
     }
 
     /// Returns by how much the wait of operations grew before any fault, if that shows a server that falls behind.
@@ -127,7 +129,7 @@ impl Recording {
     }
 
     /// Whether the generator has applied the asked load. A closed loop has no schedule to keep.
-    pub fn has_kept_time(&self) -> bool {
+    pub fn was_on_schedule(&self) -> bool {
         self.asked_per_second.is_none() || self.generator_delay <= HICCUP.max(self.duration / 3)
     }
 
@@ -173,10 +175,10 @@ impl Recording {
             let whole = self.plotted_in(index);
             let mut lines = vec![(String::new(), whole.clone()), (format!("step-{number}"), whole)];
             for (kind, (&name, measured)) in self.kinds.iter().zip(latencies).enumerate() {
-                let estimated = self.estimates.of_slot(Slot::new(index, Some(kind)));
+                let estimated = self.estimates.of_slot(HistogramId::new(index, Some(kind)));
                 lines.push((name.to_owned(), estimated.into_iter().chain([measured]).sum()));
             }
-            let shed = self.estimates.of_slot(Slot::new(index, None));
+            let shed = self.estimates.of_slot(HistogramId::new(index, None));
             lines.extend(shed.map(|it| ("shed".to_owned(), it.clone())));
             lines.push((estimates::TAG.to_owned(), self.estimates.of_interval(index).sum()));
             let lines = lines.into_iter().filter(|(_, it)| it.count() > 0);

@@ -56,7 +56,7 @@ impl Bench {
             None => "Every step was saturated, missed a threshold or had no answer.".to_owned(),
             Some(step) => {
                 let p99 = step
-                    .plotted_us()
+                    .latency_with_estimates_us()
                     .p99
                     .map(|_| format!(", with a p99 of {}", step.latency_text(Percentile::P99)));
                 let (rate, p99) = (rate(step.ok_per_second), p99.unwrap_or_default());
@@ -150,9 +150,9 @@ impl Bench {
             (lower_bounds > 0).then(|| {
                 format!("A node did not answer again, so the estimates include {} (≥).", counted(lower_bounds, "lower bound"))
             }),
-            at(|step| step.due > step.plotted_us().count)
+            at(|step| step.due > step.latency_with_estimates_us().count)
                 .map(|_| "Operations that got an error or no record are in no percentile.".into()),
-            at(|step| step.plotted_us().p999.is_none())
+            at(|step| step.latency_with_estimates_us().p999.is_none())
                 .map(|_| "A dash: fewer than ten operations lie beyond the percentile.".into()),
             at(|step| !step.disturbances.is_empty()).map(|_| {
                 "An operation belongs to the period in which it was due. “Abnormal for” counts from the begin of a \
@@ -168,7 +168,7 @@ impl Bench {
 impl Step {
     /// Formats a percentile, with a mark if estimates have changed it.
     pub(super) fn latency_text(&self, percentile: Percentile) -> String {
-        let us = self.plotted_us().at(percentile);
+        let us = self.latency_with_estimates_us().at(percentile);
         let mark = match self.estimated.filter(|_| us != self.latency_us.at(percentile)) {
             Some(estimated) if estimated.lower_bounds > 0 => "≥",
             Some(_) => "≈",

@@ -117,7 +117,7 @@ impl fmt::Display for Period {
 
 impl Sample {
     /// Returns the number of operations.
-    pub fn due(&self) -> u64 {
+    pub fn scheduled_count(&self) -> u64 {
         self.answered.count() + self.unsuccessful
     }
 
@@ -287,7 +287,7 @@ mod tests {
             }
         }
         let samples = Period::ALL.map(|it| timeline.sample(it));
-        assert_eq!(samples.each_ref().map(Sample::due), [1, 200, 199]);
+        assert_eq!(samples.each_ref().map(Sample::scheduled_count), [1, 200, 199]);
         assert_eq!(samples.map(|it| it.duration.as_secs()), [100, 30_000, 69_900]);
         assert_eq!(timeline.disturbances(), 100);
         assert!(timeline.bins.len() <= BINS_MAX as usize);

@@ -40,7 +40,7 @@ struct Refusal<'a> {
 }
 
 /// Renders the page for a request that cannot be answered.
-pub fn refusal(title: &str, message: &str) -> Result<String, RenderError> {
+pub fn error_page(title: &str, message: &str) -> Result<String, RenderError> {
     Ok(Refusal { title, message }.render()?)
 }
 

@@ -12,9 +12,9 @@ pub enum State {
     /// It has no summary: it is still running, or it failed or was killed.
     Unfinished,
     /// Its summary cannot be read.
-    Damaged,
+    Corrupted,
     /// It was judged.
-    Judged(Verdict),
+    Checked(Verdict),
 }
 
 impl State {
@@ -22,10 +22,10 @@ impl State {
     pub(super) fn name(self) -> &'static str {
         match self {
             State::Unfinished => "unfinished",
-            State::Damaged => "damaged",
-            State::Judged(Verdict::Valid) => "valid",
-            State::Judged(Verdict::Unknown) => "unknown",
-            State::Judged(Verdict::Invalid) => "invalid",
+            State::Corrupted => "damaged",
+            State::Checked(Verdict::Valid) => "valid",
+            State::Checked(Verdict::Unknown) => "unknown",
+            State::Checked(Verdict::Invalid) => "invalid",
         }
     }
 }
@@ -83,7 +83,7 @@ impl ListedRun {
     }
 
     /// Creates the entry of a run from its summary.
-    pub fn judged(path: &str, summary: &Summary) -> ListedRun {
+    pub fn from_summary(path: &str, summary: &Summary) -> ListedRun {
         let mut kinds: Vec<String> = summary.faults.iter().map(|it| it.kind.clone()).collect();
         kinds.sort();
         kinds.dedup();
@@ -97,7 +97,7 @@ impl ListedRun {
         let interruption = summary.run.interrupted.then(|| "interrupted".to_owned());
         let command = summary.command.as_ref().map(CommandResult::sentence);
         ListedRun {
-            state: State::Judged(summary.verdict),
+            state: State::Checked(summary.verdict),
             suite: summary.run.suite.clone(),
             seed: Some(summary.run.seed),
             started: Some(summary.run.started),

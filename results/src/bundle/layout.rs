@@ -24,7 +24,7 @@ pub(super) const INPUTS: &str = "recorded/inputs.json";
 
 impl Bundle {
     /// Returns the directory of the run or crash state, if `root` is an unpacked bundle.
-    pub fn recorded_in(root: &Path) -> Option<PathBuf> {
+    pub fn run_dir_in(root: &Path) -> Option<PathBuf> {
         let is_bundle = [PLAN, INPUTS].iter().any(|name| root.join(name).is_file());
         Some(root.join(RECORDED)).filter(|it| is_bundle && it.is_dir())
     }
@@ -33,7 +33,7 @@ impl Bundle {
     pub fn root_of(run: &RunDirectory) -> Option<PathBuf> {
         let path = run.path().canonicalize().ok()?;
         let root = path.parent()?;
-        (Bundle::recorded_in(root)? == path).then(|| root.to_owned())
+        (Bundle::run_dir_in(root)? == path).then(|| root.to_owned())
     }
 
     /// Returns the plan of `run`. In a bundle, that is the one at its top.
@@ -43,7 +43,7 @@ impl Bundle {
     }
 
     /// Returns where the shrunk plan of `run` is kept.
-    pub fn smallest_of(run: &RunDirectory) -> PathBuf {
+    pub fn shrunk_plan_path(run: &RunDirectory) -> PathBuf {
         Bundle::plan_of(run).with_file_name(SMALLEST)
     }
 }

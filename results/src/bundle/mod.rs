@@ -54,7 +54,7 @@ impl Bundle {
         let mut inputs = Inputs::new(run, events.working_directory.as_deref(), includes)?;
         let plan = plan::read_portable(&Bundle::plan_of(run), &mut inputs)?;
         let mut plans = vec![(PLAN, plan.clone())];
-        let smallest = Bundle::smallest_of(run);
+        let smallest = Bundle::shrunk_plan_path(run);
         if smallest.exists() {
             plans.push((SMALLEST, plan::read_portable(&smallest, &mut inputs)?));
             plans.pop_if(|(_, text)| crate::migration::has_never_failed(text));

@@ -4,11 +4,11 @@ use std::io;
 use std::path::Path;
 
 use super::{Bundle, Content, RECORDED, REPORT};
-use crate::artifact::{self, Screen};
+use crate::artifact::{self, SecretScanner};
 
 impl Bundle {
     /// Leaves out the files that hold a secret. Fails for a crash state or a recording, which is useless in part.
-    pub fn withhold_secrets(&mut self, screen: &Screen) -> io::Result<()> {
+    pub fn withhold_secrets(&mut self, screen: &SecretScanner) -> io::Result<()> {
         if let Some(reason) = screen.token_objection() {
             return Err(io::Error::other(format!("the run {reason}; --include-secrets packs it")));
         }

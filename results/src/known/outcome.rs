@@ -51,8 +51,9 @@ impl KnownOutcome {
         let best = Verdict::of(false, cut.as_slice());
         let mut outcome =
             KnownOutcome::new(best, entries.iter().filter(|it| !it.is_cause()), count)?;
-        outcome.conclusion =
-            best.max(Verdict::worst(outcome.unlisted(findings).iter().map(Finding::verdict)));
+        outcome.conclusion = best.max(Verdict::worst(
+            outcome.unexpected_findings(findings).iter().map(Finding::verdict),
+        ));
         Some(outcome)
     }
 
@@ -103,7 +104,7 @@ impl KnownOutcome {
     }
 
     /// Returns the run's `findings` without what is listed. A finding with nothing else becomes valid.
-    pub fn unlisted(&self, findings: &[Finding]) -> Vec<Finding> {
+    pub fn unexpected_findings(&self, findings: &[Finding]) -> Vec<Finding> {
         findings.iter().map(|it| self.unlisted_part(it)).collect()
     }
 

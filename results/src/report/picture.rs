@@ -16,7 +16,7 @@ const CYCLE_FRAME: &str = "svg { max-width: 820px; min-width: 0; padding: 20px; 
 /// Renders the witness of `anomaly` as an SVG file: its cycle if it has one, or else its operations in real time,
 /// with the faults of the run in the background. Without a cycle it returns `None` if there is no witness, or none of
 /// its operations has ended.
-pub fn witness_svg(anomaly: &Anomaly, faults: &[FaultWindow]) -> Option<String> {
+pub fn counterexample_svg(anomaly: &Anomaly, faults: &[FaultWindow]) -> Option<String> {
     if let Some(cycle) = Cycle::of(anomaly) {
         let style = [STYLE, CYCLE_STYLE, CYCLE_FRAME].concat();
         return standalone(&cycle_diagram(&cycle, Shape::Ring), &style);
@@ -58,11 +58,11 @@ mod tests {
         };
         let (name, key, because) = (String::new(), None, String::new());
         let anomaly = Anomaly::named(name, key, vec![read], because);
-        let picture = witness_svg(&anomaly, &[]).expect("the anomaly has a witness");
+        let picture = counterexample_svg(&anomaly, &[]).expect("the anomaly has a witness");
         assert!(picture.starts_with("<svg xmlns="), "{picture}");
         assert!(picture.contains("<style>") && picture.trim_end().ends_with("</svg>"));
         assert!(picture.contains("&lt;&amp;&gt;") && !picture.contains("<&>"), "{picture}");
         let nothing = Anomaly { witness: Vec::new(), ..anomaly };
-        assert_eq!(witness_svg(&nothing, &[]), None);
+        assert_eq!(counterexample_svg(&nothing, &[]), None);
     }
 }

@@ -219,7 +219,7 @@ impl Summary {
 
     /// Returns the run's `findings` without its known failures.
     pub fn unlisted(&self, findings: &[Finding]) -> Vec<Finding> {
-        self.known.as_ref().map_or_else(|| findings.to_vec(), |it| it.unlisted(findings))
+        self.known.as_ref().map_or_else(|| findings.to_vec(), |it| it.unexpected_findings(findings))
     }
 
     /// Returns a line for each known failure, and what remains beside those that occurred.
@@ -232,7 +232,7 @@ impl Summary {
                 Verdict::Unknown => "Apart from known failures, the verdict is unknown.".to_owned(),
                 Verdict::Invalid => format!(
                     "Not a known failure: {}",
-                    phrases::meaning_of_run(self, &known.unlisted(findings))
+                    phrases::meaning_of_run(self, &known.unexpected_findings(findings))
                 ),
             });
         }

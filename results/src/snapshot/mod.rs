@@ -82,7 +82,7 @@ impl Snapshot {
             let required = known.occurred().filter(|it| it.required);
             lines.extend(required.map(|it| format!("known: {it}")).sorted());
             lines.extend(known.missing().map(|it| format!("missing: {it}")).sorted());
-            lines.extend(failure_kinds(&known.unlisted(findings)));
+            lines.extend(failure_kinds(&known.unexpected_findings(findings)));
         } else {
             lines.push(format!("verdict: {}", worst(findings)));
             lines.extend(failure_kinds(findings));

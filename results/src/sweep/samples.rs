@@ -53,7 +53,7 @@ pub struct Samples {
     groups: BTreeMap<Group, [Operations; 2]>,
     has_partition: bool,
     has_other_fault: bool,
-    busy: Option<String>,
+    describe_stalls: Option<String>,
     staleness: Vec<Distribution>,
     /// Measured and estimated latencies under the faults, or of the whole run if it had none.
     pub(super) spectrum: Latencies,
@@ -99,7 +99,7 @@ impl Samples {
 
     /// Returns these samples, which leave out the first `warm_up` of each run.
     #[must_use]
-    pub fn after(self, warm_up: Duration) -> Samples {
+    pub fn with_warm_up(self, warm_up: Duration) -> Samples {
         Samples { warm_up: warm_up.as_nanos() as u64, ..self }
     }
 
@@ -117,7 +117,8 @@ impl Samples {
         let faults = history.faults();
         self.has_partition |= faults.iter().any(|it| it.kind == "partition");
         self.has_other_fault |= faults.iter().any(|it| it.kind != "partition");
-        self.busy = self.busy.take().or_else(|| checker::Starvation::cause(history));
+        self.describe_stalls =
+            self.describe_stalls.take().or_else(|| checker::Starvation::cause(history));
         let periods = periods(history, &faults, self.warm_up);
         let read_share = self.add_sent(history, keyspace, &periods);
         self.add_shed(history, keyspace, &periods, read_share);
@@ -263,8 +264,8 @@ impl Samples {
     }
 
     /// Describes what the nodes of a run waited long for, if the machine was busy.
-    pub fn busy(&self) -> Option<&str> {
-        self.busy.as_deref()
+    pub fn describe_stalls(&self) -> Option<&str> {
+        self.describe_stalls.as_deref()
     }
 
     /// Returns how far reads were behind, beside what the closed form says for `quorum`.

@@ -54,7 +54,7 @@ proptest! {
             [verdict_text, brief_verdict_text].map(|it| it(&summary, &run.findings, Path::new("r"), Style::PLAIN));
         let mut case = Run::new("test", 1, summary.verdict.into(), "");
         case.explain(&summary, &run.findings);
-        let batch = case.account(true) + &case.scope.text(Style::PLAIN);
+        let batch = case.failure_text(true) + &case.scope.text(Style::PLAIN);
 
         prop_assert_eq!((summary.verdict, case.status), (verdict, Status::from(verdict)));
         prop_assert_eq!(&results::load_findings(&directory).unwrap(), &run.findings);

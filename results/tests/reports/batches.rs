@@ -62,9 +62,9 @@ fn every_form_names_each_failure_with_the_command_that_repeats_it() {
 #[test]
 fn a_run_that_was_not_judged_names_its_output_only_if_that_is_kept() {
     let failed = run("queue", 1, Status::Error, "The harness failed.");
-    assert!(!failed.account(true).contains("output.log"));
+    assert!(!failed.failure_text(true).contains("output.log"));
     let kept = Run { directory: Some("out/queue/seed-1".into()), ..failed };
-    assert!(kept.account(true).contains("Output  out/queue/seed-1/output.log"));
+    assert!(kept.failure_text(true).contains("Output  out/queue/seed-1/output.log"));
     assert!(report(Conclusion::Incomplete, vec![kept]).markdown().contains("output.log"));
 }
 

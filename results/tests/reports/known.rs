@@ -59,7 +59,7 @@ fn a_known_anomaly_does_not_hide_a_later_one_on_its_key() {
     let script = format!("a:1 read nil > 8; a:1 read nil > 9; {STALE}");
     let (known, findings) = registers(&script, "anomaly: read of a value never written");
     assert_eq!(known.conclusion, Invalid);
-    let hidden = &known.unlisted(&findings)[0].anomalies[0];
+    let hidden = &known.unexpected_findings(&findings)[0].anomalies[0];
     assert_eq!(hidden.name, "stale read");
     assert_eq!(hidden.witness, history(&script).operations()[2..]);
 }

@@ -1,7 +1,8 @@
 //! Tests that failures are identified by their facts, and never by their wording.
 
 use checker::{
-    AnomalyKind, Assertions, Checker as _, Crashes, Finding, History, Recovery, Terms, Verdict,
+    AnomalyKind, Assertions, CheckSettings, Checker as _, Crashes, Finding, History, Recovery,
+    Verdict,
 };
 use itertools::Itertools as _;
 use results::batch::{Run, Status};
@@ -47,8 +48,10 @@ fn restless(because: &str) -> (&'static str, Value) {
 /// Returns runs with each kind of cause, an undecided key, and the checker's examples of histories.
 fn runs() -> Vec<(History, Vec<Finding>)> {
     let check = |history: History| {
-        let findings =
-            checker::check_all(&history, &checker::for_history(&history, &Terms::default()));
+        let findings = checker::check_all(
+            &history,
+            &checker::for_history(&history, &CheckSettings::default()),
+        );
         (history, findings)
     };
     let assertion = json!({ "node": "n2", "passed": 1, "failed": { "terms grow": "it failed" } });

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use checker::{
-    Anomaly, DependencyKind, Event, Finding, History, Outcome, Process, Property, Terms, Value,
-    Verdict,
+    Anomaly, CheckSettings, DependencyKind, Event, Finding, History, Outcome, Process, Property,
+    Value, Verdict,
 };
 use itertools::Itertools as _;
 use proptest::prelude::*;
@@ -49,8 +49,11 @@ fn check_scripts(names: &[u32], edit: impl Fn(Event) -> Event) -> Vec<Finding> {
             });
         let history =
             History::from_events(history(&script).events().iter().cloned().map(&edit)).unwrap();
-        let finding =
-            property.parse::<Property>().unwrap().checker(&Terms::default()).check(&history);
+        let finding = property
+            .parse::<Property>()
+            .unwrap()
+            .checker(&CheckSettings::default())
+            .check(&history);
         assert_eq!(finding.verdict(), Verdict::Invalid, "{script}: {finding:?}");
         finding
     };

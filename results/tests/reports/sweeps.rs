@@ -130,7 +130,7 @@ fn the_headline_claims_only_what_was_guaranteed_and_exercised() {
 #[test]
 fn a_slow_disk_and_a_lack_of_clients_are_on_the_page() {
     let mut sweep = sweep("row", "partition");
-    sweep.cells[0].busy = samples().busy().map(str::to_owned);
+    sweep.cells[0].busy = samples().describe_stalls().map(str::to_owned);
     sweep.cells[0].lacked_clients = samples().lacked_clients();
     let scratch = tempfile::tempdir().unwrap();
     sweep.write(scratch.path()).unwrap();

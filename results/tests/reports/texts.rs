@@ -255,8 +255,10 @@ fn the_run_in_numbers() {
 /// Runs the real checkers on a recorded history.
 fn judged(name: &str) -> Case {
     let history = recorded(name);
-    let findings =
-        checker::check_all(&history, &checker::for_history(&history, &checker::Terms::default()));
+    let findings = checker::check_all(
+        &history,
+        &checker::for_history(&history, &checker::CheckSettings::default()),
+    );
     case("recorded", &history, findings)
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 
 use checker::{Finding, History, Verdict};
-use results::{RunDirectory, Style, Summary, findings_text, junit, markdown, witness_svg};
+use results::{RunDirectory, Style, Summary, counterexample_svg, findings_text, junit, markdown};
 
 use crate::sample::{self, Run};
 use crate::transaction_sample::{
@@ -32,7 +32,7 @@ fn on_terminal(findings: &[Finding]) -> String {
 }
 
 fn picture(finding: &Finding) -> String {
-    witness_svg(&finding.anomalies[0], &[]).unwrap()
+    counterexample_svg(&finding.anomalies[0], &[]).unwrap()
 }
 
 /// Writes all reports, and beside them the picture of each finding. Returns the directory and its page.

@@ -33,7 +33,7 @@ impl OutputGuard {
     }
 
     /// Refuses `output` if it is an input, or a file with contents for which `is_kind` is false. `kind` is a noun phrase.
-    pub fn allow_only(
+    pub fn check_overwrite(
         &self,
         option: &str,
         output: &Path,

@@ -51,7 +51,7 @@ impl Connection {
     }
 
     /// Refuses all further requests, because the last reply was impossible for its request.
-    pub fn give_up(&mut self) {
+    pub fn mark_unusable(&mut self) {
         self.broken = true;
     }
 

@@ -49,7 +49,7 @@ pub struct Operations {
 
 impl Operation {
     /// Returns the rest of the operation once its request has succeeded, if there is any.
-    pub fn rest(self) -> Option<Operation> {
+    pub fn second_request(self) -> Option<Operation> {
         match (self.kind, self.request) {
             (Kind::ReadModifyWrite, Request::Get(record)) => {
                 Some(Operation { request: Request::Put(record), ..self })

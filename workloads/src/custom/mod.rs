@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::model::ModelName;
-use checker::{Budget, Checker, Event, Function, History, Terms};
+use checker::{Budget, CheckSettings, Checker, Event, Function, History};
 use rand::rngs::ChaCha8Rng;
 use rand::seq::IndexedRandom as _;
 use schemars::JsonSchema;
@@ -205,7 +205,7 @@ impl Workload for CustomOptions {
 
     fn checkers(&self, replicas: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
         let model = self.model.as_ref().and_then(|it| it.parse().ok());
-        let terms = Terms { model, budget: budget.clone(), ..Terms::default() };
+        let terms = CheckSettings { model, budget: budget.clone(), ..CheckSettings::default() };
         let activity: Box<dyn Checker> = Box::new(FullActivity(self.keyspace.clone()));
         let has_cas = self.operations.iter().any(|it| it.name == Function::Cas.name());
         let checker = |it: &KeyProperty| -> Box<dyn Checker> {

@@ -42,7 +42,7 @@ pub struct LoginDriver {
 
 impl LoginDriver {
     /// Returns what a server says of itself. `None` if its protocol does not tell.
-    pub async fn standing(
+    pub async fn leadership(
         &self,
         server: SocketAddr,
         timeout: Duration,
@@ -68,34 +68,34 @@ impl LoginDriver {
     }
 
     /// Returns a server's standing for a failover, which must also compare Redis replicas that have lost their primary.
-    pub async fn candidate_standing(
+    pub async fn failover_leadership(
         &self,
         server: SocketAddr,
         timeout: Duration,
     ) -> io::Result<Option<Leadership>> {
         if !matches!(self.protocol, Protocol::Redis | Protocol::RedisWait) {
-            return self.standing(server, timeout).await;
+            return self.leadership(server, timeout).await;
         }
         let request = redis::replication_info(server, &self.login, timeout);
         redis::parse_standing(&tokio::time::timeout(timeout, request).await??).map(Some)
     }
 
     /// Returns a server's standing with the progress of its own replica. For NATS this takes more
-    /// requests than [`LoginDriver::standing`], which reports the leader's progress.
-    pub async fn replica_standing(
+    /// requests than [`LoginDriver::leadership`], which reports the leader's progress.
+    pub async fn replica_progress(
         &self,
         server: SocketAddr,
         timeout: Duration,
     ) -> io::Result<Option<Leadership>> {
         if self.protocol != Protocol::Nats {
-            return self.standing(server, timeout).await;
+            return self.leadership(server, timeout).await;
         }
         let request = nats::replica_standing(server, &self.login, timeout);
         tokio::time::timeout(timeout, request).await?.map(Some)
     }
 
     /// Returns an error unless a server accepts clients.
-    pub async fn greet(&self, server: SocketAddr) -> io::Result<()> {
+    pub async fn ping(&self, server: SocketAddr) -> io::Result<()> {
         match self.protocol {
             // It accepts connections long before it answers.
             Protocol::Postgres | Protocol::PostgresImpatient => {

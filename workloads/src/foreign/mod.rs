@@ -92,8 +92,8 @@ impl Protocol {
         LoginDriver { protocol: self.clone(), login }
     }
 
-    /// Whether [`LoginDriver::standing`] can tell a server's role and progress.
-    pub fn has_standing(&self) -> bool {
+    /// Whether [`LoginDriver::leadership`] can tell a server's role and progress.
+    pub fn can_query_role(&self) -> bool {
         self.needs_primary()
             || matches!(
                 self,

@@ -161,7 +161,7 @@ impl Client for PostgresClient {
         self.next == Next::Here && !self.client.is_closed()
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn should_switch_node(&self) -> bool {
         self.next == Next::Elsewhere
     }
 }

@@ -27,7 +27,7 @@ use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::elements::integer;
 use crate::generator::Invocation;
-use crate::request_error::{RequestError, garbled, is_read, unanswered};
+use crate::request_error::{RequestError, is_read, unanswered, unexpected_reply};
 
 /// The error of an operation that only the primary takes, if a replica was asked.
 pub(super) const REPLICA: &str = "READONLY it is a replica";
@@ -89,7 +89,7 @@ impl Client for RedisClient {
                 Err(trouble) => trouble,
             };
             if !trouble.can_continue() {
-                self.connection.give_up();
+                self.connection.mark_unusable();
             }
             self.is_elsewhere = trouble.begins_with(&ELSEWHERE);
             self.broken = refuse_shards(&trouble, &mut self.connection).await;
@@ -101,11 +101,11 @@ impl Client for RedisClient {
         self.connection.is_usable() && !self.is_elsewhere
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn should_switch_node(&self) -> bool {
         self.is_elsewhere
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
     }
 }
@@ -150,7 +150,7 @@ impl RedisClient {
             Ok(Reply::Integer(1..)) => Completion::Ok(value, version),
             Ok(_) => Completion::Info(UNCONFIRMED.to_owned()),
             Err(trouble) => {
-                self.connection.give_up();
+                self.connection.mark_unusable();
                 Completion::Info(trouble.to_string())
             }
         }
@@ -197,7 +197,7 @@ pub(super) async fn carry_out(
     if let Some([from, to]) = invocation.cas().map(|pair| pair.map(|it| it.to_string())) {
         return match connection.request(&["EVAL", CAS_SCRIPT, "1", key, &from, &to]).await? {
             Reply::Integer(count @ (0 | 1)) => Ok((invocation.cas_result(count == 1), None)),
-            other => Err(garbled(&other)),
+            other => Err(unexpected_reply(&other)),
         };
     }
     let number = if let Value::Int(number) = value { number.to_string() } else { String::new() };
@@ -212,7 +212,7 @@ pub(super) async fn carry_out(
     };
     match reply {
         Reply::Simple(_) | Reply::Integer(_) => Ok((value.clone(), None)),
-        other => Err(garbled(&other)),
+        other => Err(unexpected_reply(&other)),
     }
 }
 
@@ -226,7 +226,7 @@ pub(super) fn read_answer(f: &Function, reply: &Reply) -> Result<Answer, Request
     if let Reply::Error(text) = reply {
         return Err(RequestError::Refused(text.clone()));
     }
-    let value = read(reply).ok_or_else(|| garbled(reply))?;
+    let value = read(reply).ok_or_else(|| unexpected_reply(reply))?;
     let version = (*f == Function::ReadReplica).then(|| value.to_string());
     Ok((value, version))
 }

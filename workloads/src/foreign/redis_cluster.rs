@@ -23,7 +23,7 @@ use super::{Leadership, Login, NOT_REPLICA, definite};
 use crate::client::{Answer, BoxFuture, Client, Completion, Connector};
 use crate::connection::Connection;
 use crate::generator::Invocation;
-use crate::request_error::{RequestError, garbled, unanswered};
+use crate::request_error::{RequestError, unanswered, unexpected_reply};
 
 /// How often a client follows a key to another server.
 const REDIRECTS_MAX: usize = 3;
@@ -92,11 +92,11 @@ impl Client for ClusterClient {
         !self.is_elsewhere && self.connections.contains_key(&self.home)
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn should_switch_node(&self) -> bool {
         self.is_elsewhere
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
     }
 }
@@ -196,7 +196,7 @@ async fn read_replica(
     let requests = [vec!["READONLY".into()], read_request(key, has_sets), vec!["READWRITE".into()]];
     let replies = connection.pipeline(&requests).await?;
     let [Reply::Simple(_), reply, Reply::Simple(_)] = &replies[..] else {
-        return Err(garbled(&Reply::Array(replies)));
+        return Err(unexpected_reply(&Reply::Array(replies)));
     };
     read_answer(&Function::ReadReplica, reply).map_err(|error| match Redirection::parse(&error) {
         Some(Redirection { is_ask: false, endpoint, .. }) => {

@@ -3,7 +3,7 @@
 //! Each indeterminate add widens the range of valid reads for good, so keys are retired after a few.
 
 use checker::model::ModelName;
-use checker::{Budget, Checker, Event, Function, History, Terms, Value};
+use checker::{Budget, CheckSettings, Checker, Event, Function, History, Value};
 use rand::RngExt;
 
 use crate::key_options::key_options;
@@ -50,8 +50,11 @@ impl Workload for CounterOptions {
     }
 
     fn checkers(&self, _: usize, budget: &Budget) -> Vec<Box<dyn Checker>> {
-        let terms =
-            Terms { model: Some(ModelName::Counter), budget: budget.clone(), ..Terms::default() };
+        let terms = CheckSettings {
+            model: Some(ModelName::Counter),
+            budget: budget.clone(),
+            ..CheckSettings::default()
+        };
         super::checkers(&self.keyspace, self.properties(), &terms)
     }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Budget, Checker, Event, Function, Kind, Process, Terms, Value};
+use checker::{Budget, CheckSettings, Checker, Event, Function, Kind, Process, Value};
 use rand::RngExt;
 
 use super::fields;
@@ -47,7 +47,7 @@ impl Workload for LockOptions {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+        super::checkers(&self.keyspace, self.properties(), &CheckSettings::default())
     }
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Budget, Checker, Event, Function, History, Terms, Value};
+use checker::{Budget, CheckSettings, Checker, Event, Function, History, Value};
 use rand::RngExt;
 
 use crate::key_options::key_options;
@@ -49,7 +49,7 @@ impl Workload for LogOptions {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+        super::checkers(&self.keyspace, self.properties(), &CheckSettings::default())
     }
 
     fn final_reads(&self) -> Option<&dyn FinalReads> {

@@ -9,7 +9,7 @@ mod queue;
 mod unique_ids;
 mod watch;
 
-use checker::{Checker, Function, History, Terms, Value};
+use checker::{CheckSettings, Checker, Function, History, Value};
 
 pub use self::counter::CounterOptions;
 pub use self::lock::LockOptions;
@@ -21,7 +21,11 @@ use crate::activity::FullActivity;
 use crate::{Invocation, KeyProperty, property};
 
 /// Returns `activity`, and then the checker of each property.
-fn checkers(keyspace: &str, properties: &[KeyProperty], terms: &Terms) -> Vec<Box<dyn Checker>> {
+fn checkers(
+    keyspace: &str,
+    properties: &[KeyProperty],
+    terms: &CheckSettings,
+) -> Vec<Box<dyn Checker>> {
     let activity: Box<dyn Checker> = Box::new(FullActivity(keyspace.to_owned()));
     let checkers = properties.iter().map(|it| property::checker(*it, keyspace, 0, terms));
     std::iter::once(activity).chain(checkers).collect()

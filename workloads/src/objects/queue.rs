@@ -5,7 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use checker::{Budget, Checker, Event, Function, Gap, History, Kind, Outcome, Terms, Value};
+use checker::{
+    Budget, CheckSettings, Checker, Event, Function, Gap, History, Kind, Outcome, Value,
+};
 use rand::RngExt;
 
 use crate::key_options::key_options;
@@ -49,7 +51,7 @@ impl Workload for QueueOptions {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+        super::checkers(&self.keyspace, self.properties(), &CheckSettings::default())
     }
 
     fn gaps(&self, history: &History) -> Vec<Gap> {

@@ -2,7 +2,7 @@
 //! after every fault are compared.
 
 use checker::model::ModelName;
-use checker::{Budget, Checker, Function, Terms, Value};
+use checker::{Budget, CheckSettings, Checker, Function, Value};
 
 use crate::key_options::key_options;
 use crate::keys::ActiveKeys;
@@ -35,7 +35,7 @@ impl Workload for UniqueIdsOptions {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        let terms = Terms { model: Some(ModelName::UniqueIds), ..Terms::default() };
+        let terms = CheckSettings { model: Some(ModelName::UniqueIds), ..CheckSettings::default() };
         super::checkers(&self.keyspace, self.properties(), &terms)
     }
 }

@@ -3,7 +3,7 @@
 //! A watch is one operation that collects notifications for a fixed time. Watches start in the recent past,
 //! at the revision of the last compaction, and in the future.
 
-use checker::{Budget, Checker, Event, Function, Gap, History, Kind, Terms, Value};
+use checker::{Budget, CheckSettings, Checker, Event, Function, Gap, History, Kind, Value};
 use rand::RngExt;
 
 use super::fields;
@@ -76,7 +76,7 @@ impl Workload for WatchOptions {
     }
 
     fn checkers(&self, _: usize, _: &Budget) -> Vec<Box<dyn Checker>> {
-        super::checkers(&self.keyspace, self.properties(), &Terms::default())
+        super::checkers(&self.keyspace, self.properties(), &CheckSettings::default())
     }
 
     fn gaps(&self, _: &History) -> Vec<Gap> {

@@ -143,7 +143,7 @@ impl Client for Runner {
         self.broken.is_none()
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
     }
 }

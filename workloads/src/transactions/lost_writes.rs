@@ -92,7 +92,9 @@ impl LostWrites {
                     && start.is_some_and(|start| operation.began >= start)
                 {
                     // A probe that follows the rounds decides nothing.
-                    let is_due = rounds.of_operation(operation).map(checker::RecordedRound::is_due);
+                    let is_due = rounds
+                        .of_operation(operation)
+                        .map(checker::RecordedRound::is_past_deadline);
                     if is_due.is_some() || rounds.all().is_empty() {
                         key.add(FinalRead { reader: operation, value: step.value, is_due });
                     }

@@ -1,6 +1,6 @@
 //! The properties that a workload of transactions can be checked against, named like their checkers.
 
-use checker::{Bank, Budget, Checker, Isolation, Level, Overdrafts, Property, Terms};
+use checker::{Bank, Budget, CheckSettings, Checker, Isolation, Level, Overdrafts, Property};
 use serde::{Deserialize, Serialize};
 
 use super::SqlIsolation;
@@ -64,7 +64,7 @@ impl TransactionProperty {
     /// Returns its checker for `keyspace`. `total` is the sum of all balances of a bank.
     pub(super) fn judge(self, keyspace: &str, total: i64, budget: &Budget) -> Box<dyn Checker> {
         let bank = Bank::new(keyspace).with_total(total);
-        let terms = Terms { budget: budget.clone(), ..Terms::default() };
+        let terms = CheckSettings { budget: budget.clone(), ..CheckSettings::default() };
         match self {
             Self::Bank => Box::new(bank),
             Self::ConstantSum => Box::new(bank.where_overdrafts_are(Overdrafts::Allowed)),

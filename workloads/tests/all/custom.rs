@@ -79,7 +79,7 @@ async fn a_result_is_recorded_exactly_or_breaks_the_client() {
             completion == Completion::Ok(serde_json::from_str(result).unwrap(), None),
             is_exact
         );
-        assert_eq!(client.broken().is_none(), is_exact);
+        assert_eq!(client.fatal_error().is_none(), is_exact);
     }
 }
 

@@ -36,7 +36,7 @@ async fn a_timeout_closes_only_its_connection_and_the_late_reply_is_ignored() {
     let mut first = connect("register:", &script, Duration::from_millis(1)).await;
     let mut second = connect("set:", &script, LONG).await;
     assert!(matches!(invoke(&mut first, Function::Delete).await, Completion::Info(_)));
-    assert!(!first.is_usable() && first.broken().is_none());
+    assert!(!first.is_usable() && first.fatal_error().is_none());
     drop(first);
     assert_eq!(invoke(&mut second, Function::Read).await, Completion::Ok(Value::Int(7), None));
 }
@@ -52,7 +52,7 @@ async fn a_protocol_violation_breaks_every_connection() {
         let open = || connect("register:", &script, LONG);
         for mut client in <[_; 2]>::from(tokio::join!(open(), open())) {
             invoke(&mut client, Function::Read).await;
-            assert!(client.broken().unwrap().to_string().contains(error), "{action}");
+            assert!(client.fatal_error().unwrap().to_string().contains(error), "{action}");
         }
     }
 }

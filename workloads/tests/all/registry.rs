@@ -112,7 +112,7 @@ fn suites_take_the_properties_of_the_command_line() {
             parse(&format!("{}: {{ checkers: [{property}, liveness] }}", it.name())).ok()
         };
         let spec = registry::all().iter().find_map(with).unwrap_or_else(|| panic!("{property}"));
-        let expected = property.checker(&checker::Terms::default()).name();
+        let expected = property.checker(&checker::CheckSettings::default()).name();
         assert_eq!(spec.build().checkers(1, &Budget::default())[1].name(), expected);
     }
 }

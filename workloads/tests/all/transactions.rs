@@ -237,7 +237,7 @@ async fn a_client_stays_with_a_replica_only_for_replica_reads() {
         assert_eq!(client.is_read_only(), stays);
         let completion = invoke(&mut *client, Function::Txn, r#"[["r",1,null]]"#).await;
         assert_eq!(matches!(completion, Completion::Ok(..)), stays);
-        assert_eq!(client.is_elsewhere(), !stays);
+        assert_eq!(client.should_switch_node(), !stays);
     }
 }
 
@@ -276,7 +276,7 @@ async fn the_code_of_an_error_decides_whether_a_transfer_may_have_happened() {
         let mut client = program("bank: {}", r#""initial_balance":100"#, &reply).await;
         let completion = invoke(&mut *client, Function::Transfer, TRANSFER).await;
         assert_eq!(matches!(completion, Completion::Fail(_)), is_definite, "{completion:?}");
-        assert_eq!(client.broken(), None);
+        assert_eq!(client.fatal_error(), None);
     }
 }
 
@@ -292,7 +292,7 @@ async fn a_program_that_replies_with_other_steps_is_broken() {
         let mut client =
             program("append: {}", "txn", &format!(r#""type":"txn_ok","txn":{txn}"#)).await;
         invoke(&mut *client, Function::Txn, APPEND_AND_READ).await;
-        let broken = client.broken().map_or_default(ToString::to_string);
+        let broken = client.fatal_error().map_or_default(ToString::to_string);
         assert!(broken.contains("where the same steps were expected"), "{txn}: {broken}");
     }
 }

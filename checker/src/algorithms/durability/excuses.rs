@@ -80,7 +80,8 @@ impl Excuses {
     }
 
     fn see(&mut self, effect: Effect, time: u64, round: &RecordedRound) {
-        let sight = self.unseen.get_mut(&effect).filter(|it| !it.is_ambiguous || round.is_due());
+        let sight =
+            self.unseen.get_mut(&effect).filter(|it| !it.is_ambiguous || round.is_past_deadline());
         if let Some(sight) = sight {
             sight.first.get_or_insert_with(|| (round.clone(), time));
         }
@@ -93,7 +94,7 @@ impl Excuses {
 
     pub(super) fn until(&self, effect: Effect, round: &RecordedRound) -> Option<u64> {
         let (first, time) = self.unseen.get(&effect)?.first.as_ref()?;
-        Some(round.due_after_sight(first, *time)).filter(|due| *due > round.began)
+        Some(round.deadline_after_sighting(first, *time)).filter(|due| *due > round.began)
     }
 }
 

@@ -31,7 +31,7 @@ pub struct PartialQuorum {
 
 impl PartialQuorum {
     /// Returns the probability that a read misses the write before it.
-    pub fn miss(&self) -> f64 {
+    pub fn miss_probability(&self) -> f64 {
         let PartialQuorum { replicas, read, write } = *self;
         if u64::from(read) + u64::from(write) > u64::from(replicas) {
             return 0.0;
@@ -44,7 +44,7 @@ impl PartialQuorum {
 
     /// Returns the probability that a read returns one of the last `versions` versions.
     pub fn within(&self, versions: u32) -> f64 {
-        1.0 - self.miss().powf(f64::from(versions))
+        1.0 - self.miss_probability().powf(f64::from(versions))
     }
 }
 

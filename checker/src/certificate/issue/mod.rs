@@ -10,12 +10,12 @@ use crate::checkers::{Guess, Sequential, UnknownInitial};
 use crate::history::History;
 use crate::keyspace::Keyspace;
 use crate::properties::Property;
-use crate::properties::terms::Terms;
+use crate::properties::terms::CheckSettings;
 
 impl Property {
     /// Returns a certificate that proves the verdict on `history`, or `None` if the property is not
     /// [certified](Property::is_certified).
-    pub fn certificate(self, history: &History, terms: &Terms) -> Option<Certificate> {
+    pub fn certificate(self, history: &History, terms: &CheckSettings) -> Option<Certificate> {
         let certificate = self.certificate_of(history, terms)?;
         if !terms.is_initial_unknown || !certificate.accuses() {
             return Some(certificate);
@@ -29,7 +29,7 @@ impl Property {
         Some(certificate.where_also(again, &why))
     }
 
-    fn certificate_of(self, history: &History, terms: &Terms) -> Option<Certificate> {
+    fn certificate_of(self, history: &History, terms: &CheckSettings) -> Option<Certificate> {
         let all = Keyspace::all;
         let order = || match self {
             Property::Causal | Property::Sessions => causes_first(history.ledger()),

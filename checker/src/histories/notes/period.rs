@@ -9,7 +9,7 @@ pub struct Period {
     /// How long the period lasted.
     pub length: Duration,
     /// For how long nodes waited for the machine, or the harness did not run.
-    pub lost: Duration,
+    pub stall_time: Duration,
 }
 
 impl Period {
@@ -18,7 +18,7 @@ impl Period {
 
     /// Creates a period of which the machine took the time `lost`.
     pub fn new(length: Duration, lost: Duration) -> Period {
-        Period { length, lost }
+        Period { length, stall_time: lost }
     }
 
     pub(crate) fn from_millis(length_ms: u64, lost_ms: u64) -> Period {
@@ -27,6 +27,6 @@ impl Period {
 
     /// Whether the machine took at least half of the period, and at least [`Period::LOST_MIN`].
     pub fn is_starved(self) -> bool {
-        self.lost >= Period::LOST_MIN && self.lost >= self.length / 2
+        self.stall_time >= Period::LOST_MIN && self.stall_time >= self.length / 2
     }
 }

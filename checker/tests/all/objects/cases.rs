@@ -1,6 +1,6 @@
 //! Small histories with the names of their anomalies, and inputs that the simulators do not produce.
 
-use checker::{Finding, History, Options, Property, Terms, Verdict};
+use checker::{CheckSettings, Finding, History, Options, Property, Verdict};
 
 /// Parses operations separated by `;`: `PROCESS F ARGUMENT > OUTCOME RESULT`. An invocation may stand alone,
 /// and be completed by `PROCESS F > OUTCOME RESULT`. Events are 10 ms apart.
@@ -33,7 +33,8 @@ pub(super) fn outcome(findings: &[Finding]) -> String {
 /// Checks `prefix` followed by each line of `cases`: `EXPECTED = OPERATIONS`. `None` infers the property.
 pub(super) fn assert_cases(property: Option<Property>, prefix: &str, cases: &str) {
     for (expected, operations) in cases.lines().map(|it| it.split_once('=').unwrap()) {
-        let (history, terms) = (history(&format!("{prefix}{operations}")), Terms::default());
+        let (history, terms) =
+            (history(&format!("{prefix}{operations}")), CheckSettings::default());
         let checkers = property
             .map_or_else(|| checker::for_history(&history, &terms), |it| vec![it.checker(&terms)]);
         let findings = checker::check_all(&history, &checkers);
@@ -340,7 +341,7 @@ fn a_watch_with_an_initial_value_is_unknown() {
     let history =
         history("1 watch {:revision 1} > ok [[1 0]]").starting_with(&checker::Value::Int(0));
     assert_eq!(
-        Property::Watch.checker(&Terms::default()).check(&history).verdict(),
+        Property::Watch.checker(&CheckSettings::default()).check(&history).verdict(),
         Verdict::Unknown
     );
 }
@@ -376,7 +377,7 @@ fn overlapping_leases_show_a_renewal_only_if_the_proof_needs_it() {
         let text = format!("{start}; 1 acquire > ok 2; 1 renew B > ok true");
         let text =
             text.replace('A', "{:owner 1 :lease_ms 900}").replace('B', "{:owner 2 :lease_ms 5}");
-        let finding = Property::Leases.checker(&Terms::default()).check(&history(&text));
+        let finding = Property::Leases.checker(&CheckSettings::default()).check(&history(&text));
         finding.anomalies[0].witness.iter().map(|it| it.f.to_string()).collect::<Vec<_>>()
     };
     assert_eq!(counterexample("0 acquire A > ok 1; 1 acquire B"), ["acquire", "acquire"]);
@@ -402,7 +403,7 @@ fn the_default_property_fits_logs_brokers_and_counters() {
 #[test]
 fn the_summary_counts_what_was_excused() {
     let summary = |property: Property, text: &str| {
-        let terms = Terms::default();
+        let terms = CheckSettings::default();
         property.checker(&terms).check(&history(text)).summary_with_reasons()
     };
     let queue = "5 dequeue nil > info nil; 6 dequeue nil > info nil; 0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3";
@@ -443,7 +444,10 @@ fn a_linearizable_queue_can_give_its_values_to_dequeues_that_timed_out_earlier()
          0 enqueue 1 > ok 1; 0 enqueue 2 > ok 2; 0 enqueue 3 > ok 3; 0 enqueue 4 > ok 4;
          1 dequeue nil > ok 1; 1 dequeue nil FINAL > ok nil",
     );
-    let terms = Terms { model: Some(checker::model::ModelName::FifoQueue), ..Terms::default() };
+    let terms = CheckSettings {
+        model: Some(checker::model::ModelName::FifoQueue),
+        ..CheckSettings::default()
+    };
     let verdict = |property: Property| property.checker(&terms).check(&history).verdict();
     assert_eq!(verdict(Property::Linearizability), Verdict::Valid);
     assert_eq!(verdict(Property::AtLeastOnce), Verdict::Unknown);
@@ -459,7 +463,7 @@ fn json_has_the_fields_of_kafka_events_too() {
         {"time":6,"process":0,"type":"ok","f":"poll","value":[["poll",{}]]}
         "#;
     let read = |text: &str| History::read(text.replace("  ", "").as_bytes(), &Options::default());
-    let finding = Property::Log.checker(&Terms::default()).check(&read(text).unwrap());
+    let finding = Property::Log.checker(&CheckSettings::default()).check(&read(text).unwrap());
     assert_eq!(outcome(&[finding]), "lost record");
     assert!(read(&text.replace(r#""final?":true"#, r#""final?":"true""#)).is_err());
 }

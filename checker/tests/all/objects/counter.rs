@@ -1,6 +1,6 @@
 //! A counter, and oracles that try every subset or order of its adds.
 
-use checker::{Budget, Property, Terms, Verdict};
+use checker::{Budget, CheckSettings, Property, Verdict};
 
 use super::Spec;
 use super::orders::{final_states, only_if, subsets};
@@ -210,15 +210,17 @@ fn correct_totals_satisfy_the_weaker_properties() {
             let allowed = ["subtracts", "returns new values", "returns old values", extra];
             let ops = simulate::<Counter>(&mut World::new(seed, &allowed), 40);
             let finding =
-                property.checker(&Terms::default()).check(&parse(&to_edn::<Counter>(&ops)));
+                property.checker(&CheckSettings::default()).check(&parse(&to_edn::<Counter>(&ops)));
             assert_eq!(finding.verdict(), Verdict::Valid, "seed {seed}: {finding:#?}");
         }
     }
 }
 
 fn check_without_search(history: &checker::History) -> checker::Finding {
-    let terms =
-        Terms { budget: Budget { configurations: 0, ..Budget::default() }, ..Terms::default() };
+    let terms = CheckSettings {
+        budget: Budget { configurations: 0, ..Budget::default() },
+        ..CheckSettings::default()
+    };
     checker::check_all(history, &checker::for_history(history, &terms)).pop().unwrap()
 }
 

@@ -1,6 +1,6 @@
 //! Tests the watches of etcd's robustness reports, by damaging a correct one in each possible way.
 
-use checker::{History, Options, Property, Terms};
+use checker::{CheckSettings, History, Options, Property};
 use serde_json::{Value, json};
 
 use super::cases::outcome;
@@ -48,7 +48,7 @@ fn check(watches: &str) -> String {
     let Ok(history) = History::read(text.as_bytes(), &Options::default()) else {
         return "refused".into();
     };
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
     let mut findings = checker::check_all(&history, &checker::for_history(&history, &terms));
     // The model finds some of the same violations.
     if findings.last().is_some_and(|watch| !watch.anomalies.is_empty()) {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use checker::{Property, Terms};
+use checker::{CheckSettings, Property};
 
 use super::log::{Record, format_records, from_offset};
 use super::orders::{final_states, only_if, subsets};
@@ -344,7 +344,7 @@ fn log_matches_the_oracle_and_simulator_of_kafka() {
 
 fn summary_after_a_send(operations: &str) -> String {
     let history = history(&format!("0 send [[:send 7 1]] > ok [[:send 7 [0 1]]]{operations}"));
-    Property::Log.checker(&Terms::default()).check(&history).summary
+    Property::Log.checker(&CheckSettings::default()).check(&history).summary
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A lock service with leases and fencing tokens, and oracles for its properties.
 
-use checker::{Property, Terms, Verdict};
+use checker::{CheckSettings, Property, Verdict};
 
 use super::Spec;
 use super::orders::{final_states, only_if};
@@ -240,7 +240,7 @@ fn tokens_are_checked_without_leases_and_owners() {
             let text =
                 to_edn::<LockService<false>>(&simulate::<LockService<false>>(&mut world, 60));
             let history = parse(&text.replace(hidden, ":other"));
-            Property::Fencing.checker(&Terms::default()).check(&history).verdict()
+            Property::Fencing.checker(&CheckSettings::default()).check(&history).verdict()
         };
         for seed in test_size::sample(0..1000) {
             assert_eq!(verdict(seed, None), Verdict::Valid, "seed {seed} without {hidden}");

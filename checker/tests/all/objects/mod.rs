@@ -16,7 +16,7 @@ mod selection;
 mod simulation;
 mod watch;
 
-use checker::{Finding, Property, Terms, Verdict};
+use checker::{CheckSettings, Finding, Property, Verdict};
 
 pub(crate) use self::cases::history;
 use self::simulation::{Op, System, World, parse, simulate, to_edn};
@@ -39,7 +39,7 @@ impl<S: System> Spec<S> {
     }
 
     fn check(&self, ops: &[Op<S::Call>]) -> Finding {
-        self.property.checker(&Terms::default()).check(&parse(&to_edn::<S>(ops)))
+        self.property.checker(&CheckSettings::default()).check(&parse(&to_edn::<S>(ops)))
     }
 
     fn checker_agrees_with_the_oracle(&self) {

@@ -1,13 +1,13 @@
 //! Tests which checks a history gets if the user names no property.
 
 use checker::selection::unchecked_results;
-use checker::{Finding, History, Keys, Property, Terms, Verdict};
+use checker::{CheckSettings, Finding, History, Keys, Property, Verdict};
 
 use super::cases::{assert_cases, history, outcome};
 use super::simulation::parse;
 
 fn check(history: &History) -> Vec<Finding> {
-    checker::check_all(history, &checker::for_history(history, &Terms::default()))
+    checker::check_all(history, &checker::for_history(history, &CheckSettings::default()))
 }
 
 #[test]

@@ -4,7 +4,8 @@ use std::fmt::Write;
 
 use checker::certificate::verify;
 use checker::{
-    Bank, Checker, History, Keyspace, Level, Options, Property, Terms, Transactions, Value, Verdict,
+    Bank, CheckSettings, Checker, History, Keyspace, Level, Options, Property, Transactions, Value,
+    Verdict,
 };
 
 use super::{history, judge, level};
@@ -201,7 +202,8 @@ fn a_value_from_before_the_history_is_unknown_until_it_is_given() {
 fn an_unanswered_append_that_was_read_is_part_of_the_execution_at_every_level() {
     let history = history(&["info ax1", "rx1"]);
     for name in ["read-uncommitted", "read-committed", "snapshot-isolation", "serializable"] {
-        let certificate = Property::Isolation(level(name)).certificate(&history, &Terms::default());
+        let certificate =
+            Property::Isolation(level(name)).certificate(&history, &CheckSettings::default());
         assert_eq!(verify(&history, &certificate.unwrap()), Ok(Verdict::Valid), "{name}");
     }
 }
@@ -294,7 +296,7 @@ fn transactions_and_a_bank_in_one_history_are_judged_apart() {
     for (promise, verdict) in [("strict-serializable", Verdict::Invalid), ("bank", Verdict::Valid)]
     {
         let certificate =
-            promise.parse::<Property>().unwrap().certificate(&history, &Terms::default());
+            promise.parse::<Property>().unwrap().certificate(&history, &CheckSettings::default());
         assert_eq!(verify(&history, &certificate.unwrap()), Ok(verdict), "{promise}");
     }
 }
@@ -326,7 +328,7 @@ fn a_plain_read_beside_transactions_is_never_passed_unchecked() {
         ];
         let lines = events.map(|event| format!(r#"{{"time":1,"process":0,{event}}}"#));
         let history = History::parse(lines.join("\n").as_bytes()).unwrap();
-        let checkers = checker::for_history(&history, &Terms::default());
+        let checkers = checker::for_history(&history, &CheckSettings::default());
         let promises = checkers.iter().filter(|it| it.name() != "activity");
         Verdict::worst(promises.map(|it| it.check(&history).verdict()))
     };

@@ -3,7 +3,7 @@
 
 use checker::Verdict::{self, Invalid, Unknown, Valid};
 use checker::certificate::{Claim, verify};
-use checker::{History, Level, Operation, Options, Property, Terms};
+use checker::{CheckSettings, History, Level, Operation, Options, Property};
 
 use super::certificates::invalid;
 use super::history;
@@ -11,7 +11,7 @@ use super::history;
 /// Returns the verdict of `schism check` without options, and asserts that certificates prove no other.
 fn verdict(history: &History) -> Verdict {
     let promise = Property::Isolation(Level::STRICT_SERIALIZABLE);
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
     let verdict = promise.checker(&terms).check(history).verdict();
     let mut certificate = promise.certificate(history, &terms).unwrap();
     assert_eq!(verify(history, &certificate), Ok(verdict), "{certificate:?}");
@@ -108,7 +108,7 @@ fn a_value_that_is_written_later_may_be_the_initial_one() {
         (Invalid, &["gx", "|", "gx5", "|", "wx5"]),
     ]);
     let began_empty = history(&["gx5", "|", "wx5"]);
-    let certificate = Property::Isolation(Level::STRICT_SERIALIZABLE).certificate(&began_empty, &Terms::default());
+    let certificate = Property::Isolation(Level::STRICT_SERIALIZABLE).certificate(&began_empty, &CheckSettings::default());
     assert_eq!(verify(&began_empty, &certificate.unwrap()), Ok(Invalid));
 }
 
@@ -141,7 +141,7 @@ fn an_unknown_write_may_have_written_a_value_that_others_write_too() {
 #[test]
 fn a_late_read_of_zero_may_see_the_initial_state_if_real_time_does_not_count() {
     let history = history(&["wx1", "|", "gx1 wx0 wx2", "|", "gx0"]);
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
     let serializable = Property::Isolation(checker::Isolation::Serializable.into());
     assert_eq!(serializable.checker(&terms).check(&history).verdict(), Unknown);
     assert_eq!(verdict(&history), Invalid);

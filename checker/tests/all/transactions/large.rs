@@ -5,8 +5,8 @@ use std::sync::atomic::AtomicBool;
 
 use checker::certificate::verify;
 use checker::{
-    Budget, Checker, ClientOrder, History, Isolation, Keyspace, Kind, Level, Property, Terms,
-    Transactions, Value, Verdict,
+    Budget, CheckSettings, Checker, ClientOrder, History, Isolation, Keyspace, Kind, Level,
+    Property, Transactions, Value, Verdict,
 };
 use test_size::quick_or_full;
 
@@ -48,8 +48,9 @@ fn a_database_is_proved_to_keep_its_level_and_found_to_break_the_next() {
             let stronger =
                 pair.get(1).map(|next| (Level { isolation: *next, ..own }, Verdict::Invalid));
             for (level, expected) in stronger.into_iter().chain([(own, Verdict::Valid)]) {
-                let certificate =
-                    Property::Isolation(level).certificate(&history, &Terms::default()).unwrap();
+                let certificate = Property::Isolation(level)
+                    .certificate(&history, &CheckSettings::default())
+                    .unwrap();
                 assert_eq!(
                     verify(&history, &certificate),
                     Ok(expected),

@@ -1,7 +1,7 @@
 //! Tests the reader of Plume's text format.
 
 use checker::certificate::verify;
-use checker::{History, HistoryError, Options, Property, Terms, Verdict};
+use checker::{CheckSettings, History, HistoryError, Options, Property, Verdict};
 
 use super::level;
 
@@ -11,7 +11,7 @@ fn read(steps: &str) -> Result<History, HistoryError> {
 
 fn verdict(steps: &str, name: &str) -> Verdict {
     let (history, promise) = (read(steps).unwrap(), Property::Isolation(level(name)));
-    let terms = Terms { is_initial_unknown: true, ..Terms::default() };
+    let terms = CheckSettings { is_initial_unknown: true, ..CheckSettings::default() };
     let verdict = promise.checker(&terms).check(&history).verdict();
     assert_eq!(verify(&history, &promise.certificate(&history, &terms).unwrap()), Ok(verdict));
     verdict

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use checker::certificate::verify;
-use checker::{Event, History, Isolation, Kind, Level, Property, Terms, Value, Verdict};
+use checker::{CheckSettings, Event, History, Isolation, Kind, Level, Property, Value, Verdict};
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
@@ -152,7 +152,7 @@ fn the_verifier_accepts_the_certificate_of_every_verdict() {
         let (history, _) = small(seed);
         for own in some_levels(&history, seed) {
             let promise = Property::Isolation(own.level);
-            let certificate = promise.certificate(&history, &Terms::default()).unwrap();
+            let certificate = promise.certificate(&history, &CheckSettings::default()).unwrap();
             let verified = verify(&history, &certificate);
             assert_eq!(
                 verified,

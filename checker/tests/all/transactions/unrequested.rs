@@ -1,7 +1,7 @@
 //! Tests that unrequested levels get a small budget, and the requested level all that it needs.
 
 use checker::certificate::verify;
-use checker::{Event, Finding, History, Kind, Process, Property, Terms, Value, Verdict};
+use checker::{CheckSettings, Event, Finding, History, Kind, Process, Property, Value, Verdict};
 use test_size::quick_or_full;
 
 use super::database::event;
@@ -39,7 +39,7 @@ fn an_order_that_takes_several_rounds_of_repairs_is_certified() {
         )
         .unwrap();
         let certificate =
-            Property::Isolation(level("causal")).certificate(&history, &Terms::default());
+            Property::Isolation(level("causal")).certificate(&history, &CheckSettings::default());
         assert_eq!(verify(&history, &certificate.unwrap()), Ok(Verdict::Valid), "{transactions}");
     }
 }

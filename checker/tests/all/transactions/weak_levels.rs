@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::certificate::verify;
-use checker::{History, Isolation, Level, Operation, Property, Terms, Verdict};
+use checker::{CheckSettings, History, Isolation, Level, Operation, Property, Verdict};
 use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use test_size::sample;
@@ -58,7 +58,7 @@ fn partial_views(seed: u64, repeats: bool) -> (History, bool) {
 }
 
 fn certified(history: &History, level: Level) -> Verdict {
-    let certificate = Property::Isolation(level).certificate(history, &Terms::default());
+    let certificate = Property::Isolation(level).certificate(history, &CheckSettings::default());
     verify(history, &certificate.unwrap()).unwrap()
 }
 

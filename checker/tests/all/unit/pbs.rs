@@ -15,7 +15,7 @@ fn rounded(numbers: [u32; 3], versions: &[u32]) -> Vec<String> {
     let [replicas, read, write] = numbers;
     let quorum = PartialQuorum { replicas, read, write };
     let within = versions.iter().map(|versions| quorum.within(*versions));
-    std::iter::once(quorum.miss()).chain(within).map(|p| format!("{p:.3}")).collect()
+    std::iter::once(quorum.miss_probability()).chain(within).map(|p| format!("{p:.3}")).collect()
 }
 
 #[test]

@@ -33,7 +33,7 @@ fn each_reply_and_the_last_value_must_be_those_of_a_map() {
 #[test]
 fn pipelines_are_judged_without_a_suite() {
     let verdict = |history: History| {
-        let checkers = checker::for_history(&history, &checker::Terms::default());
+        let checkers = checker::for_history(&history, &checker::CheckSettings::default());
         Verdict::worst(checkers.iter().map(|it| it.check(&history).verdict()))
     };
     assert_eq!(verdict(half_reaped("SET a 1; DEL a", "OK; 1")), Verdict::Valid);

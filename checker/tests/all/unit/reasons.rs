@@ -1,7 +1,7 @@
 //! Tests how findings name their reasons, and the rule that derives verdicts from them.
 
 use checker::{
-    Anomaly, Finding, Gap, History, Reason, Ruling, Terms, Verdict, Waiver, WaiverSyntax,
+    Anomaly, CheckSettings, Finding, Gap, History, Reason, Ruling, Verdict, Waiver, WaiverSyntax,
     check_all, for_history,
 };
 use proptest::prelude::*;
@@ -128,7 +128,7 @@ fn the_reason_of_a_key_that_the_summary_omits_is_still_named() {
     };
     let text = (1..=4).map(|key| operation(key, "add")).collect::<String>() + &operation(4, "spin");
     let history = History::parse(text.as_bytes()).unwrap();
-    let findings = check_all(&history, &for_history(&history, &Terms::default()));
+    let findings = check_all(&history, &for_history(&history, &CheckSettings::default()));
     let set = findings.iter().find(|it| it.checker == "set").unwrap();
     assert!(!set.summary.contains("set:4"), "{}", set.summary);
     assert_eq!(set.reasons(), [Reason::NothingSucceeded, Reason::UnsupportedOperation]);

@@ -23,7 +23,7 @@ pub(super) struct Capacity {
     jobs: Option<usize>,
     idle_min: f64,
     measured_at: Instant,
-    ticks: Ticks,
+    ticks: CpuTicks,
     usage: Usage,
 }
 
@@ -49,7 +49,7 @@ impl Usage {
     }
 }
 
-pub(super) fn cpus() -> usize {
+pub(super) fn cpu_count() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 
@@ -59,23 +59,23 @@ impl Capacity {
             jobs,
             idle_min,
             measured_at: Instant::now(),
-            ticks: Ticks::now(),
-            usage: Usage::assumed(cpus()),
+            ticks: CpuTicks::now(),
+            usage: Usage::assumed(cpu_count()),
         }
     }
 
     /// Whether another run may start while `running` runs are active.
-    pub(super) fn admits(&mut self, running: usize) -> bool {
+    pub(super) fn can_start_another(&mut self, running: usize) -> bool {
         match self.jobs {
             Some(jobs) => running < jobs,
             None if running == 0 => true,
             None if self.measured_at.elapsed() < WINDOW => false,
             None => {
                 self.measured_at = Instant::now();
-                let before = std::mem::replace(&mut self.ticks, Ticks::now());
+                let before = std::mem::replace(&mut self.ticks, CpuTicks::now());
                 let idle = self.ticks.idle_since(before);
                 self.usage.add(running, 1.0 - idle);
-                running < cpus() * RUNS_PER_CPU
+                running < cpu_count() * RUNS_PER_CPU
                     && idle.min(self.usage.predicted_idle(running + 1)) > self.idle_min
             }
         }
@@ -84,23 +84,23 @@ impl Capacity {
 
 /// The idle and total time of all CPUs since boot, in clock ticks.
 #[derive(Clone, Copy, Default)]
-struct Ticks {
+struct CpuTicks {
     idle: f64,
     all: f64,
 }
 
-impl Ticks {
-    fn now() -> Ticks {
+impl CpuTicks {
+    fn now() -> CpuTicks {
         let Ok(KernelStats { total: time, .. }) = KernelStats::current() else {
-            return Ticks::default();
+            return CpuTicks::default();
         };
         let idle = time.idle + time.iowait.unwrap_or(0);
         let other: u64 = [time.irq, time.softirq, time.steal].into_iter().flatten().sum();
         let all = time.user + time.nice + time.system + other + idle;
-        Ticks { idle: idle as f64, all: all as f64 }
+        CpuTicks { idle: idle as f64, all: all as f64 }
     }
 
-    fn idle_since(self, before: Ticks) -> f64 {
+    fn idle_since(self, before: CpuTicks) -> f64 {
         (self.idle - before.idle) / (self.all - before.all).max(1.0)
     }
 }
@@ -111,10 +111,10 @@ mod tests {
 
     #[test]
     fn only_the_time_since_the_last_look_counts() {
-        let before = Ticks { idle: 9000.0, all: 9020.0 };
-        assert!(Ticks { idle: 9010.0, all: 9120.0 }.idle_since(before) < IDLE_MIN);
-        assert!(Ticks { idle: 9040.0, all: 9120.0 }.idle_since(before) > IDLE_MIN);
-        let now = Ticks::now();
+        let before = CpuTicks { idle: 9000.0, all: 9020.0 };
+        assert!(CpuTicks { idle: 9010.0, all: 9120.0 }.idle_since(before) < IDLE_MIN);
+        assert!(CpuTicks { idle: 9040.0, all: 9120.0 }.idle_since(before) > IDLE_MIN);
+        let now = CpuTicks::now();
         assert!(0.0 < now.idle && now.idle < now.all);
     }
 

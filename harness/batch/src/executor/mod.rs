@@ -44,11 +44,11 @@ pub struct Executor {
     /// The number of concurrent tasks. `None` adapts it to the CPU load.
     pub jobs: Option<usize>,
     /// Without `jobs`, another task starts only if more than this fraction of the CPU time is idle.
-    pub idle_min: f64,
+    pub min_idle_cpu: f64,
     /// How long a stopped run may take to check the history that it has so far, before it is killed.
-    pub grace: Duration,
+    pub grace_period: Duration,
     /// Further command-line options of each run.
-    pub options: Vec<String>,
+    pub run_options: Vec<String>,
     /// Whether to measure the CPU and disk use of each run's servers, which decides whether a run may be retried.
     pub measures_load: bool,
     /// Added to each plan. A waiver accepts a reason that would otherwise make the verdict unknown.
@@ -71,8 +71,8 @@ impl Executor {
         stop::watch_signals()?;
         Ok(Executor {
             jobs,
-            idle_min: capacity::IDLE_MIN,
-            options: options.split_whitespace().map(str::to_owned).collect(),
+            min_idle_cpu: capacity::IDLE_MIN,
+            run_options: options.split_whitespace().map(str::to_owned).collect(),
             deadline: time_limit.and_then(|limit| Instant::now().checked_add(limit)),
             ..Executor::default()
         })
@@ -141,7 +141,7 @@ impl Executor {
         mut on_result: impl FnMut(T, R) -> Result<()>,
         show_status: impl Fn(usize, usize),
     ) -> Result<()> {
-        let (mut capacity, work) = (Capacity::new(self.jobs, self.idle_min), &work);
+        let (mut capacity, work) = (Capacity::new(self.jobs, self.min_idle_cpu), &work);
         let (mut errors, mut ended) = (Vec::<anyhow::Error>::new(), 0);
         let mut may_start = tasks.size_hint().1 != Some(0);
         std::thread::scope(|scope| {
@@ -149,7 +149,7 @@ impl Executor {
             while may_start || !running.is_empty() {
                 self.poll_stop(&mut errors);
                 may_start &= errors.is_empty();
-                while may_start && capacity.admits(running.len()) {
+                while may_start && capacity.can_start_another(running.len()) {
                     let task = tasks.next();
                     may_start = task.is_some() && tasks.size_hint().1 != Some(0);
                     running.extend(task.map(|task| scope.spawn(move || (work(&task), task))));
@@ -176,7 +176,7 @@ impl Executor {
     fn poll_stop(&self, errors: &mut Vec<anyhow::Error>) {
         let Some((cause, _)) = self.stopped().filter(|_| errors.is_empty()) else { return };
         errors.push(cause.into());
-        if !self.grace.is_zero() {
+        if !self.grace_period.is_zero() {
             let hint =
                 if cause == Cancelled::Signal { " (a second signal skips this)" } else { "" };
             status_line::print_above(&format!(
@@ -187,9 +187,9 @@ impl Executor {
 
     /// Runs `job` in a process, and waits until that has ended or was stopped.
     pub fn run(&self, job: &Job) -> Result<ProcessOutput> {
-        let output = job.run(&self.options, self.measures_load, || {
+        let output = job.run(&self.run_options, self.measures_load, || {
             let (cause, since) = self.stopped()?;
-            Some((cause, since.elapsed() >= self.grace || stop::signal_count() > 1))
+            Some((cause, since.elapsed() >= self.grace_period || stop::signal_count() > 1))
         })?;
         if let Some((summary, findings)) = &output.results {
             let mut scope = self.scope.lock().unwrap_or_else(PoisonError::into_inner);

@@ -15,7 +15,7 @@ impl Monitor for Executor {
         status_line::update(LOG_INTERVAL, status);
     }
 
-    fn note(&self, text: &str) {
+    fn print_note(&self, text: &str) {
         status_line::print_above(&printable::for_log(text, false));
     }
 }

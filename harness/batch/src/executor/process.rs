@@ -22,7 +22,7 @@ use super::POLL_INTERVAL;
 use super::server_load::ServerLoad;
 use super::stop::Cancelled;
 use crate::outcome::RunOutcome;
-use crate::{read, write_yaml};
+use crate::{read_json, write_yaml};
 
 /// The environment variable that marks the process of a job.
 const CHILD_VARIABLE: &str = "SCHISM_CHILD";
@@ -57,7 +57,7 @@ pub struct ProcessOutput {
     pub(crate) had_light_load: bool,
     /// Whether a run or benchmark has written its verdict.
     has_report: bool,
-    stop: Option<Cancelled>,
+    stop_cause: Option<Cancelled>,
     directory: PathBuf,
 }
 
@@ -153,12 +153,12 @@ impl Job {
         let latest = suites.find_map(|suite| suite.path().join("latest").canonicalize().ok());
         let directory = latest.unwrap_or_else(|| self.directory.clone());
         let results = read_results(&directory);
-        let read_benchmark = || read::<Bench>(&directory.join(Bench::FILE)).ok();
+        let read_benchmark = || read_json::<Bench>(&directory.join(Bench::FILE)).ok();
         let report = match &results {
             Some((summary, _)) => Some((summary.verdict, summary.run.interrupted)),
             None => read_benchmark().map(|bench| (bench.ruling.verdict(), bench.run.interrupted)),
         };
-        let status = status(exit.code(), report, stop.is_some());
+        let status = derive_status(exit.code(), report, stop.is_some());
         // A run may flood its output, so only the end is read.
         let error = last_error(&logs::tail(&self.output_path(), 1 << 20).unwrap_or_default(), exit);
         ProcessOutput {
@@ -169,7 +169,7 @@ impl Job {
             has_exited_with_verdict: matches!(exit.code(), Some(0..=2)),
             had_light_load: false,
             has_report: report.is_some(),
-            stop,
+            stop_cause: stop,
             directory,
         }
     }
@@ -178,7 +178,7 @@ impl Job {
 impl ProcessOutput {
     /// Fails if the run has no verdict. For a stopped run, the error is [`Cancelled`], and its directory is removed.
     pub fn require_verdict(&self) -> Result<()> {
-        match (self.status, self.stop) {
+        match (self.status, self.stop_cause) {
             (Status::Valid | Status::Invalid | Status::Unknown, _) if self.has_report => Ok(()),
             (_, Some(cause)) => {
                 let _ = fs::remove_dir_all(&self.directory);
@@ -198,7 +198,7 @@ impl ProcessOutput {
             verdict,
             findings,
             symptoms: summary.anomalies,
-            known: summary.known,
+            known_failures: summary.known,
             operations: summary.operations.total(),
             took: self.took,
             directory: self.directory,
@@ -219,12 +219,12 @@ fn last_error(output: &str, exit: ExitStatus) -> String {
 /// Reads the summary and the findings of the run in `directory`, if it was checked.
 pub fn read_results(directory: &Path) -> Option<(Summary, Vec<Finding>)> {
     let run = RunDirectory::open(directory).ok()?;
-    Some((read(&run.summary()).ok()?, read(&run.findings()).ok()?))
+    Some((read_json(&run.summary()).ok()?, read_json(&run.findings()).ok()?))
 }
 
 /// Derives a run's status from its exit `code` and from `reported`: the verdict in its files, and whether it was
 /// interrupted. Either source is enough to show a violation. Any other verdict needs both to agree.
-fn status(code: Option<i32>, reported: Option<(Verdict, bool)>, is_stopped: bool) -> Status {
+fn derive_status(code: Option<i32>, reported: Option<(Verdict, bool)>, is_stopped: bool) -> Status {
     match (code, reported) {
         (Some(1), _) | (_, Some((Verdict::Invalid, _))) => Status::Invalid,
         (Some(0), Some((Verdict::Valid, false))) => Status::Valid,
@@ -259,7 +259,11 @@ mod tests {
             (None, Some((invalid, true)), true, Status::Invalid),
             (Some(1), None, false, Status::Invalid),
         ] {
-            assert_eq!(status(code, reported, is_stopped), expected, "{code:?} {reported:?}");
+            assert_eq!(
+                derive_status(code, reported, is_stopped),
+                expected,
+                "{code:?} {reported:?}"
+            );
         }
     }
 }

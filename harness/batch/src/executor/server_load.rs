@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use procfs::process::{Process, Stat};
 use sandbox::process::descendants::{cpu_time, descendants};
 
-use super::capacity::cpus;
+use super::capacity::cpu_count;
 
 const WINDOW: Duration = Duration::from_secs(1);
 /// A load is light if in each window it uses at most this many CPUs, and at most this fraction of all CPUs.
@@ -45,7 +45,7 @@ impl ServerLoad {
         }
         let seconds =
             std::mem::replace(&mut self.sampled_at, Instant::now()).elapsed().as_secs_f64();
-        let before = std::mem::replace(&mut self.usage, servers(self.run_pid.cast_signed()));
+        let before = std::mem::replace(&mut self.usage, usage_by_pid(self.run_pid.cast_signed()));
         if self.usage.is_empty() {
             return;
         }
@@ -57,7 +57,7 @@ impl ServerLoad {
         };
 
         let is_light = rate(|usage| usage.cpu_ms) / 1000.0
-            <= CPUS_MAX.min(cpus() as f64 * SHARE_MAX)
+            <= CPUS_MAX.min(cpu_count() as f64 * SHARE_MAX)
             && rate(|usage| usage.written_bytes) <= WRITES_MAX;
         self.is_light = Some(is_light && self.is_light != Some(false));
     }
@@ -67,7 +67,7 @@ impl ServerLoad {
     }
 }
 
-fn servers(run_pid: i32) -> BTreeMap<i32, Usage> {
+fn usage_by_pid(run_pid: i32) -> BTreeMap<i32, Usage> {
     let arguments = |pid| Process::new(pid).and_then(|process| process.cmdline()).ok();
     let harness = arguments(run_pid);
     let usage = |server: &Stat| {

@@ -32,7 +32,7 @@ pub(super) fn attempt_directory(run: &Path, number: usize) -> PathBuf {
 
 /// Creates a results directory, and returns a lock that keeps other commands out. Fails if the directory already holds
 /// results, because those may show a violation that a new run would miss.
-pub fn claim(directory: &Path) -> Result<File> {
+pub fn lock_results_dir(directory: &Path) -> Result<File> {
     let shown = directory.display();
     let opened = fs::create_dir_all(directory).and_then(|()| File::open(directory));
     let lock = opened.with_context(|| format!("failed to create {shown}"))?;
@@ -70,7 +70,7 @@ fn has_only_usage_error(directory: &Path) -> bool {
 
 /// Returns the path of each `batch.json` in and below `root`, sorted by name, and once even if several links lead to
 /// it. If a directory has reports but no `batch.json`, that path is returned too, so that reading it fails.
-pub fn records(root: &Path) -> Result<Vec<PathBuf>> {
+pub fn find_record_files(root: &Path) -> Result<Vec<PathBuf>> {
     if root.is_file() {
         return Ok(vec![root.to_owned()]);
     }

@@ -38,6 +38,6 @@ pub struct MergedExploration {
 impl ExplorationShard {
     /// Whether both invocations ran the same shard of the same split exploration, as a retried CI job does.
     pub(super) fn is_same_shard(&self, other: &ExplorationShard) -> bool {
-        self.shard != Shard::WHOLE && self.shard == other.shard && self.round == other.round
+        self.shard != Shard::UNSHARDED && self.shard == other.shard && self.round == other.round
     }
 }

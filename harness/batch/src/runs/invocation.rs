@@ -88,7 +88,7 @@ impl Invocation {
     pub(super) fn shard(&self) -> Shard {
         let exploration_shard = self.exploration.as_ref().map(|part| part.shard);
         let batch_shard = self.selection.as_ref().map(|selection| selection.shard);
-        batch_shard.or(exploration_shard).unwrap_or(Shard::WHOLE)
+        batch_shard.or(exploration_shard).unwrap_or(Shard::UNSHARDED)
     }
 
     /// Returns its test cases, unless one of the `merged` explorations replaces them. If it ran to completion, its
@@ -117,8 +117,8 @@ impl Invocation {
     }
 
     /// Returns an error message if this is a complete shard of an exploration whose `explore.json` was not `merged`.
-    pub(super) fn missing_state(&self, merged: &[MergedExploration]) -> Option<String> {
-        let is_shard = self.exploration.as_ref().is_some_and(|part| part.shard != Shard::WHOLE);
+    pub(super) fn missing_state_error(&self, merged: &[MergedExploration]) -> Option<String> {
+        let is_shard = self.exploration.as_ref().is_some_and(|part| part.shard != Shard::UNSHARDED);
         let has_state = is_shard && self.ending == InvocationEnd::Complete;
         (has_state && !self.is_merged_into(merged))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
@@ -156,7 +156,7 @@ impl Invocation {
     }
 
     /// Returns why its results are incomplete. `None` if its runs already show that, or a retry in `all` replaces it.
-    pub(super) fn problem(
+    pub(super) fn why_incomplete(
         &self,
         all: &[Invocation],
         merged: &[MergedExploration],

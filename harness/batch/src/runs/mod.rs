@@ -22,7 +22,7 @@ use std::{fs, io};
 use anyhow::{Result, ensure};
 use clap::ValueEnum;
 use directory::{attempt_directory, run_directory};
-pub use directory::{claim, ensure_unused, records};
+pub use directory::{ensure_unused, find_record_files, lock_results_dir};
 pub use exploration::{ExplorationShard, MergedExploration};
 pub use invocation::{InvocationEnd, without_results_option};
 use plan::Plan;
@@ -102,7 +102,7 @@ impl Batch {
         compare_run: &dyn Fn(&mut Run) -> Result<()>,
         on_event: &dyn Fn(BatchEvent<'_>),
     ) -> Result<()> {
-        recorder.call.selection = Some(self.selection.clone());
+        recorder.invocation.selection = Some(self.selection.clone());
         recorder.save()?;
         let recorder = RefCell::new(recorder);
         let planned: Vec<_> = self.selection.runs().collect();
@@ -123,10 +123,10 @@ impl Batch {
                 let recorder = &mut **recorder.borrow_mut();
                 let is_host_error = run.status == Status::Error && self.is_on_hosts(&run.suite);
                 host_errors = if is_host_error { host_errors + 1 } else { 0 };
-                recorder.call.runs[index] = run;
-                let compared = compare_run(&mut recorder.call.runs[index]);
+                recorder.invocation.runs[index] = run;
+                let compared = compare_run(&mut recorder.invocation.runs[index]);
                 self.finish_run(recorder, index).and(compared)?;
-                on_event(BatchEvent::RunEnded(&recorder.call.runs[index]));
+                on_event(BatchEvent::RunEnded(&recorder.invocation.runs[index]));
                 ensure!(
                     host_errors < HOST_ERRORS_MAX,
                     "gave up after {HOST_ERRORS_MAX} runs in a row that did not complete on the hosts"
@@ -139,7 +139,7 @@ impl Batch {
             let _ = fs::remove_dir(self.directory.join(suite));
         }
         let cancelled: Option<Cancelled> = result.err().map(anyhow::Error::downcast).transpose()?;
-        recorder.borrow_mut().call.ending = match cancelled {
+        recorder.borrow_mut().invocation.ending = match cancelled {
             None => InvocationEnd::Complete,
             Some(Cancelled::TimeLimit) => InvocationEnd::TimeLimit,
             Some(Cancelled::Failure) => InvocationEnd::FailFast,
@@ -204,7 +204,7 @@ impl Batch {
 
     /// Saves the result of a run, and only then removes its directory.
     fn finish_run(&self, recorder: &mut BatchRecorder, index: usize) -> Result<()> {
-        let runs = &mut recorder.call.runs;
+        let runs = &mut recorder.invocation.runs;
         let status = runs[index].status;
         let detailed = || runs.iter().filter(|run| run.status == status && !run.details.is_empty());
         let is_new =

@@ -68,7 +68,7 @@ impl BatchRecord {
     }
 
     /// Adds the invocations of `part` in order of start time. Of duplicates, the one with more run directories is kept.
-    pub fn join(&mut self, part: BatchRecord) {
+    pub fn merge_from(&mut self, part: BatchRecord) {
         for invocation in part.calls {
             let first = self.calls.partition_point(|known| known.started < invocation.started);
             let end = self.calls.partition_point(|known| known.started <= invocation.started);

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf, absolute};
 use anyhow::Result;
 use results::batch::Run;
 
-use super::directory::claim;
+use super::directory::lock_results_dir;
 use super::exploration::ExplorationShard;
 use super::invocation::Invocation;
 use super::record::BatchRecord;
@@ -16,27 +16,27 @@ use super::record::BatchRecord;
 /// An invocation, and the directories in which it is recorded.
 pub struct BatchRecorder {
     /// The invocation of this process, with its runs so far.
-    pub call: Invocation,
+    pub invocation: Invocation,
     /// The results directory (`--results`), which holds only this record and its reports, and the lock on it.
-    claimed: Option<(Location, File)>,
+    results_dir: Option<(Location, File)>,
     /// The command's own output directory, where the record lies beside the command's other files.
-    shared: Option<Location>,
+    output_dir: Option<Location>,
 }
 
 /// A path as the user gave it and in absolute form, which is used once the working directory has changed.
 struct Location {
-    named: PathBuf,
+    as_given: PathBuf,
     absolute: PathBuf,
 }
 
 impl Location {
     fn new(path: &Path) -> Result<Location> {
-        Ok(Location { named: path.to_owned(), absolute: absolute(path)? })
+        Ok(Location { as_given: path.to_owned(), absolute: absolute(path)? })
     }
 
     fn path(&self) -> &Path {
-        let is_same = absolute(&self.named).is_ok_and(|path| path == self.absolute);
-        if is_same { &self.named } else { &self.absolute }
+        let is_same = absolute(&self.as_given).is_ok_and(|path| path == self.absolute);
+        if is_same { &self.as_given } else { &self.absolute }
     }
 }
 
@@ -44,18 +44,18 @@ impl BatchRecorder {
     /// Starts the record of the command line `arguments`, with secrets masked.
     pub fn new(arguments: &str) -> BatchRecorder {
         let call = Invocation::start(secrets::mask(arguments));
-        BatchRecorder { call, claimed: None, shared: None }
+        BatchRecorder { invocation: call, results_dir: None, output_dir: None }
     }
 
     /// Locks `directory`, which must not hold other results, and saves the record there from now on.
-    pub fn claim(&mut self, directory: &Path) -> Result<()> {
-        self.claimed = Some((Location::new(directory)?, claim(directory)?));
+    pub fn use_results_dir(&mut self, directory: &Path) -> Result<()> {
+        self.results_dir = Some((Location::new(directory)?, lock_results_dir(directory)?));
         self.save()
     }
 
     /// Also saves the record in the command's own output `directory`, replacing that of an invocation being resumed.
-    pub fn share(&mut self, directory: &Path) -> Result<()> {
-        self.shared = Some(Location::new(directory)?);
+    pub fn use_output_dir(&mut self, directory: &Path) -> Result<()> {
+        self.output_dir = Some(Location::new(directory)?);
         self.save()?;
         for report in BatchRecord::FILES.into_iter().filter(|&name| name != BatchRecord::FILE) {
             let _ = fs::remove_file(directory.join(report));
@@ -65,18 +65,18 @@ impl BatchRecorder {
 
     /// Records which part of an exploration the invocation is.
     pub fn set_exploration(&mut self, part: ExplorationShard) -> Result<()> {
-        self.call.exploration = Some(part);
+        self.invocation.exploration = Some(part);
         self.save()
     }
 
     /// Returns the locked results directory, if there is one.
-    pub fn claimed(&self) -> Option<&Path> {
-        self.claimed.as_ref().map(|(location, _)| location.path())
+    pub fn results_dir(&self) -> Option<&Path> {
+        self.results_dir.as_ref().map(|(location, _)| location.path())
     }
 
     /// Returns the results directory, or else the command's output directory.
     pub fn directory(&self) -> Option<&Path> {
-        self.claimed().or(self.shared.as_ref().map(Location::path))
+        self.results_dir().or(self.output_dir.as_ref().map(Location::path))
     }
 
     /// Appends a run or test case, with secrets masked. It is not saved yet.
@@ -85,7 +85,7 @@ impl BatchRecorder {
         for text in [&mut run.message, &mut run.details].into_iter().chain(&mut run.case) {
             *text = secrets::mask(text);
         }
-        self.call.runs.push(run);
+        self.invocation.runs.push(run);
     }
 
     /// Returns a record with only this invocation.
@@ -94,8 +94,8 @@ impl BatchRecorder {
     }
 
     fn record_in(&self, directory: &Path) -> BatchRecord {
-        let directory = (!self.call.is_batch()).then(|| directory.to_owned());
-        let calls = vec![Invocation { directory, ..self.call.clone() }];
+        let directory = (!self.invocation.is_batch()).then(|| directory.to_owned());
+        let calls = vec![Invocation { directory, ..self.invocation.clone() }];
         BatchRecord { calls, ..BatchRecord::default() }
     }
 
@@ -106,10 +106,10 @@ impl BatchRecorder {
 
     /// Saves the record and its reports. The output directory gets only the reports whose path is `wanted`.
     pub fn save_with_reports(&self, wanted: impl Fn(&Path) -> bool) -> Result<()> {
-        if let Some(directory) = self.claimed() {
+        if let Some(directory) = self.results_dir() {
             self.record_in(directory).save(directory, |_| true)?;
         }
-        if let Some(directory) = self.shared.as_ref().map(Location::path) {
+        if let Some(directory) = self.output_dir.as_ref().map(Location::path) {
             let wanted = |name: &str| name == BatchRecord::FILE || wanted(&directory.join(name));
             self.record_in(directory).save(directory, wanted)?;
         }

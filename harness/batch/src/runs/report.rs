@@ -55,9 +55,10 @@ impl BatchRecord {
         runs.sort_by_key(|run| Status::IN_ORDER.iter().position(|&status| status == run.status));
 
         let problems = self.problems(&missing_shards);
-        let conclusion = conclude(&attempts, &problems);
+        let conclusion = overall_verdict(&attempts, &problems);
         let shard = self.calls.first().map(Invocation::shard);
-        let shard = shard.filter(|&shard| !self.merged && shard != Shard::WHOLE).map(String::from);
+        let shard =
+            shard.filter(|&shard| !self.merged && shard != Shard::UNSHARDED).map(String::from);
         let mut notes = describe_early_ends(&counted);
         notes.extend(describe_retries(&self.calls));
         for summary in self.explorations.iter().filter_map(|merged| merged.cases.last()) {
@@ -103,11 +104,13 @@ impl BatchRecord {
                 let name = &missing.sibling.name;
                 problems.push(missing.describe(&format!("exploration of {name}")));
             }
-            problems
-                .extend(invocations().filter_map(|call| call.missing_state(&self.explorations)));
+            problems.extend(
+                invocations().filter_map(|call| call.missing_state_error(&self.explorations)),
+            );
         }
-        problems
-            .extend(invocations().filter_map(|call| call.problem(&self.calls, &self.explorations)));
+        problems.extend(
+            invocations().filter_map(|call| call.why_incomplete(&self.calls, &self.explorations)),
+        );
         problems
     }
 }
@@ -157,7 +160,7 @@ fn precedence(status: Status) -> u8 {
     }
 }
 
-fn conclude(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
+fn overall_verdict(attempts: &[Attempt<'_>], problems: &[String]) -> Conclusion {
     let any = |conclusion| attempts.iter().any(|attempt| attempt.conclusion() == conclusion);
     if any(Conclusion::Invalid) {
         Conclusion::Invalid
@@ -233,8 +236,11 @@ fn describe_early_ends(counted: &CountedAttempts<'_>) -> Vec<String> {
     let invocations = undone.filter_map(|attempt| attempt.invocation);
     let ends: BTreeSet<_> = invocations.map(|call| (call.shard(), call.ending)).collect();
     let describe = |(shard, ending): (Shard, InvocationEnd)| {
-        let subject =
-            if shard == Shard::WHOLE { "The batch".to_owned() } else { format!("Shard {shard}") };
+        let subject = if shard == Shard::UNSHARDED {
+            "The batch".to_owned()
+        } else {
+            format!("Shard {shard}")
+        };
         let reason = match ending {
             InvocationEnd::Complete | InvocationEnd::Failed | InvocationEnd::WrongUsage => {
                 return None;

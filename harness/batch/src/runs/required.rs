@@ -39,7 +39,7 @@ pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report)
 
 /// Whether `invocation` is not a shard, ran to completion, and had only successful runs.
 fn is_whole_job(invocation: &Invocation) -> bool {
-    invocation.shard() == Shard::WHOLE
+    invocation.shard() == Shard::UNSHARDED
         && invocation.ending == InvocationEnd::Complete
         && invocation.runs.iter().all(|run| run.status.is_success())
 }

@@ -42,7 +42,7 @@ pub struct Selection {
 
 impl Shard {
     /// The only shard of a batch that is not divided.
-    pub const WHOLE: Shard = Shard { number: 1, count: 1 };
+    pub const UNSHARDED: Shard = Shard { number: 1, count: 1 };
 
     /// Whether the run with this `index`, counted from 0, is assigned to this shard.
     pub fn has_run(self, index: u64) -> bool {

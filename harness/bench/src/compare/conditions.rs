@@ -20,7 +20,7 @@ const ERROR_RISE_INVALID: f64 = 0.01;
 
 /// The circumstances and the result of one run or round.
 #[derive(Clone, Debug, Default)]
-pub struct Conditions {
+pub struct RunConditions {
     /// The settings that define the load, as text by name.
     pub(crate) load: BTreeMap<String, String>,
     /// A description of the machine. `None` for a run of a suite, which does not record it.
@@ -37,28 +37,28 @@ pub struct Conditions {
     waived: Vec<Waived>,
 }
 
-impl Conditions {
+impl RunConditions {
     /// Describes a benchmark by its `configuration`, before it runs.
     pub fn planned(
         configuration: &BTreeMap<String, String>,
         machine: Option<String>,
-    ) -> Conditions {
+    ) -> RunConditions {
         let mut load = configuration.clone();
         load.retain(|key, _| Benchmark::LOAD_KEYS.contains(&key.as_str()));
-        Conditions { load, machine, ..Conditions::default() }
+        RunConditions { load, machine, ..RunConditions::default() }
     }
 
     /// Describes a suite before it runs. The cluster is left out, because that is what a comparison varies.
-    pub fn of_suite(suite: &Suite) -> Conditions {
+    pub fn from_suite(suite: &Suite) -> RunConditions {
         let mut load = BTreeMap::new();
         let phases = (suite.phases.warm_up, suite.phases.faults, suite.phases.recovery);
         load.insert("phases".to_owned(), format!("{phases:?}"));
         flatten("workloads", &to_value(&suite.workloads), &mut load);
         flatten("faults", &to_value(&suite.faults), &mut load);
-        Conditions { load, ..Conditions::default() }
+        RunConditions { load, ..RunConditions::default() }
     }
 
-    pub(super) fn from_bench(bench: &Bench) -> Conditions {
+    pub(super) fn from_bench(bench: &Bench) -> RunConditions {
         let machine = bench.machine.as_deref().unwrap_or("a machine that it did not record");
         let failed = bench.checks.iter().find(|check| !check.is_met);
         let failed = failed.map_or("", |check| check.summary.trim_end_matches('.'));
@@ -66,23 +66,23 @@ impl Conditions {
             let errors = step.troubles.failed + step.troubles.shed;
             (step.name(), errors as f64 / step.due.max(1) as f64)
         };
-        Conditions {
+        RunConditions {
             network_mode: Some(network_mode(&bench.run)),
             failure: bench.ruling.is_violated.then(|| format!("a benchmark failed ({failed})")),
             is_generator_busy: bench.steps.iter().any(Step::is_generator_busy),
             error_rates: bench.steps.iter().map(error_rates).collect(),
             undecided: bench.ruling.undecided.clone(),
             waived: bench.ruling.waived.clone(),
-            ..Conditions::planned(&bench.run.configuration, Some(machine.to_owned()))
+            ..RunConditions::planned(&bench.run.configuration, Some(machine.to_owned()))
         }
     }
 
     /// Describes a finished run. `suite` is `None` if its plan cannot be read. The suite's known failures are ignored.
-    pub(super) fn of_run(
+    pub(super) fn from_run(
         suite: Option<&Suite>,
         summary: &Summary,
         findings: &[Finding],
-    ) -> Conditions {
+    ) -> RunConditions {
         let unlisted = summary.unlisted(findings);
         let violated = unlisted.iter().find(|finding| finding.verdict() == Verdict::Invalid);
         let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unlisted);
@@ -92,25 +92,25 @@ impl Conditions {
         undecided.extend(suite.is_none().then(|| {
             Reason::OtherLoad.because("its plan cannot be read, so its load is not known")
         }));
-        Conditions {
+        RunConditions {
             network_mode: Some(network_mode(&summary.run)),
             failure: violated.map(|finding| format!("a run violated {}", finding.checker)),
             undecided,
             waived,
-            ..suite.map_or_default(Conditions::of_suite)
+            ..suite.map_or_default(RunConditions::from_suite)
         }
     }
 
     /// Adds the `names` of a benchmark's steps to the load, because a regression gate needs equal steps on both sides.
     #[must_use]
-    pub fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> Conditions {
+    pub fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> RunConditions {
         self.load.insert("rates".to_owned(), names.join(", "));
         self
     }
 }
 
 /// Returns the gaps of a comparison. If the sides ran alternately (`are_paired`), their machines are not compared.
-pub fn gaps(before: &[Conditions], after: &[Conditions], are_paired: bool) -> Vec<Undecided> {
+pub fn gaps(before: &[RunConditions], after: &[RunConditions], are_paired: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|run| run.failure.as_ref());
     let between_sides = [
         load_mismatch(before, after),
@@ -123,8 +123,8 @@ pub fn gaps(before: &[Conditions], after: &[Conditions], are_paired: bool) -> Ve
 
 /// Compares each step's error rate. Percentiles omit failures, so a server could otherwise pass by refusing requests.
 pub(super) fn check_error_rates(
-    before: &[Conditions],
-    after: &[Conditions],
+    before: &[RunConditions],
+    after: &[RunConditions],
 ) -> Vec<Result<Check, Undecided>> {
     let compare = |name: &String| {
         let [old, new] = [before, after].map(|side| {
@@ -149,7 +149,7 @@ pub(super) fn check_error_rates(
 }
 
 /// Returns the gaps that the waivers of these runs have accepted.
-pub(super) fn waived(before: &[Conditions], after: &[Conditions]) -> Vec<Waived> {
+pub(super) fn waived(before: &[RunConditions], after: &[RunConditions]) -> Vec<Waived> {
     let all = before.iter().chain(after).flat_map(|run| &run.waived);
     all.unique_by(|waived| (waived.gap.reason, &waived.gap.node, &waived.waiver)).cloned().collect()
 }
@@ -162,7 +162,10 @@ pub(super) fn are_incomparable(undecided: &[Undecided]) -> bool {
 }
 
 /// Returns a gap that names the first load setting that differs. The sides must have the same set of loads.
-pub(super) fn load_mismatch(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
+pub(super) fn load_mismatch(
+    before: &[RunConditions],
+    after: &[RunConditions],
+) -> Option<Undecided> {
     let [old, new] =
         [before, after].map(|side| side.iter().map(|it| &it.load).collect::<BTreeSet<_>>());
     let only_old = old.difference(&new).next().zip(new.first());
@@ -173,7 +176,7 @@ pub(super) fn load_mismatch(before: &[Conditions], after: &[Conditions]) -> Opti
     Some(Reason::OtherLoad.because(detail))
 }
 
-fn machine_mismatch(before: &[Conditions], after: &[Conditions]) -> Option<Undecided> {
+fn machine_mismatch(before: &[RunConditions], after: &[RunConditions]) -> Option<Undecided> {
     let (old, new) = before.iter().cartesian_product(after).find_map(|(old, new)| {
         let pairs = [(&old.machine, &new.machine), (&old.network_mode, &new.network_mode)];
         let mut known = pairs.into_iter().filter_map(|(old, new)| old.as_ref().zip(new.as_ref()));
@@ -184,10 +187,10 @@ fn machine_mismatch(before: &[Conditions], after: &[Conditions]) -> Option<Undec
 }
 
 /// Returns a gap for each reason and node, and one if the load generator was short of CPU time in most runs.
-fn gaps_of_side(side: &[Conditions], name: &str) -> Vec<Undecided> {
+fn gaps_of_side(side: &[RunConditions], name: &str) -> Vec<Undecided> {
     let distinct = side.iter().flat_map(|it| &it.undecided).unique_by(|it| (it.reason, &it.node));
     let counted = distinct.map(|gap| {
-        let has_gap = |run: &&Conditions| {
+        let has_gap = |run: &&RunConditions| {
             run.undecided.iter().any(|it| (it.reason, &it.node) == (gap.reason, &gap.node))
         };
         let (affected, all) = (side.iter().filter(has_gap).count(), side.len());

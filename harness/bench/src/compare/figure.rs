@@ -16,9 +16,9 @@ const COUNT_FLOOR: f64 = 0.5;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ComparedMetric {
     /// What was measured: a workload (`register`), one of its operations (`register.read`), or a benchmark's step.
-    pub of: String,
+    pub subject: String,
     /// Which statistic this is.
-    pub quantity: Statistic,
+    pub statistic: Statistic,
 }
 
 /// The statistics that are compared.
@@ -74,7 +74,8 @@ pub(super) fn run_metrics(
             (counts.total() + results.load.map_or(0, |load| load.due - load.sent)).max(1);
         let ok = (counts.ok as f64).max(COUNT_FLOOR);
         let mut add = |subject: &str, quantity, value: f64| {
-            metrics.insert(ComparedMetric { of: subject.to_owned(), quantity }, value);
+            metrics
+                .insert(ComparedMetric { subject: subject.to_owned(), statistic: quantity }, value);
         };
         add(workload, Statistic::Throughput, ok / seconds);
         add(workload, Statistic::SuccessRate, ok * 100.0 / attempted as f64);
@@ -100,7 +101,9 @@ pub(super) fn bench_metrics(
         GeneratorDelay::Removed => step.undelayed_throughput(step.throughput()).max(COUNT_FLOOR),
     };
     let mut metrics = BTreeMap::new();
-    let mut add = |of, quantity, value| metrics.insert(ComparedMetric { of, quantity }, value);
+    let mut add = |of, quantity, value| {
+        metrics.insert(ComparedMetric { subject: of, statistic: quantity }, value)
+    };
     // Unless some step saturated the server, the highest rate is only the requested one.
     if !steps.iter().all(Step::is_sustained) {
         let highest = Step::sustained(steps).map(throughput).fold(COUNT_FLOOR, f64::max);

@@ -22,7 +22,7 @@ use checker::{Undecided, Waived};
 use statrs::distribution::{DiscreteCDF, Hypergeometric};
 
 pub use self::alternating::AlternatingRuns;
-pub use self::conditions::{Conditions, flatten};
+pub use self::conditions::{RunConditions, flatten};
 pub(crate) use self::figure::{ComparedMetric, Statistic};
 pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
@@ -47,9 +47,9 @@ pub(crate) enum Difference {
 #[derive(Clone, Debug)]
 pub struct PropertyChange {
     /// The property: the name of the checker that reported the violations.
-    pub promise: String,
+    pub name: String,
     /// The number of runs that violated it, before and after.
-    pub broken: [usize; 2],
+    pub violating_runs: [usize; 2],
     /// The number of all runs, before and after.
     pub(crate) runs: [usize; 2],
     /// The directory of a run that violated it, from the "after" side if possible.
@@ -61,7 +61,7 @@ pub struct PropertyChange {
 #[derive(Clone, Debug)]
 pub struct MetricChange {
     /// What was measured.
-    pub figure: ComparedMetric,
+    pub metric: ComparedMetric,
     /// The median before and after.
     pub medians: [f64; 2],
     /// After divided by before, with its confidence interval. `None` with fewer than three runs on a side.
@@ -83,9 +83,9 @@ pub struct Comparison {
     /// If the sides are sweeps, the number of cells (a configuration under a fault) that only one of them has.
     pub(crate) unmatched_cells: usize,
     /// The properties that were violated on either side.
-    pub promises: Vec<PropertyChange>,
+    pub properties: Vec<PropertyChange>,
     /// The metrics that both sides have.
-    pub figures: Vec<MetricChange>,
+    pub metrics: Vec<MetricChange>,
     /// The metrics that some run lacks, such as a percentile for which it has too few operations.
     pub(crate) missing_metrics: BTreeSet<ComparedMetric>,
 }
@@ -109,7 +109,7 @@ impl Comparison {
         let [old, new] = [&before, &after].map(|side| Vec::from_iter(side.workloads()).join(", "));
         ensure!(old == new, "the sides have different workloads: {old}, and {new}");
         let comparison = Comparison::with_validity_checks(&before, &after, are_paired);
-        let has_result = !(comparison.figures.is_empty() && comparison.promises.is_empty());
+        let has_result = !(comparison.metrics.is_empty() && comparison.properties.is_empty());
         ensure!(has_result, "the sides have no metric in common; benchmarks need the same rates");
         Ok(comparison)
     }
@@ -138,14 +138,14 @@ impl Comparison {
             if change == Difference::Better && !is_robust {
                 change = Difference::None;
             }
-            PropertyChange { promise: name, broken: counts, runs, example, change }
+            PropertyChange { name, violating_runs: counts, runs, example, change }
         });
         let workloads_of =
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
         let all: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
         let lacks_latencies = all[0] != all[1];
         let mut missing_metrics: BTreeSet<_> = all_runs().flat_map(expected_metrics).collect();
-        missing_metrics.retain(|metric| !(lacks_latencies && metric.quantity.is_latency()));
+        missing_metrics.retain(|metric| !(lacks_latencies && metric.statistic.is_latency()));
         let mut common = Vec::new();
         missing_metrics.retain(|metric| {
             let values = before.values(metric).zip(after.values(metric));
@@ -157,29 +157,30 @@ impl Comparison {
             let ratio = compare(before, after, confidence);
             let change = ratio.map_or(Difference::None, |ratio| compare_metric(metric, ratio));
             let medians = [before, after].map(|it| results::median(it.clone()).unwrap_or(f64::NAN));
-            MetricChange { figure: metric.clone(), medians, ratio, change }
+            MetricChange { metric: metric.clone(), medians, ratio, change }
         });
         Comparison {
             runs,
             lacks_latencies,
-            promises: properties.collect(),
-            figures: changes.collect(),
+            properties: properties.collect(),
+            metrics: changes.collect(),
             missing_metrics,
             ..Comparison::default()
         }
     }
 
-    pub(crate) fn worst(&self) -> Difference {
-        let properties = self.promises.iter().map(|it| it.change);
-        let metrics = self.figures.iter().map(|it| it.change);
+    pub(crate) fn worst_change(&self) -> Difference {
+        let properties = self.properties.iter().map(|it| it.change);
+        let metrics = self.metrics.iter().map(|it| it.change);
         properties.chain(metrics).fold(Difference::None, Difference::max)
     }
 }
 
 /// Returns the metrics of `run`, and for each median the corresponding p99.
 fn expected_metrics(run: &ComparedRun) -> impl Iterator<Item = ComparedMetric> {
-    let medians = run.metrics.keys().filter(|it| it.quantity == Statistic::Median);
-    let p99s = medians.map(|it| ComparedMetric { of: it.of.clone(), quantity: Statistic::P99 });
+    let medians = run.metrics.keys().filter(|it| it.statistic == Statistic::Median);
+    let p99s =
+        medians.map(|it| ComparedMetric { subject: it.subject.clone(), statistic: Statistic::P99 });
     run.metrics.keys().cloned().chain(p99s)
 }
 
@@ -202,7 +203,8 @@ fn retain_paired_runs(before: &mut ComparisonSide, after: &mut ComparisonSide) -
 }
 
 fn compare_metric(metric: &ComparedMetric, ratio: Ratio) -> Difference {
-    match (ratio.is_significant_rise(), ratio.is_significant_drop(), metric.quantity.is_latency()) {
+    match (ratio.is_significant_rise(), ratio.is_significant_drop(), metric.statistic.is_latency())
+    {
         (false, false, _) => Difference::None,
         (true, _, true) | (false, true, false) => Difference::Worse,
         _ => Difference::Better,

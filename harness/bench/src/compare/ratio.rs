@@ -38,7 +38,8 @@ impl Ratio {
     pub fn from_paired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         assert_eq!(before.len(), after.len(), "paired sides must have the same number of runs");
         let differences = before.iter().zip(after).map(|(before, after)| (after / before).ln());
-        let Moments { mean, variance, count } = Moments::of(&differences.collect::<Vec<_>>())?;
+        let Moments { mean, variance, count } =
+            Moments::from_samples(&differences.collect::<Vec<_>>())?;
         Some(Ratio::around(mean, variance.sqrt(), count - 1.0, confidence))
     }
 
@@ -47,7 +48,10 @@ impl Ratio {
     /// *Requires* positive values.
     pub(crate) fn from_unpaired(before: &[f64], after: &[f64], confidence: f64) -> Option<Ratio> {
         let logarithms = |side: &[f64]| side.iter().map(|value| value.ln()).collect::<Vec<f64>>();
-        let (before, after) = (Moments::of(&logarithms(before))?, Moments::of(&logarithms(after))?);
+        let (before, after) = (
+            Moments::from_samples(&logarithms(before))?,
+            Moments::from_samples(&logarithms(after))?,
+        );
         let variance = before.variance + after.variance;
         let part = |side: &Moments| side.variance.powi(2) / (side.count - 1.0);
         let degrees = variance.powi(2) / (part(&before) + part(&after));
@@ -79,7 +83,7 @@ pub(super) fn quantile(degrees: f64, confidence: f64) -> f64 {
 }
 
 impl Moments {
-    fn of(values: &[f64]) -> Option<Moments> {
+    fn from_samples(values: &[f64]) -> Option<Moments> {
         let count = values.len() as f64;
         if values.len() < FEWEST_RUNS {
             return None;

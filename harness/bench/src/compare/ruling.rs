@@ -17,7 +17,7 @@ const NAMES_MAX: usize = 6;
 impl MetricChange {
     /// Whether the estimated ratio is so bad that it must not be reported as "no difference", however uncertain it is.
     fn may_be_much_worse(&self) -> bool {
-        let is_latency = self.figure.quantity.is_latency();
+        let is_latency = self.metric.statistic.is_latency();
         self.ratio.is_some_and(|ratio| {
             if is_latency { ratio.value > LATENCY_RATIO_MAX } else { ratio.value < RATE_RATIO_MIN }
         })
@@ -51,13 +51,13 @@ impl Comparison {
             gaps.push(Reason::TooFewRuns.because("speed needs at least three runs on each side"));
         }
         let has_latency =
-            comparison.figures.iter().any(|metric| metric.figure.quantity.is_latency());
+            comparison.metrics.iter().any(|metric| metric.metric.statistic.is_latency());
         if !comparison.lacks_latencies && !has_latency {
             gaps.push(Reason::TooFewOperations.because(
                 "no latency was compared, because a median needs 20 operations in each run",
             ));
         }
-        for metric in &mut comparison.figures {
+        for metric in &mut comparison.metrics {
             if metric.change == Difference::None && metric.may_be_much_worse() {
                 metric.change = Difference::Unclear;
             }
@@ -71,15 +71,15 @@ impl Comparison {
         let gaps = undecided.chain(self.omissions().map(Gap::scope)).collect_vec();
         let is_slower = self.is_slower()
             && !conditions::are_incomparable(&Ruling::of(false, gaps.clone(), waivers).undecided);
-        let is_violated =
-            is_slower || self.promises.iter().any(|property| property.change == Difference::Worse);
+        let is_violated = is_slower
+            || self.properties.iter().any(|property| property.change == Difference::Worse);
         let mut ruling = Ruling::of(is_violated, gaps, waivers);
         ruling.waived.extend(self.waived.iter().cloned());
         ruling
     }
 
     fn metrics_with_change(&self, change: Difference) -> impl Iterator<Item = &ComparedMetric> {
-        self.figures.iter().filter(move |entry| entry.change == change).map(|entry| &entry.figure)
+        self.metrics.iter().filter(move |entry| entry.change == change).map(|entry| &entry.metric)
     }
 
     fn is_slower(&self) -> bool {
@@ -87,14 +87,14 @@ impl Comparison {
     }
 
     fn lacks_runs(&self) -> bool {
-        self.figures.iter().any(|metric| metric.ratio.is_none())
+        self.metrics.iter().any(|metric| metric.ratio.is_none())
     }
 
     /// Returns one gap for the properties and one for the metrics that look worse, but not significantly so.
     fn unclear(&self) -> impl Iterator<Item = Undecided> {
         let properties =
-            self.promises.iter().filter(|property| property.change == Difference::Unclear);
-        let properties = properties.map(|property| &property.promise).join(", ");
+            self.properties.iter().filter(|property| property.change == Difference::Unclear);
+        let properties = properties.map(|property| &property.name).join(", ");
         let metrics = names(self.metrics_with_change(Difference::Unclear));
         let details = [
             ("violated more often, which may be chance", properties),
@@ -118,7 +118,7 @@ impl Comparison {
 }
 
 fn names<'f>(metrics: impl Iterator<Item = &'f ComparedMetric>) -> String {
-    let mut names = metrics.map(|metric| format!("{} {}", metric.of, metric.quantity));
+    let mut names = metrics.map(|metric| format!("{} {}", metric.subject, metric.statistic));
     let shown = names.by_ref().take(NAMES_MAX).join(", ");
     match names.count() {
         0 => shown,

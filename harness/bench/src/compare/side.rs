@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use batch::read;
+use batch::read_json;
 use checker::{Finding, Verdict};
 use itertools::Itertools as _;
 use plan::Plan;
@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use walkdir::{DirEntry, WalkDir};
 
 use super::AlternatingRuns;
-use super::conditions::Conditions;
+use super::conditions::RunConditions;
 use super::figure::{ComparedMetric, GeneratorDelay, bench_metrics, is_open_loop, run_metrics};
 
 /// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
@@ -31,7 +31,7 @@ pub(crate) struct ComparedRun {
     pub(crate) metrics: BTreeMap<ComparedMetric, f64>,
     /// The metrics after subtracting the time for which the load generator itself was behind its schedule.
     pub(crate) undelayed: BTreeMap<ComparedMetric, f64>,
-    pub(crate) conditions: Conditions,
+    pub(crate) conditions: RunConditions,
     /// The name of each workload, and whether it sent operations on a schedule (an open loop).
     pub(crate) workloads: BTreeMap<String, bool>,
 }
@@ -72,14 +72,14 @@ impl BenchRound {
         Ok(BenchRound { directory, bench, failed_gate })
     }
 
-    fn conditions(&self) -> Conditions {
-        let mut conditions = Conditions::from_bench(&self.bench);
+    fn conditions(&self) -> RunConditions {
+        let mut conditions = RunConditions::from_bench(&self.bench);
         conditions.failure = conditions.failure.or_else(|| self.failed_gate.clone());
         conditions
     }
 
     /// Returns the load, machine and result of each of `rounds`, from which a gate decides whether they are comparable.
-    pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<Conditions> {
+    pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<RunConditions> {
         let conditions = |round: &BenchRound| {
             round.conditions().with_rates(round.bench.steps.iter().map(Step::name))
         };
@@ -109,7 +109,7 @@ impl ComparisonSide {
         Ok(ComparisonSide { runs })
     }
 
-    pub(super) fn conditions(&self) -> Vec<Conditions> {
+    pub(super) fn conditions(&self) -> Vec<RunConditions> {
         self.runs.iter().map(|run| run.conditions.clone()).collect()
     }
 
@@ -163,8 +163,8 @@ fn run_directories(path: &Path) -> Result<Vec<PathBuf>> {
 
 fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
     let files = RunDirectory::open(&directory)?;
-    let summary: Summary = read(&files.summary())?;
-    let findings: Vec<Finding> = read(&files.findings())?;
+    let summary: Summary = read_json(&files.summary())?;
+    let findings: Vec<Finding> = read_json(&files.findings())?;
     let workloads =
         summary.workloads.iter().map(|(name, it)| (name.clone(), is_open_loop(it))).collect();
 
@@ -175,7 +175,7 @@ fn read_run(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
         violated: violated_properties(&findings),
         metrics: run_metrics(&summary, GeneratorDelay::Included),
         undelayed: run_metrics(&summary, GeneratorDelay::Removed),
-        conditions: Conditions::of_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
+        conditions: RunConditions::from_run(plan.as_ref().map(|it| &it.suite), &summary, &findings),
         workloads,
     };
     Ok((summary.run, run))
@@ -199,13 +199,13 @@ fn read_bench(directory: PathBuf) -> Result<(RunInfo, ComparedRun)> {
 
 /// Reads a JSON file whose field `format` is at most `format_max`.
 pub(super) fn read_versioned<T: DeserializeOwned>(path: &Path, format_max: u32) -> Result<T> {
-    let format = read::<serde_json::Value>(path)?["format"].as_u64();
+    let format = read_json::<serde_json::Value>(path)?["format"].as_u64();
     ensure!(
         format <= Some(format_max.into()),
         "{} was written by a later release of schism",
         path.display()
     );
-    read(path)
+    read_json(path)
 }
 
 fn violated_properties(findings: &[Finding]) -> BTreeSet<String> {

@@ -45,11 +45,11 @@ pub(super) fn compare(roots: [&Path; 2]) -> Result<Comparison> {
     comparison.waived = conditions::waived(&old, &new);
     let alpha = ALPHA / 2.0 / pairs.len() as f64;
     for ((name, cells), [old, new]) in pairs.iter().zip(&sides) {
-        comparison.promises.extend(property_changes(name, *cells, roots, alpha));
-        let metrics = Comparison::with_alpha(old, new, false, alpha).figures.into_iter();
+        comparison.properties.extend(property_changes(name, *cells, roots, alpha));
+        let metrics = Comparison::with_alpha(old, new, false, alpha).metrics.into_iter();
         for mut metric in metrics.filter(|metric| metric.change != Difference::None) {
-            metric.figure.of = format!("{name}: {}", metric.figure.of);
-            comparison.figures.push(metric);
+            metric.metric.subject = format!("{name}: {}", metric.metric.subject);
+            comparison.metrics.push(metric);
         }
     }
     Ok(comparison)
@@ -90,8 +90,9 @@ fn read_cell(root: &Path, cell: &Cell) -> Result<ComparisonSide> {
     }
     let prefix = format!("{}.", cell.keyspace);
     for run in &mut runs {
-        run.metrics
-            .retain(|metric, _| metric.of == cell.keyspace || metric.of.starts_with(&prefix));
+        run.metrics.retain(|metric, _| {
+            metric.subject == cell.keyspace || metric.subject.starts_with(&prefix)
+        });
     }
     Ok(ComparisonSide { runs })
 }
@@ -108,10 +109,13 @@ fn geometric_means(cells: &[[ComparisonSide; 2]], sweep: usize) -> ComparisonSid
                 logarithms.entry(metric).or_default().push(value.ln());
             }
         }
-        let means = logarithms.into_iter().map(|(ComparedMetric { of, quantity }, all)| {
-            let metric = ComparedMetric { of: format!("all cells: {of}"), quantity: *quantity };
-            (metric, (all.iter().sum::<f64>() / all.len() as f64).exp())
-        });
+        let means = logarithms.into_iter().map(
+            |(ComparedMetric { subject: of, statistic: quantity }, all)| {
+                let metric =
+                    ComparedMetric { subject: format!("all cells: {of}"), statistic: *quantity };
+                (metric, (all.iter().sum::<f64>() / all.len() as f64).exp())
+            },
+        );
         ComparedRun { metrics: means.collect(), ..ComparedRun::default() }
     });
     ComparisonSide { runs: runs.collect() }
@@ -137,9 +141,9 @@ fn property_changes(
         let side = usize::from(broken[1] > 0);
         Some(PropertyChange {
             change: change(broken, runs, is_guaranteed.contains(&true), alpha)?,
-            promise: format!("{name}: {checker}"),
+            name: format!("{name}: {checker}"),
             example: roots[side].join(&cells[side].worst_run),
-            broken,
+            violating_runs: broken,
             runs,
         })
     });

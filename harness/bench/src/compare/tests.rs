@@ -22,7 +22,10 @@ fn turns(random: &mut ChaCha8Rng, slower: f64) -> [ComparisonSide; 2] {
         let machine = (0.1 * normal(random)).exp();
         for (side, factor) in sides.iter_mut().zip([1.0, slower]) {
             let mut value = |factor: f64| 100.0 * factor * (0.03 * normal(random)).exp();
-            let of = |name: &str, quantity| ComparedMetric { of: name.to_owned(), quantity };
+            let of = |name: &str, quantity| ComparedMetric {
+                subject: name.to_owned(),
+                statistic: quantity,
+            };
             let metrics = [
                 (of("r", Statistic::Throughput), value(1.0 / (machine * factor))),
                 (of("r.read", Statistic::Median), value(machine * factor)),
@@ -41,7 +44,7 @@ fn share(change: Difference, slower: f64) -> f64 {
     let mut random = ChaCha8Rng::seed_from_u64(1);
     let drawn = (0..TRIALS).filter(|_| {
         let [before, after] = turns(&mut random, slower);
-        Comparison::with_alpha(&before, &after, true, super::ALPHA).worst() == change
+        Comparison::with_alpha(&before, &after, true, super::ALPHA).worst_change() == change
     });
     drawn.count() as f64 / TRIALS as f64
 }
@@ -79,15 +82,16 @@ fn unknown_runs_are_no_evidence_for_a_side() {
         let runs = (0..5)
             .map(|run| ComparedRun { is_unknown: run < unknown, ..ComparedRun::default() })
             .collect();
-        Comparison::with_alpha(&before, &ComparisonSide { runs }, true, super::ALPHA).worst()
+        Comparison::with_alpha(&before, &ComparisonSide { runs }, true, super::ALPHA).worst_change()
     };
     assert_eq!([0, 2, 3].map(change), [Difference::Better, Difference::None, Difference::None]);
 }
 
 /// Returns three runs with this median, and with the second one without the generator's delays.
 fn side([measured, undelayed]: [f64; 2]) -> ComparisonSide {
-    let median =
-        |us: f64| [(ComparedMetric { of: "r".to_owned(), quantity: Statistic::Median }, us)].into();
+    let median = |us: f64| {
+        [(ComparedMetric { subject: "r".to_owned(), statistic: Statistic::Median }, us)].into()
+    };
     let run = |factor| ComparedRun {
         metrics: median(measured * factor),
         undelayed: median(undelayed * factor),

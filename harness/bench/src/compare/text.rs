@@ -12,11 +12,11 @@ use super::{Comparison, Difference, MetricChange, PropertyChange, Ratio, Statist
 /// Formats the whole report: the headline, both tables, and the gaps.
 pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -> String {
     let mut text = format!("{}\n", headline(comparison, ruling));
-    if !comparison.promises.is_empty() {
+    if !comparison.properties.is_empty() {
         let header = ["violated property", "before", "after", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [header].into_iter().chain(comparison.promises.iter().map(property_row)).collect();
-        let examples = comparison.promises.iter().map(|property| property.example.display());
+            [header].into_iter().chain(comparison.properties.iter().map(property_row)).collect();
+        let examples = comparison.properties.iter().map(|property| property.example.display());
         let examples = examples.map(|path| format!("  such as {path}\n"));
         text.push('\n');
         let examples = [String::new()].into_iter().chain(examples);
@@ -24,11 +24,11 @@ pub fn comparison_text(comparison: &Comparison, ruling: &Ruling, style: Style) -
             text.extend([line, "\n", &example]);
         }
     }
-    if !comparison.figures.is_empty() {
+    if !comparison.metrics.is_empty() {
         let header =
             ["median of the runs", "before", "after", "ratio (interval)", ""].map(str::to_owned);
         let rows: Vec<_> =
-            [header].into_iter().chain(comparison.figures.iter().map(metric_row)).collect();
+            [header].into_iter().chain(comparison.metrics.iter().map(metric_row)).collect();
         text.extend(["\n", &align_columns("", &rows, 1..3)]);
     }
     text + "\n" + &gaps::text(ruling, WaiverSyntax::Option, style)
@@ -42,7 +42,7 @@ pub fn headline(comparison: &Comparison, ruling: &Ruling) -> String {
             let reasons = ruling.undecided.iter().map(|gap| gap.reason.name().replace('-', " "));
             format!("Unknown: {}", reasons.unique().join(", "))
         }
-        Verdict::Valid if comparison.worst() == Difference::Better => "Better".to_owned(),
+        Verdict::Valid if comparison.worst_change() == Difference::Better => "Better".to_owned(),
         Verdict::Valid => "No difference found".to_owned(),
     };
     let [before, after] = comparison.runs;
@@ -60,20 +60,21 @@ pub fn summary(comparison: &Comparison) -> String {
 /// Formats a property's name, the number of runs that violated it on each side, and the change.
 fn property_row(property: &PropertyChange) -> [String; 4] {
     let PropertyChange { runs, change, .. } = property;
-    let [before, after] = [0, 1].map(|side| format!("{} of {}", property.broken[side], runs[side]));
+    let [before, after] =
+        [0, 1].map(|side| format!("{} of {}", property.violating_runs[side], runs[side]));
     let change = match change {
         Difference::None => "",
         Difference::Better => "violated less often",
         Difference::Unclear => "not significant",
         Difference::Worse => "violated more often",
     };
-    [property.promise.replace('\n', " "), before, after, change.to_owned()]
+    [property.name.replace('\n', " "), before, after, change.to_owned()]
 }
 
 /// Formats a metric's name, such as `register.read p99`, and its medians before and after.
 pub fn metric_cells(metric: &MetricChange) -> [String; 3] {
-    let name = format!("{} {}", metric.figure.of, metric.figure.quantity);
-    let [before, after] = metric.medians.map(|value| match metric.figure.quantity {
+    let name = format!("{} {}", metric.metric.subject, metric.metric.statistic);
+    let [before, after] = metric.medians.map(|value| match metric.metric.statistic {
         Statistic::Throughput => format!("{value:.0}"),
         Statistic::SuccessRate => format!("{value:.1} %"),
         Statistic::Median | Statistic::P99 => format!("{:.2} ms", value / 1e3),

@@ -6,8 +6,8 @@ use std::time::Duration;
 use checker::Waiver;
 use plan::fault::FaultSpec;
 use plan::suite::{
-    ClusterSpec, DURATION_MAX, Phases, PlantedBug, Suite, Timeouts, ValidationError, steps,
-    validate_cluster, validate_with_optional_workloads,
+    ClusterSpec, DURATION_MAX, Phases, PlantedBug, Suite, Timeouts, ValidationError,
+    validate_cluster, validate_with_optional_workloads, yaml_path,
 };
 use serde::Deserialize;
 use serde_yaml::with::singleton_map_recursive;
@@ -50,7 +50,7 @@ pub(super) struct Document {
 
 impl Document {
     /// Converts an ordinary test suite, parsed from `text`. Keeps its cluster, and its faults if `with_faults` is set.
-    pub(super) fn of_suite(suite: Suite, text: &str, with_faults: bool) -> Document {
+    pub(super) fn from_suite(suite: Suite, text: &str, with_faults: bool) -> Document {
         let is_used =
             |key: &&str| USED_KEYS.contains(key) || with_faults && FAULT_KEYS.contains(key);
         let file = yaml::parse::<serde_yaml::Mapping>(text).unwrap_or_default();
@@ -83,10 +83,10 @@ impl Document {
         validate_cluster(&suite)?;
         suite.timeouts.validate()?;
         if suite.cluster.target_overrides().login.is_some() {
-            let path = steps!["cluster", "target", "login"];
+            let path = yaml_path!["cluster", "target", "login"];
             return Err(ValidationError::at(path, "is not supported in a benchmark"));
         }
-        let unsupported = |why: &str| ValidationError::at(steps!["cluster", "target"], why);
+        let unsupported = |why: &str| ValidationError::at(yaml_path!["cluster", "target"], why);
         let client_protocol = suite.cluster.target().info.protocol.clone();
         let client_protocol = client_protocol
             .ok_or_else(|| unsupported("a benchmark needs a built-in or subprocess client"))?;
@@ -121,7 +121,7 @@ impl Document {
             timeout: options.timeout.or(file.timeout).unwrap_or(Duration::from_secs(2)),
             thresholds: kept.chain(&options.thresholds).copied().collect(),
             omits_faults: self.omits_faults,
-            unused: self.unused_keys.clone(),
+            unused_settings: self.unused_keys.clone(),
             suite,
             client_protocol,
             protocol,
@@ -138,7 +138,9 @@ impl Document {
                 benchmark.thresholds.push(recovery);
             }
         }
-        benchmark.unused.extend(self.unused_settings(&benchmark, options).map(str::to_owned));
+        benchmark
+            .unused_settings
+            .extend(self.unused_settings(&benchmark, options).map(str::to_owned));
         benchmark.suite.cluster.scale = None;
         Ok(benchmark)
     }

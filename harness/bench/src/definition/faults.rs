@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use plan::Plan;
 use plan::scenario::{ScenarioStep, Trigger};
-use plan::suite::{Phases, ValidationError, steps};
+use plan::suite::{Phases, ValidationError, yaml_path};
 
 use super::Benchmark;
 
@@ -31,7 +31,7 @@ pub(super) fn phases_of_step(
     let end = before.saturating_add(faults);
     let Some(recovery) = duration.checked_sub(end) else {
         let message = format!("must be at least {end:?}, when the phase `faults` ends");
-        return Err(ValidationError::at(steps!["bench", "duration"], message));
+        return Err(ValidationError::at(yaml_path!["bench", "duration"], message));
     };
     let quiesce = file_phases.map_or(Duration::from_secs(10), |phases| phases.quiesce);
     Ok(Phases { warm_up: warm_up + before, faults, recovery, quiesce })
@@ -41,7 +41,7 @@ impl Benchmark {
     /// Resolves the random choices of the faults with `seed`. Fails if a fault does not fit or needs a test's clients.
     pub fn plan(&self, seed: u64) -> Result<Plan> {
         let plan = Plan::resolve(self.suite.clone(), seed);
-        let unscheduled = plan.left_out().join(", ");
+        let unscheduled = plan.unscheduled_faults().join(", ");
         ensure!(
             unscheduled.is_empty(),
             "the step has no room for {unscheduled}: raise `duration`, or move it"

@@ -25,7 +25,7 @@ use anyhow::{Result, anyhow};
 use checker::{Reason, Undecided};
 use plan::references;
 use plan::suite::{
-    DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, require_keyspace, steps,
+    DURATION_MAX, PathSegment, Suite, SuiteError, ValidationError, require_keyspace, yaml_path,
 };
 use plan::targets::Capability;
 use results::Percentile;
@@ -75,12 +75,12 @@ pub struct Benchmark {
     /// Whether the file has faults that will not be injected.
     pub omits_faults: bool,
     /// The names of the given settings that have no effect on this benchmark, for a warning.
-    pub unused: Vec<String>,
+    pub unused_settings: Vec<String>,
 }
 
 impl Benchmark {
     /// Whether `text` is a benchmark file, rather than a test suite.
-    pub fn is_in(text: &str) -> bool {
+    pub fn is_benchmark_file(text: &str) -> bool {
         has_key(text, "bench") && !has_key(text, "workloads")
     }
 
@@ -89,7 +89,7 @@ impl Benchmark {
         references::register(Some(name), text);
         let text = &*references::resolve(text, yaml::BYTES_MAX);
         let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
-            Document::of_suite(Suite::parse(name, text)?, text, options.faults)
+            Document::from_suite(Suite::parse(name, text)?, text, options.faults)
         } else {
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?
         };
@@ -105,7 +105,7 @@ impl Benchmark {
                 {
                     anyhow!("--{option}: {}", error.message)
                 }
-                _ => SuiteError::meaning(name, text, error).into(),
+                _ => SuiteError::semantic(name, text, error).into(),
             }
         })?;
         let Benchmark { suite, keyspace, .. } = &mut benchmark;
@@ -147,7 +147,7 @@ impl Benchmark {
     }
 
     fn validate_periods(&self, options: &Options) -> Result<(), ValidationError> {
-        let reject = |key: &str, why: &str| Err(ValidationError::at(steps!["bench", key], why));
+        let reject = |key: &str, why: &str| Err(ValidationError::at(yaml_path!["bench", key], why));
         let has_faults = !self.suite.faults.is_empty();
         let has_verdict = options.is_gate || self.spike.is_some() || !self.thresholds.is_empty();
         match (&self.rates[..], self.spike) {
@@ -188,7 +188,7 @@ impl Benchmark {
         require_within("duration", self.duration, DURATION_MIN, DURATION_MAX)?;
         require_within("timeout", self.timeout, DURATION_MIN, DURATION_MAX)?;
         if !is_external && self.suite.cluster.supports(Capability::Placement) {
-            require_keyspace(&self.suite, &self.keyspace, steps!["bench", "keyspace"])?;
+            require_keyspace(&self.suite, &self.keyspace, yaml_path!["bench", "keyspace"])?;
         }
         let uses_registers = matches!(self.protocol, BenchProtocol::Registers(_));
         let lacks_cas = uses_registers || matches!(self.protocol, BenchProtocol::Postgres);
@@ -205,7 +205,7 @@ impl Benchmark {
         } else {
             return Ok(());
         };
-        Err(ValidationError::at(steps!["bench", key], why))
+        Err(ValidationError::at(yaml_path!["bench", key], why))
     }
 }
 
@@ -227,5 +227,5 @@ fn require_within<T: Copy + Ord + std::fmt::Debug>(
         return Ok(());
     }
     let message = format!("must be {min:?} to {max:?}, not {value:?}");
-    Err(ValidationError::at(steps!["bench", key], message))
+    Err(ValidationError::at(yaml_path!["bench", key], message))
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
-use plan::words::{duration_or_seconds, named, parsed};
+use plan::words::{deserialize_from_str, duration_or_seconds, parse_variant};
 use results::bench::Period;
 use serde::de::{DeserializeSeed, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -51,7 +51,7 @@ pub struct Options {
     pub(super) spike: Option<Spike>,
     /// A workload of YCSB, a to f, or weights such as read=90,update=10 [default: a]
     #[arg(long)]
-    #[serde(deserialize_with = "parsed::<_, Mix, _>")]
+    #[serde(deserialize_with = "deserialize_from_str::<_, Mix, _>")]
     pub(super) mix: Option<Mix>,
     /// How keys are chosen: uniform, zipfian, latest [default: zipfian; for mix d latest]
     #[arg(long, value_parser = named::<KeyDistribution>)]
@@ -61,7 +61,7 @@ pub struct Options {
     pub(super) records: Option<u32>,
     /// Size of values, or a range such as 100..1000 [default: 100]
     #[arg(long, value_name = "BYTES")]
-    #[serde(deserialize_with = "parsed::<_, ValueBytes, _>")]
+    #[serde(deserialize_with = "deserialize_from_str::<_, ValueBytes, _>")]
     pub(super) value_bytes: Option<ValueBytes>,
     /// Prefix of the keys [default: the cluster's first keyspace, else bench]
     #[arg(long, value_name = "NAME")]

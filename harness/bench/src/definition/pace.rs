@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use plan::suite::OPEN_LOOP_RATE_MAX;
-use plan::words::parsed;
+use plan::words::deserialize_from_str;
 use serde::{Deserialize, Deserializer};
 
 const RATE_MAX: u32 = OPEN_LOOP_RATE_MAX as u32;
@@ -40,7 +40,7 @@ struct Votes {
 
 impl Ramp {
     /// Returns the rate to try next, or `None` at the end.
-    pub(crate) fn rate(&self) -> Option<u32> {
+    pub(crate) fn next_rate(&self) -> Option<u32> {
         let tie = self.by_rate.iter().find(|(_, votes)| votes.passed == votes.failed);
         if let Some((&tied, _)) = tie {
             return Some(tied);
@@ -58,7 +58,7 @@ impl Ramp {
 
     /// Records whether the step at [`Ramp::next_rate`] passed.
     pub(crate) fn advance(&mut self, has_passed: bool) {
-        let Some(rate) = self.rate() else { return };
+        let Some(rate) = self.next_rate() else { return };
         let votes = self.by_rate.entry(rate).or_default();
         *if has_passed { &mut votes.passed } else { &mut votes.failed } += 1;
     }
@@ -98,7 +98,7 @@ impl FromStr for Pace {
 
 impl<'de> Deserialize<'de> for Pace {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Pace, D::Error> {
-        parsed::<_, Pace, _>(deserializer)
+        deserialize_from_str::<_, Pace, _>(deserializer)
     }
 }
 
@@ -110,7 +110,7 @@ mod tests {
     fn a_ramp_finds_any_capacity_to_an_eighth_in_few_steps() {
         for capacity in (0..160).map(|step| 1.1_f64.powi(step) as u32) {
             let (mut run_ramp, mut steps) = (Ramp::default(), 0);
-            while let Some(rate) = run_ramp.rate() {
+            while let Some(rate) = run_ramp.next_rate() {
                 run_ramp.advance(rate <= capacity);
                 steps += 1;
                 assert!(steps <= 16, "{capacity}: {run_ramp:?}");
@@ -129,7 +129,7 @@ mod tests {
             for noisy in 0..16 {
                 let mut run_ramp = Ramp::default();
                 for step in 0.. {
-                    let Some(rate) = run_ramp.rate() else { break };
+                    let Some(rate) = run_ramp.next_rate() else { break };
                     run_ramp.advance((rate <= capacity) != (step == noisy));
                     assert!(step < 30, "{capacity}, {noisy}: {run_ramp:?}");
                 }

@@ -4,7 +4,7 @@ use anyhow::{Result, anyhow, bail, ensure};
 use clap::Args;
 use plan::suite::{Suite, validate_cluster};
 use plan::targets::Capability;
-use plan::words::named;
+use plan::words::parse_variant;
 use settings::{Keyspace, Level, Policy};
 
 /// The keyspace settings on the command line.

@@ -145,8 +145,8 @@ impl Threshold {
         let seconds = (sample.duration + sample.queue_growth).as_secs_f64();
         let rate =
             sample.answered.count() as f64 / seconds / recording.scheduled_share(self.period);
-        let is_empty =
-            sample.duration.is_zero() || recording.asked_per_second.is_some() && sample.due() == 0;
+        let is_empty = sample.duration.is_zero()
+            || recording.asked_per_second.is_some() && sample.scheduled_count() == 0;
         (!is_empty).then_some(rate)
     }
 
@@ -167,19 +167,19 @@ impl Threshold {
                     if is_busy { 1.0 } else { step.generator_delayed } * step.due as f64;
                 let generator_shed = step.troubles.shed.min(generator_shed as u64);
                 let server_failures = sample.unsuccessful.saturating_sub(generator_shed);
-                server_failures as f64 * 100.0 <= limit * sample.due() as f64
+                server_failures as f64 * 100.0 <= limit * sample.scheduled_count() as f64
             }
             Limit::Throughput(minimum) => {
                 let rate = self.rate(recording).map(|it| step.undelayed_throughput(it));
                 is_busy || !is_missed(throughput(rate, minimum))
             }
-            Limit::Recovery(_) => !recording.has_kept_time(),
+            Limit::Recovery(_) => !recording.was_on_schedule(),
         }
     }
 }
 
 fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> LimitResult {
-    let (due, needed) = (sample.due(), percentile.samples_needed());
+    let (due, needed) = (sample.scheduled_count(), percentile.samples_needed());
     // A small sample can still fail: it may have more slow operations than a full-size sample would allow.
     let sample_size = due.max(needed);
     let rank = due.saturating_sub(sample_size - percentile.rank(sample_size));
@@ -198,7 +198,7 @@ fn latency(sample: &Sample, percentile: Percentile, limit: Duration) -> LimitRes
 }
 
 fn errors(sample: &Sample, limit: f64) -> LimitResult {
-    let (unsuccessful, due) = (sample.unsuccessful, sample.due());
+    let (unsuccessful, due) = (sample.unsuccessful, sample.scheduled_count());
     let is_met = (due > 0).then_some(unsuccessful as f64 * 100.0 <= limit * due as f64);
     let measured =
         format!("{unsuccessful} of {due} operations failed or were shed; the limit is {limit}%");

@@ -25,14 +25,19 @@ const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
 /// Supplies operations to connections, and receives their results. An operation is *due* at its scheduled send time.
 pub(super) trait OperationSource {
     /// Returns the next due operation, if any, for a connection to `node` that has had a free slot since `free_since`.
-    fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight>;
+    fn next_operation(
+        &mut self,
+        node: usize,
+        now: Instant,
+        free_since: Instant,
+    ) -> Option<InFlight>;
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant);
     /// Records that an operation timed out or lost its connection.
     fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {
         self.complete(in_flight, Response::Failed(error.to_owned()), now);
     }
     /// Called periodically while no connection to the node can be opened.
-    fn note_unreachable(&mut self, _node: usize, _now: Instant) {}
+    fn record_unreachable(&mut self, _node: usize, _now: Instant) {}
     /// Called periodically, even while all connections are busy.
     fn tick(&mut self, _now: Instant) {}
     /// Returns when the next operation is due, if that depends on the time.
@@ -49,8 +54,8 @@ pub(super) struct InFlight {
     pub(super) operation: Operation,
     /// The index of the server that got it.
     pub(super) node: usize,
-    pub(super) due: Instant,
-    pub(super) sent: Instant,
+    pub(super) scheduled_at: Instant,
+    pub(super) sent_at: Instant,
 }
 
 pub(super) struct Connection {
@@ -94,7 +99,7 @@ impl Connection {
 
     /// Receives responses, and sends due operations. Returns whether it sent any. Updates `now` after doing work, so
     /// that idle connections need not read the clock.
-    pub(super) fn visit(
+    pub(super) fn receive_and_send(
         &mut self,
         context: &mut Context<'_>,
         source: &mut impl OperationSource,
@@ -109,7 +114,7 @@ impl Connection {
         let State::Open(pipeline) = &mut self.state else { return false };
         let free_before = self.free.len();
         while let Some(&(ticket, since)) = self.free.last()
-            && let Some(in_flight) = source.take(self.node, *now, since)
+            && let Some(in_flight) = source.next_operation(self.node, *now, since)
         {
             pipeline.send(ticket, in_flight.operation.request, records);
             self.slots[ticket] = Some(in_flight);
@@ -146,7 +151,8 @@ impl Connection {
             let in_flight =
                 self.slots[ticket].take().expect("a response has the ticket of a request");
             // A read-modify-write goes on with its second request.
-            let second = in_flight.operation.rest().filter(|_| response == Response::Done);
+            let second =
+                in_flight.operation.second_request().filter(|_| response == Response::Done);
             if let Some(operation) = second {
                 pipeline.send(ticket, operation.request, records);
                 self.slots[ticket] = Some(InFlight { operation, ..in_flight });
@@ -164,14 +170,14 @@ impl Connection {
         source: &mut impl OperationSource,
         now: Instant,
     ) {
-        if self.slots.iter().flatten().any(|in_flight| now - in_flight.sent > self.timeout) {
+        if self.slots.iter().flatten().any(|in_flight| now - in_flight.sent_at > self.timeout) {
             self.close(source, &format!("no reply within {:?}", self.timeout), now);
         } else if self.has_idled(now) {
             self.replace_if_closed(context, now);
         }
         self.reconnect(context, now);
         if matches!(self.state, State::Connecting { since, .. } if now - since > UNREACHABLE_MIN) {
-            source.note_unreachable(self.node, now);
+            source.record_unreachable(self.node, now);
         }
     }
 

@@ -48,7 +48,7 @@ fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
 /// Applies the default limit for `errors`. Reports mention it only if it is not met.
 fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
     let has_own_limit = limits_errors(benchmark, Period::Before);
-    if benchmark.has_faults_or_spike() || has_own_limit || recording.due() == 0 {
+    if benchmark.has_faults_or_spike() || has_own_limit || recording.scheduled_count() == 0 {
         return None;
     }
     let checked = Threshold::DEFAULT_ERRORS.check(recording);
@@ -70,7 +70,7 @@ fn unexplained_failures(benchmark: &Benchmark, recording: &Recording) -> Option<
     } else if timeline.fails_at_end() && !is_limited(Period::After) && !must_recover {
         "over 1% of the operations still failed or were shed at the end, after the last fault"
             .to_owned()
-    } else if missing * 100 > recording.due() && !is_limited(Period::During) {
+    } else if missing * 100 > recording.scheduled_count() && !is_limited(Period::During) {
         format!("{missing} reads found no record")
     } else {
         return None;
@@ -97,7 +97,7 @@ fn silent_node(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided
 
 /// Reports that the generator did not send the requested rate, or that the server did not keep up with it.
 fn missed_rate(benchmark: &Benchmark, recording: &Recording, step: &Step) -> Option<Undecided> {
-    if !recording.has_kept_time() {
+    if !recording.was_on_schedule() {
         let percent = step.generator_delayed * 100.0;
         return Some(Reason::LateGenerator.because(format!(
             "the generator was behind its schedule for {percent:.0}% of the time"
@@ -153,7 +153,7 @@ fn uneven_share(
 }
 
 fn may_lose_members(benchmark: &Benchmark) -> bool {
-    benchmark.suite.faults.iter().any(|fault| fault.has(FaultTag::ChangesMembers))
+    benchmark.suite.faults.iter().any(|fault| fault.has_tag(FaultTag::ChangesMembers))
 }
 
 /// Returns what the step did not measure because of the benchmark's settings, such as nodes without a connection.

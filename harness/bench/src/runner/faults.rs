@@ -92,16 +92,16 @@ impl FaultRun<'_> {
         let (sender, events) = mpsc::unbounded_channel();
         let measurement =
             session.start_generator(servers, Some(NemesisChannels { loaded, events }));
-        if cluster.supervising(has_loaded).await?.is_err() {
+        if cluster.supervise_during(has_loaded).await?.is_err() {
             return measurement.await;
         }
         let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
         let leader_watch = cluster.watch_leaders();
         let clock = RunClock::start();
-        journal.record_origin(clock.beginning().into_std(), clock.origin);
+        journal.record_origin(clock.started_at().into_std(), clock.wall_start);
         let recorder = Recorder::create(&directory.history(), clock)?;
         let forwarder = Arc::new(Mutex::new(Forwarder(sender)));
-        recorder.observe(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
+        recorder.add_observer(Arc::<Mutex<Forwarder>>::downgrade(&forwarder));
         let progress = ProgressDisplay::new(plan.faults.len());
         progress.set_hidden(true);
         let availability = AvailabilityTracker::new(&clients.workloads);
@@ -111,12 +111,12 @@ impl FaultRun<'_> {
             directory,
             progress: &progress,
             recorder: &recorder,
-            service: &availability,
+            availability: &availability,
             session: None,
         };
         let mut conductor = Conductor::new(run, cluster, journal);
         conductor.execute_phases(&ContainerWorkloads::default()).await?;
-        let mut checks = conductor.supervising(measurement).await??;
+        let mut checks = conductor.supervise_during(measurement).await??;
         drop(leader_watch);
         conductor.stop(scrapers).await?;
         let history = read_history(&directory.history())?;

@@ -59,7 +59,7 @@ impl Generator {
     }
 
     /// Returns zeroed per-node counters for `servers`, each with the node's number of connections.
-    pub(super) fn shares(&self, servers: &[Server]) -> Vec<NodeShare> {
+    pub(super) fn node_counters(&self, servers: &[Server]) -> Vec<NodeShare> {
         let shares = servers.iter().enumerate().map(|(node, server)| {
             let mut share = NodeShare::default();
             server.name().clone_into(&mut share.name);
@@ -71,7 +71,7 @@ impl Generator {
     }
 
     /// Sends operations until `source` has no more and none is in flight.
-    pub(super) async fn drive(&mut self, source: &mut impl OperationSource) -> io::Result<()> {
+    pub(super) async fn run(&mut self, source: &mut impl OperationSource) -> io::Result<()> {
         // Tokio's cooperative budget would end each turn after some connections, and starve the others.
         tokio::task::coop::unconstrained(poll_fn(|context| self.turn(context, source))).await
     }
@@ -84,7 +84,12 @@ impl Generator {
         let mut now = Instant::now();
         let (first, count) = (self.first, self.connections.len());
         for index in (first..count).chain(0..first) {
-            if self.connections[index].visit(context, source, &mut self.records, &mut now) {
+            if self.connections[index].receive_and_send(
+                context,
+                source,
+                &mut self.records,
+                &mut now,
+            ) {
                 self.first = (index + 1) % count;
             }
         }

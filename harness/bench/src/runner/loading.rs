@@ -42,9 +42,9 @@ impl Loading<'_> {
 }
 
 impl OperationSource for Loading<'_> {
-    fn take(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
+    fn next_operation(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
         let operation = if self.is_over(now) { None } else { self.operations.load() };
-        Some(InFlight { operation: operation?, node, due: now, sent: now })
+        Some(InFlight { operation: operation?, node, scheduled_at: now, sent_at: now })
     }
 
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {

@@ -63,9 +63,9 @@ pub struct BenchSession {
     /// The zero point of the timestamps in the latency log.
     pub origin: Instant,
     /// Shows a line of progress.
-    pub report: fn(&str),
+    pub show_progress: fn(&str),
     /// Receives the measurements of each step as soon as it ends, so that a signal or a failure loses none.
-    pub steps: Sender<Recording>,
+    pub finished_steps: Sender<Recording>,
 }
 
 /// The state that is kept from one step to the next.
@@ -84,11 +84,11 @@ impl BenchSession {
         directory: &RunDirectory,
     ) -> Result<BenchChecks> {
         let (mut cluster, journal) = if plan.faults.is_empty() {
-            (Cluster::start(plan, directory).await?, None)
+            (Cluster::start_without_events(plan, directory).await?, None)
         } else {
-            let mut cluster = Cluster::create(plan, directory).await?;
+            let mut cluster = Cluster::create_stopped(plan, directory).await?;
             let journal = run::start_journal(plan, directory, &mut cluster)?;
-            cluster.launch().await?;
+            cluster.start_nodes().await?;
             (cluster, Some(journal))
         };
         let clients = run::await_available(plan, &mut cluster).await?;
@@ -100,10 +100,12 @@ impl BenchSession {
             let run = FaultRun { plan, directory, journal, clients: &clients };
             return Box::pin(run.measure(cluster, self, servers)).await;
         }
-        let mut outcome = cluster.supervising(self.run_on_servers(servers)).await??;
+        let mut outcome = cluster.supervise_during(self.run_on_servers(servers)).await??;
         for (name, node) in cluster.nodes() {
             // No fault caused this restart, and the measurements include the outage.
-            if let Some(exit) = node.supervision.tolerated.iter().find(|exit| exit.is_during_test) {
+            if let Some(exit) =
+                node.supervision.tolerated_exits.iter().find(|exit| exit.is_during_test)
+            {
                 let detail = format!("node {name} {} and was restarted (`may-exit`)", exit.status);
                 outcome.gaps.push(Reason::NodeRestarted.because(detail).on(name).into());
             }
@@ -154,8 +156,8 @@ impl BenchSession {
         let (mut steps, mut generator_limit) = (Vec::new(), None);
         for pace in &self.benchmark.rates {
             steps.push(match pace {
-                Pace::Rate(rate) => self.step(&mut state, Some(*rate)).await?,
-                Pace::ClosedLoop => self.step(&mut state, None).await?,
+                Pace::Rate(rate) => self.run_step(&mut state, Some(*rate)).await?,
+                Pace::ClosedLoop => self.run_step(&mut state, None).await?,
                 Pace::Ramp => {
                     let (highest, next_higher) = self.run_ramp(&mut state).await?;
                     let next_higher = next_higher.filter(|it| self.is_limited_by_generator(it));
@@ -176,35 +178,46 @@ impl BenchSession {
         if self.skip_load {
             operations.assume_loaded();
         } else {
-            let mut loading = Loading::new(&mut operations, self.benchmark.timeout, self.report);
-            generator.drive(&mut loading).await?;
+            let mut loading =
+                Loading::new(&mut operations, self.benchmark.timeout, self.show_progress);
+            generator.run(&mut loading).await?;
             loading.finish()?;
         }
-        Ok(LoadState { nodes: generator.shares(&servers), generator, operations, faults: None })
+        Ok(LoadState {
+            nodes: generator.node_counters(&servers),
+            generator,
+            operations,
+            faults: None,
+        })
     }
 
-    async fn step(&self, state: &mut LoadState, rate: Option<u32>) -> Result<Recording> {
+    async fn run_step(&self, state: &mut LoadState, rate: Option<u32>) -> Result<Recording> {
         let LoadState { generator, operations, nodes, faults } = state;
         let mut measurement =
             Measurement::begin(self, operations, rate, nodes.clone(), faults.take());
-        generator.drive(&mut measurement).await?;
+        generator.run(&mut measurement).await?;
         measurement.stop();
         if !measurement.stalls.is_empty() {
             let limit = self.probing_limit();
-            (self.report)(&format!("        waiting up to {limit:?} for a stalled node to answer"));
+            (self.show_progress)(&format!(
+                "        waiting up to {limit:?} for a stalled node to answer"
+            ));
             let mut probes = StallProbes::new(&mut measurement.stalls, Instant::now() + limit);
-            generator.drive(&mut probes).await?;
+            generator.run(&mut probes).await?;
         }
         let mut recording = measurement.finish(Instant::now());
         let is_missed = self.checks_of_step(&recording).any(|result| {
             result.map_or_else(|gap| gap.reason == Reason::LateGenerator, |check| !check.is_met)
         });
         recording.missed_threshold = is_missed;
-        ensure!(self.steps.send(recording.clone()).is_ok(), "the benchmark was interrupted");
+        ensure!(
+            self.finished_steps.send(recording.clone()).is_ok(),
+            "the benchmark was interrupted"
+        );
         let step = Step::of(&recording);
         let saturated = if step.saturated { ", saturated" } else { "" };
         let line = format!("step    {}: {:.0} ok/s{saturated}", step.name(), step.ok_per_second);
-        (self.report)(&line);
+        (self.show_progress)(&line);
         Ok(recording)
     }
 
@@ -216,9 +229,9 @@ impl BenchSession {
     async fn run_ramp(&self, state: &mut LoadState) -> Result<(Recording, Option<Recording>)> {
         let mut ramp = Ramp::default();
         let mut last_steps = BTreeMap::new();
-        while let Some(rate) = ramp.rate() {
-            let recording = self.step(state, Some(rate)).await?;
-            ramp.advance(Step::of(&recording).is_sustained() && recording.has_kept_time());
+        while let Some(rate) = ramp.next_rate() {
+            let recording = self.run_step(state, Some(rate)).await?;
+            ramp.advance(Step::of(&recording).is_sustained() && recording.was_on_schedule());
             last_steps.insert(rate, recording);
         }
         // If a rate was repeated, its last step is the one that agrees with the majority.

@@ -42,18 +42,18 @@ impl PeriodTracker {
             timeline: Timeline::new(session.benchmark.duration, rate),
             events,
             spike: session.benchmark.spike.map_or(SpikeState::Over(0.0), SpikeState::Pending),
-            report: session.report,
+            report: session.show_progress,
         }
     }
 
     /// Adds an operation that was scheduled for the time `due`, after the warm-up, and returns its period.
     pub(super) fn record(&mut self, due: Instant, outcome: Outcome, now: Instant) -> Period {
-        self.catch_up(now);
+        self.apply_events(now);
         self.timeline.record(due - self.start, outcome)
     }
 
     /// Adds the begins and ends of faults and of the spike that have happened by `now` to the timeline.
-    pub(super) fn catch_up(&mut self, now: Instant) {
+    pub(super) fn apply_events(&mut self, now: Instant) {
         while let Some(event) = self.events.as_mut().and_then(|events| events.try_recv().ok()) {
             match event {
                 FaultEvent::Start => {}

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use results::bench::{Estimates, Outcome, Slot, reports_no_reply};
+use results::bench::{Estimates, HistogramId, Outcome, reports_no_reply};
 use tokio::time::Instant;
 use workloads::bench::{Kind, Operation, Request, Response};
 
@@ -38,19 +38,19 @@ pub(super) struct Stalls {
 struct Backlog {
     /// Operations are grouped by periods of 2^`shift` milliseconds.
     shift: u32,
-    groups: BTreeMap<(u64, Slot), Group>,
+    groups: BTreeMap<(u64, HistogramId), Group>,
 }
 
 #[derive(Clone, Copy)]
 struct Group {
     /// When its first operation was due, since the start of the step.
-    due: Duration,
+    scheduled_at: Duration,
     count: u64,
 }
 
 impl Lane {
     #[inline]
-    pub(super) fn of(in_flight: InFlight) -> Lane {
+    pub(super) fn for_operation(in_flight: InFlight) -> Lane {
         let is_read = matches!(in_flight.operation.kind, Kind::Read | Kind::Scan);
         Lane { node: in_flight.node, is_write: !is_read }
     }
@@ -67,9 +67,9 @@ impl Stalls {
     }
 
     /// Adds an operation that got no answer in `lane`, or was shed (`None`). `slot` is the histogram for its estimate.
-    pub(super) fn add(&mut self, lane: Option<Lane>, slot: Slot, scheduled_at: Instant) {
+    pub(super) fn add(&mut self, lane: Option<Lane>, slot: HistogramId, scheduled_at: Instant) {
         let backlog = self.backlogs.entry(lane).or_default();
-        backlog.merge(slot, Group { due: scheduled_at - self.start, count: 1 });
+        backlog.merge(slot, Group { scheduled_at: scheduled_at - self.start, count: 1 });
         while backlog.groups.len() > GROUPS_MAX {
             backlog.shift += 1;
             for ((_, slot), group) in std::mem::take(&mut backlog.groups) {
@@ -104,7 +104,7 @@ impl Stalls {
     fn estimate(&mut self, lane: Option<Lane>, now: Instant) {
         let Some(backlog) = self.backlogs.remove(&lane) else { return };
         for ((_, slot), group) in backlog.groups {
-            let due = self.start + group.due;
+            let due = self.start + group.scheduled_at;
             self.estimates.record(slot, now - due, group.count);
             self.estimated.push((due, Outcome::Estimated(now - due, group.count)));
         }
@@ -121,10 +121,10 @@ impl Stalls {
 }
 
 impl Backlog {
-    fn merge(&mut self, slot: Slot, added: Group) {
-        let period = (added.due.as_millis() as u64) >> self.shift;
+    fn merge(&mut self, slot: HistogramId, added: Group) {
+        let period = (added.scheduled_at.as_millis() as u64) >> self.shift;
         let group = self.groups.entry((period, slot)).or_insert(Group { count: 0, ..added });
-        group.due = group.due.min(added.due);
+        group.scheduled_at = group.scheduled_at.min(added.scheduled_at);
         group.count += added.count;
     }
 }
@@ -144,16 +144,16 @@ impl StallProbes<'_> {
 }
 
 impl OperationSource for StallProbes<'_> {
-    fn take(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
+    fn next_operation(&mut self, node: usize, now: Instant, _: Instant) -> Option<InFlight> {
         let operation = self.stalls.probe_for(node)?;
-        let probe = InFlight { operation, node, due: now, sent: now };
+        let probe = InFlight { operation, node, scheduled_at: now, sent_at: now };
         (now < self.deadline && self.probed.insert(node)).then_some(probe)
     }
 
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {
         self.probed.remove(&in_flight.node);
         if !matches!(response, Response::Failed(error) if reports_no_reply(&error)) {
-            self.stalls.record_reply(Lane::of(in_flight), now);
+            self.stalls.record_reply(Lane::for_operation(in_flight), now);
         }
     }
 
@@ -177,7 +177,7 @@ mod tests {
         let start = Instant::now();
         let mut stalls = Stalls::new(start);
         for index in 0..50_000 {
-            stalls.add(None, Slot::new(0, None), start + Duration::from_millis(index * 20));
+            stalls.add(None, HistogramId::new(0, None), start + Duration::from_millis(index * 20));
             assert!(stalls.backlogs[&None].groups.len() <= GROUPS_MAX);
         }
         let estimates = stalls.finish(start + Duration::from_secs(1000));

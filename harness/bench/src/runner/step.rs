@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use plan::suite::Rate;
 use results::Latencies;
-use results::bench::{Interval, NodeShare, Outcome, Period, Recording, Slot, reports_no_reply};
+use results::bench::{
+    HistogramId, Interval, NodeShare, Outcome, Period, Recording, reports_no_reply,
+};
 use run::clients::arrivals::ArrivalTimes;
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::mpsc::UnboundedReceiver;
@@ -86,7 +88,7 @@ impl<'s> Measurement<'s> {
             start,
             measured: measured.clone(),
             schedule: rate.map(|base| {
-                (ArrivalTimes { rate: rate_schedule_of(base), part: 1.0, random: rng }, start)
+                (ArrivalTimes { rate: rate_schedule_of(base), rate_fraction: 1.0, rng }, start)
             }),
             interval,
             cpu_time_at_start: thread_cpu_time(),
@@ -131,7 +133,7 @@ impl<'s> Measurement<'s> {
     fn update_periods(&mut self, now: Instant) {
         let estimated = self.stalls.take_estimated();
         let Some(periods) = &mut self.periods else { return };
-        periods.catch_up(now);
+        periods.apply_events(now);
         for (due, estimate) in estimated {
             periods.record(due, estimate, now);
         }
@@ -169,8 +171,8 @@ impl<'s> Measurement<'s> {
     fn count_failure(&mut self, in_flight: InFlight, error: &str, now: Instant) {
         self.operations.complete(in_flight.operation, false);
         self.record_effect(in_flight, false);
-        if in_flight.due >= self.measured.start {
-            let period = self.add_to_period(in_flight.due, Outcome::Unsuccessful, now);
+        if in_flight.scheduled_at >= self.measured.start {
+            let period = self.add_to_period(in_flight.scheduled_at, Outcome::Unsuccessful, now);
             self.record_connection_freed(in_flight.node, period);
             self.recording.troubles.failed += 1;
             self.recording.troubles.first_error.get_or_insert_with(|| error.to_owned());
@@ -181,25 +183,30 @@ impl<'s> Measurement<'s> {
     fn pop_due(&mut self, now: Instant, overdue: Duration) -> Option<Instant> {
         let due = self.next_due().filter(|due| *due + overdue <= now)?;
         let (times, next) = self.schedule.as_mut()?;
-        *next = self.start + times.after(due - self.start);
+        *next = self.start + times.next_after(due - self.start);
         Some(due)
     }
 
-    fn shed(&mut self, now: Instant) {
+    fn shed_overdue(&mut self, now: Instant) {
         while let Some(due) = self.pop_due(now, self.session.benchmark.timeout) {
             if let Some(interval) = self.interval_of(due) {
                 self.add_to_period(due, Outcome::Unsuccessful, now);
                 self.recording.troubles.shed += 1;
-                self.stalls.add(None, Slot::new(interval, None), due);
+                self.stalls.add(None, HistogramId::new(interval, None), due);
             }
         }
     }
 }
 
 impl OperationSource for Measurement<'_> {
-    fn take(&mut self, node: usize, now: Instant, free_since: Instant) -> Option<InFlight> {
+    fn next_operation(
+        &mut self,
+        node: usize,
+        now: Instant,
+        free_since: Instant,
+    ) -> Option<InFlight> {
         let due = if self.schedule.is_some() {
-            self.shed(now);
+            self.shed_overdue(now);
             self.pop_due(now, Duration::ZERO)?
         } else {
             (now < self.measured.end).then_some(now)?
@@ -210,9 +217,9 @@ impl OperationSource for Measurement<'_> {
         let mut operation = self.operations.draw();
         if matches!(self.session.benchmark.protocol, BenchProtocol::Siblings(_)) {
             // Every write already reads first, so a read-modify-write needs no read of its own.
-            operation = operation.rest().unwrap_or(operation);
+            operation = operation.second_request().unwrap_or(operation);
         }
-        Some(InFlight { operation, node, due, sent: now })
+        Some(InFlight { operation, node, scheduled_at: due, sent_at: now })
     }
 
     fn complete(&mut self, in_flight: InFlight, response: Response, now: Instant) {
@@ -220,41 +227,46 @@ impl OperationSource for Measurement<'_> {
             if reports_no_reply(error) {
                 return self.abandon(in_flight, error, now);
             }
-            self.stalls.record_reply(Lane::of(in_flight), now);
+            self.stalls.record_reply(Lane::for_operation(in_flight), now);
             return self.count_failure(in_flight, error, now);
         }
-        self.stalls.record_reply(Lane::of(in_flight), now);
+        self.stalls.record_reply(Lane::for_operation(in_flight), now);
         if response == Response::Missing {
-            self.recording.troubles.missing += u64::from(in_flight.due >= self.measured.start);
+            self.recording.troubles.missing +=
+                u64::from(in_flight.scheduled_at >= self.measured.start);
             return self.count_failure(in_flight, "a record was not found", now);
         }
         self.operations.complete(in_flight.operation, true);
         self.record_effect(in_flight, response == Response::Done);
         self.recording.completed += u64::from(self.measured.contains(&now));
-        let Some(interval) = self.interval_of(in_flight.due) else { return };
+        let Some(interval) = self.interval_of(in_flight.scheduled_at) else { return };
         self.last_answers[in_flight.node] = (now, self.recording.completed);
-        let latency = now - in_flight.due;
-        let period = self.add_to_period(in_flight.due, Outcome::Answered(latency), now);
+        let latency = now - in_flight.scheduled_at;
+        let period = self.add_to_period(in_flight.scheduled_at, Outcome::Answered(latency), now);
         self.record_connection_freed(in_flight.node, period);
-        self.queue.record(in_flight.operation.kind, in_flight.due - self.measured.start, latency);
+        self.queue.record(
+            in_flight.operation.kind,
+            in_flight.scheduled_at - self.measured.start,
+            latency,
+        );
         let Recording { nodes, intervals, service_times, undelayed, .. } = &mut self.recording;
-        let delay = self.delays.since(in_flight.due, now);
+        let delay = self.delays.since(in_flight.scheduled_at, now);
         undelayed[period as usize].record(latency.saturating_sub(delay).as_nanos() as u64);
         nodes[in_flight.node].answered[period as usize] += 1;
         intervals[interval].latencies[in_flight.operation.kind as usize]
             .record(latency.as_nanos() as u64);
-        service_times.record((now - in_flight.sent).as_nanos() as u64);
+        service_times.record((now - in_flight.sent_at).as_nanos() as u64);
     }
 
     fn abandon(&mut self, in_flight: InFlight, error: &str, now: Instant) {
         self.count_failure(in_flight, error, now);
-        if let Some(interval) = self.interval_of(in_flight.due) {
-            let slot = Slot::new(interval, Some(in_flight.operation.kind as usize));
-            self.stalls.add(Some(Lane::of(in_flight)), slot, in_flight.due);
+        if let Some(interval) = self.interval_of(in_flight.scheduled_at) {
+            let slot = HistogramId::new(interval, Some(in_flight.operation.kind as usize));
+            self.stalls.add(Some(Lane::for_operation(in_flight)), slot, in_flight.scheduled_at);
         }
     }
 
-    fn note_unreachable(&mut self, node: usize, now: Instant) {
+    fn record_unreachable(&mut self, node: usize, now: Instant) {
         let is_undisturbed = self.periods.as_ref().is_none_or(|it| !it.timeline.has_faults());
         self.recording.nodes[node].was_unreachable |=
             is_undisturbed && self.measured.contains(&now);
@@ -262,7 +274,7 @@ impl OperationSource for Measurement<'_> {
 
     fn tick(&mut self, now: Instant) {
         self.delays.record_tick(now);
-        self.shed(now);
+        self.shed_overdue(now);
         self.update_periods(now);
         let expected = SILENT_OPERATIONS_MAX * self.last_answers.len() as u64;
         for node in 0..self.last_answers.len() {
@@ -270,14 +282,14 @@ impl OperationSource for Measurement<'_> {
             let is_silent =
                 now > time + SILENCE_MAX && self.recording.completed > completed + expected;
             if is_silent && self.recording.nodes[node].connections > 0 {
-                self.note_unreachable(node, now);
+                self.record_unreachable(node, now);
             }
         }
         if now >= self.next_report {
             self.next_report = now + REPORT_EVERY;
             let (answered, left) = (self.recording.completed, (self.measured.end - now).as_secs());
             let line = format!("        {answered} operations answered, {left} s to go");
-            (self.session.report)(&line);
+            (self.session.show_progress)(&line);
         }
     }
 

@@ -132,7 +132,7 @@ impl Nodes {
             let (mut roots, mut copies): (BTreeMap<_, BTreeSet<_>>, _) = (BTreeMap::new(), 0);
             for node in 1..=JOINING {
                 for (tree, root) in
-                    control::roots(self.cluster.address(node), REQUEST_TIMEOUT).await?
+                    control::merkle_roots(self.cluster.address(node), REQUEST_TIMEOUT).await?
                 {
                     roots.entry(tree).or_default().insert(root);
                 }

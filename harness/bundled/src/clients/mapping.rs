@@ -10,7 +10,7 @@ use checker::Function;
 use resp::Reply;
 use workloads::client::{Answer, BoxFuture, Client, Completion, Connector};
 use workloads::connection::Connection;
-use workloads::request_error::{RequestError, classify, garbled};
+use workloads::request_error::{RequestError, classify, unexpected_reply};
 use workloads::{Invocation, elements};
 
 /// Converts the operations of one datatype to RESP requests. Each client has a clone of its own.
@@ -69,7 +69,7 @@ impl<M: RespMapping> Client for RespClient<M> {
                 Err(FailedStep::MainRequest(error)) => (&invocation.f, error),
             };
             if !error.can_continue() {
-                self.connection.give_up();
+                self.connection.mark_unusable();
             }
             classify(f, &error)
         })
@@ -92,7 +92,7 @@ pub(super) async fn read_replica(
     key: &str,
 ) -> Result<(Vec<Vec<u8>>, String), RequestError> {
     let reply = connection.request(&["KV.REPLICA", key]).await?;
-    let (version, values) = parse_versioned(&reply).ok_or_else(|| garbled(&reply))?;
+    let (version, values) = parse_versioned(&reply).ok_or_else(|| unexpected_reply(&reply))?;
     Ok((values, String::from_utf8_lossy(&version).into_owned()))
 }
 
@@ -102,7 +102,7 @@ pub(super) async fn read_siblings(
     key: &str,
 ) -> Result<(Vec<u8>, Vec<Vec<u8>>), FailedStep> {
     let reply = connection.request(&["KV.GET", key]).await.map_err(FailedStep::PriorRead)?;
-    parse_versioned(&reply).ok_or_else(|| FailedStep::PriorRead(garbled(&reply)))
+    parse_versioned(&reply).ok_or_else(|| FailedStep::PriorRead(unexpected_reply(&reply)))
 }
 
 /// Parses `[version or context, [value…]]`; an empty list means that the key holds nothing.
@@ -111,15 +111,15 @@ pub(super) fn parse_versioned(reply: &Reply) -> Option<(Vec<u8>, Vec<Vec<u8>>)> 
     match parts.as_slice() {
         [] => Some((Vec::new(), Vec::new())),
         [version, Reply::Array(values)] => {
-            let values = values.iter().map(text).collect::<Option<_>>()?;
-            Some((text(version)?, values))
+            let values = values.iter().map(string_bytes).collect::<Option<_>>()?;
+            Some((string_bytes(version)?, values))
         }
         _ => None,
     }
 }
 
 /// Returns the bytes of a string reply, an empty vector for nil, and `None` for any other reply.
-fn text(reply: &Reply) -> Option<Vec<u8>> {
+fn string_bytes(reply: &Reply) -> Option<Vec<u8>> {
     match reply {
         Reply::Bulk(bytes) => Some(bytes.to_vec()),
         Reply::Simple(text) => Some(text.as_bytes().to_vec()),
@@ -129,7 +129,7 @@ fn text(reply: &Reply) -> Option<Vec<u8>> {
 }
 
 /// Returns the distinct elements of all siblings, ascending.
-pub(super) fn union(siblings: &[Vec<u8>]) -> BTreeSet<i64> {
+pub(super) fn union_of_siblings(siblings: &[Vec<u8>]) -> BTreeSet<i64> {
     siblings.iter().flat_map(|text| elements::decode(text)).collect()
 }
 
@@ -146,6 +146,6 @@ pub(super) async fn write_with_context(
     match connection.request(&request).await? {
         Reply::Bulk(context) => Ok(context.to_vec()),
         Reply::Simple(_) => Ok(Vec::new()),
-        other => Err(garbled(&other).into()),
+        other => Err(unexpected_reply(&other).into()),
     }
 }

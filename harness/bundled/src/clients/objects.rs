@@ -14,7 +14,7 @@ use workloads::client::Answer;
 use workloads::connection::Connection;
 use workloads::elements::integer;
 use workloads::objects::fields;
-use workloads::request_error::{RequestError, garbled};
+use workloads::request_error::{RequestError, unexpected_reply};
 
 use super::mapping::{FailedStep, RespMapping, unsupported};
 use super::register::{read, set_if};
@@ -77,6 +77,6 @@ async fn fencing_token(
 async fn request_integer(connection: &mut Connection, args: &[&str]) -> Result<i64, RequestError> {
     match connection.request(args).await? {
         Reply::Integer(number) => Ok(number),
-        other => Err(garbled(&other)),
+        other => Err(unexpected_reply(&other)),
     }
 }

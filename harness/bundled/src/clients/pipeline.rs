@@ -27,11 +27,12 @@ impl RespMapping for PipelineMapping {
         match invocation {
             Invocation { f: Function::ReadReplica, key, .. } => {
                 let (values, version) = read_replica(connection, &format!("{key}/a")).await?;
-                let value = values.first().map(|bytes| Value::Text(text(&Reply::bulk(bytes))));
+                let value =
+                    values.first().map(|bytes| Value::Text(reply_text(&Reply::bulk(bytes))));
                 Ok((value.unwrap_or(Value::Nil), Some(version)))
             }
             Invocation { key, value: Value::Text(commands), .. } => {
-                let mut requests = requests(key, commands);
+                let mut requests = parse_requests(key, commands);
                 for request in requests.iter_mut().filter(|_| self.expiry) {
                     match request[0].as_str() {
                         "SET" => request.extend(["EX", CENTURY_SECONDS].map(str::to_owned)),
@@ -46,7 +47,7 @@ impl RespMapping for PipelineMapping {
                 }
                 let successful =
                     replies.iter().take_while(|reply| !matches!(reply, Reply::Error(_)));
-                Ok((Value::Text(successful.map(text).join(Pipelines::SEPARATOR)), None))
+                Ok((Value::Text(successful.map(reply_text).join(Pipelines::SEPARATOR)), None))
             }
             Invocation { f, .. } => Err(unsupported(f)),
         }
@@ -54,14 +55,14 @@ impl RespMapping for PipelineMapping {
 }
 
 /// Splits `commands` into requests. A single letter such as `a` is a key, and is expanded to `{key}/a`.
-fn requests(key: &str, commands: &str) -> Vec<Vec<String>> {
+fn parse_requests(key: &str, commands: &str) -> Vec<Vec<String>> {
     let is_key = |word: &str| matches!(word.as_bytes(), [b'a'..=b'z']);
     let expand = |word| if is_key(word) { format!("{key}/{word}") } else { word.to_owned() };
     let commands = commands.split(Pipelines::SEPARATOR);
     commands.map(|command| command.split(' ').map(expand).collect()).collect()
 }
 
-fn text(reply: &Reply) -> String {
+fn reply_text(reply: &Reply) -> String {
     match reply {
         Reply::Simple(text) => text.to_string(),
         Reply::Integer(number) => number.to_string(),

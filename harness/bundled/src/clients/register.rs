@@ -15,7 +15,7 @@ use resp::Reply;
 use workloads::client::Answer;
 use workloads::connection::Connection;
 use workloads::elements::integer;
-use workloads::request_error::{RequestError, garbled};
+use workloads::request_error::{RequestError, unexpected_reply};
 use workloads::{ClientOptions, Invocation, filler};
 
 use super::mapping::{FailedStep, RespMapping, read_replica, unsupported};
@@ -93,7 +93,7 @@ pub(super) async fn read(
     match connection.request(&["GET", key]).await? {
         Reply::Nil => Ok(None),
         Reply::Bulk(text) => Ok(Some(text)),
-        other => Err(garbled(&other)),
+        other => Err(unexpected_reply(&other)),
     }
 }
 
@@ -105,17 +105,17 @@ pub(super) async fn set_if(
     match connection.request(request).await? {
         Reply::Simple(text) if text == "OK" => Ok(true),
         Reply::Nil => Ok(false),
-        other => Err(garbled(&other)),
+        other => Err(unexpected_reply(&other)),
     }
 }
 
 async fn set(connection: &mut Connection, request: &[&str]) -> Result<(), RequestError> {
-    if set_if(connection, request).await? { Ok(()) } else { Err(garbled(&Reply::Nil)) }
+    if set_if(connection, request).await? { Ok(()) } else { Err(unexpected_reply(&Reply::Nil)) }
 }
 
 async fn delete(connection: &mut Connection, request: &[&str]) -> Result<(), RequestError> {
     match connection.request(request).await? {
         Reply::Integer(0 | 1) => Ok(()),
-        other => Err(garbled(&other)),
+        other => Err(unexpected_reply(&other)),
     }
 }

@@ -15,7 +15,8 @@ use workloads::connection::Connection;
 use workloads::{Adds, ClientOptions, Invocation, elements};
 
 use super::mapping::{
-    FailedStep, RespMapping, read_replica, read_siblings, union, unsupported, write_with_context,
+    FailedStep, RespMapping, read_replica, read_siblings, union_of_siblings, unsupported,
+    write_with_context,
 };
 
 /// Adding an element that is a multiple of this number always reads first, so that siblings do not pile up.
@@ -43,7 +44,7 @@ impl RespMapping for SetMapping {
                 let (_, siblings) = read_siblings(connection, key).await?;
                 let is_counted = self.options.count_siblings && siblings.len() > 1;
                 let version = is_counted.then(|| format!("{} siblings", siblings.len()));
-                Ok((Value::Set(union(&siblings).into_iter().collect()), version))
+                Ok((Value::Set(union_of_siblings(&siblings).into_iter().collect()), version))
             }
             (Function::Add, Value::Int(element)) => {
                 self.add(connection, key, *element).await?;
@@ -51,7 +52,7 @@ impl RespMapping for SetMapping {
             }
             (Function::ReadReplica, _) => {
                 let (siblings, version) = read_replica(connection, key).await?;
-                Ok((Value::Set(union(&siblings).into_iter().collect()), Some(version)))
+                Ok((Value::Set(union_of_siblings(&siblings).into_iter().collect()), Some(version)))
             }
             _ => Err(unsupported(f)),
         }
@@ -68,7 +69,7 @@ impl SetMapping {
         let (adds, last) = (self.options.adds, self.written.remove(key));
         let (context, mut set) = if adds == Adds::AfterRead || element % MERGE_EVERY == 0 {
             let (context, siblings) = read_siblings(connection, key).await?;
-            (context, union(&siblings))
+            (context, union_of_siblings(&siblings))
         } else {
             last.unwrap_or_default()
         };

@@ -35,7 +35,7 @@ impl RespMapping for MvRegisterMapping {
         match (f, value) {
             (Function::Read, _) => {
                 let (_, siblings) = read_siblings(connection, key).await?;
-                Ok((values(&siblings), None))
+                Ok((sibling_set(&siblings), None))
             }
             (Function::Write, Value::Int(number)) => {
                 let number = number.to_string();
@@ -44,7 +44,7 @@ impl RespMapping for MvRegisterMapping {
             (Function::Delete, _) => update(connection, &[b"KV.DEL", key.as_bytes()]).await,
             (Function::ReadReplica, _) => {
                 let (siblings, version) = read_replica(connection, key).await?;
-                Ok((values(&siblings), Some(version)))
+                Ok((sibling_set(&siblings), Some(version)))
             }
             _ => Err(unsupported(f)),
         }
@@ -56,10 +56,10 @@ async fn update(connection: &mut Connection, request: &[&[u8]]) -> Result<Answer
     let key = String::from_utf8_lossy(request[1]);
     let (context, siblings) = read_siblings(connection, &key).await?;
     write_with_context(connection, request, &context).await?;
-    Ok((values(&siblings), None))
+    Ok((sibling_set(&siblings), None))
 }
 
 /// Returns the distinct numbers of all siblings, ascending.
-fn values(siblings: &[Vec<u8>]) -> Value {
+fn sibling_set(siblings: &[Vec<u8>]) -> Value {
     Value::Set(siblings.iter().map(|text| integer(text)).sorted().dedup().collect())
 }

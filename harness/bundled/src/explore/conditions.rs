@@ -45,15 +45,15 @@ pub(super) fn add(
             .into_iter()
             .map(|(label, options)| (label, whole_phase_fault(kind, options, suite.phases.faults)))
             .filter(|(_, fault)| is_new && is_allowed(fault))
-            .map(|(label, fault)| (label, with_first(suite, fault)))
+            .map(|(label, fault)| (label, with_fault_first(suite, fault)))
             .filter(|(_, suite)| faults::is_schedulable(suite));
         let unchanged = std::iter::repeat_n(("as usual", suite.clone()), NO_CONDITION_WEIGHT);
-        *suite = choices.labelled(name, unchanged.chain(possible));
+        *suite = choices.choose(name, unchanged.chain(possible));
     }
 }
 
 /// Returns `suite` with `condition` before all its faults, so that they are scheduled around it.
-fn with_first(suite: &Suite, condition: FaultSpec) -> Suite {
+fn with_fault_first(suite: &Suite, condition: FaultSpec) -> Suite {
     let mut suite = suite.clone();
     suite.faults.insert(0, condition);
     suite

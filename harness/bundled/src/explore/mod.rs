@@ -22,7 +22,7 @@ use self::workload_kinds::add_workloads;
 /// The cluster sizes to choose from. Most are small: they are cheaper, and have fewer replicas to mask a faulty one.
 const NODE_COUNTS: [usize; 13] = [1, 1, 2, 2, 3, 3, 3, 3, 4, 4, 5, 6, 7];
 /// How long a cluster may take to recover. Nearly all need less than a tenth of it.
-const QUIESCE: Duration = Duration::from_secs(30);
+const QUIESCE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The replication factor and the read and write quorums, which all keyspaces of a run share.
 #[derive(Clone, Copy)]
@@ -97,7 +97,7 @@ fn add_unsynced_power_loss(suite: &mut Suite, quorums: Quorums, choices: &mut Ch
     suite.workloads.push(parse_entry(json!({ "workload": workload, "clients": 1 })));
     let mut candidates =
         scenarios::applicable(suite, &[choices.one_of("victim", suite.node_names())]);
-    candidates.retain(|scenario| scenario.spec.has(FaultTag::InterceptsDisk));
+    candidates.retain(|scenario| scenario.spec.has_tag(FaultTag::InterceptsDisk));
     scenarios::add(suite, &candidates, choices);
 }
 
@@ -111,17 +111,18 @@ fn limit_hints(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     if quorums.n > 1 && !quorums.is_sloppy {
         limits.push(("100 ms", (None, Some(Duration::from_millis(100)))));
     }
-    (suite.cluster.hint_bytes, suite.cluster.hint_age) = choices.labelled("limit of hints", limits);
+    (suite.cluster.hint_bytes, suite.cluster.hint_age) = choices.choose("limit of hints", limits);
 }
 
 fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices: &mut Choices) {
     let without_faults = suite.clone();
     let is_allowed =
-        |fault: &FaultSpec| space.allows(fault) && survives(&without_faults, quorums, fault);
+        |fault: &FaultSpec| space.allows(fault) && store_tolerates(&without_faults, quorums, fault);
     let catalogue = faults::catalogue().into_iter().chain(replication_change(suite, quorums));
     let mut candidates = catalogue.collect_vec();
     candidates.retain(|fault| is_allowed(&fault.spec) && faults::can_add(suite, &fault.spec));
-    for fault in candidates.iter_mut().filter(|fault| fault.spec.has(FaultTag::CausesTimeouts)) {
+    for fault in candidates.iter_mut().filter(|fault| fault.spec.has_tag(FaultTag::CausesTimeouts))
+    {
         // Sloppy quorums are only exercised by faults that cause timeouts.
         fault.weight *= if quorums.is_sloppy { 3 } else { 1 };
     }
@@ -135,7 +136,7 @@ fn add_faults(suite: &mut Suite, space: &SearchSpace, quorums: Quorums, choices:
     if chain::is_possible(suite, &candidates) && choices.one_in("faults form a chain", 2) {
         chain::add(suite, &candidates, &victim, choices);
     } else {
-        let seconds = choices.labelled("faults phase", [("3s", 3), ("3s", 3), ("6s", 6)]);
+        let seconds = choices.choose("faults phase", [("3s", 3), ("3s", 3), ("6s", 6)]);
         suite.phases.faults = Duration::from_secs(seconds);
         faults::add(suite, candidates, choices);
     }
@@ -150,7 +151,8 @@ fn survivable_scenarios(suite: &Suite, quorums: Quorums) -> Vec<FaultCandidate> 
     }
     let mut candidates = scenarios::applicable(suite, &[]);
     candidates.retain(|scenario| {
-        !scenario.spec.has(FaultTag::InterceptsDisk) && survives(suite, quorums, &scenario.spec)
+        !scenario.spec.has_tag(FaultTag::InterceptsDisk)
+            && store_tolerates(suite, quorums, &scenario.spec)
     });
     candidates
 }
@@ -166,14 +168,14 @@ fn empty_suite(nodes: usize, choices: &mut Choices) -> Suite {
             "nodes": nodes,
             "sync": choices.one_of("sync", ["always"; 6].into_iter().chain(["100ms", "1m", "never"])),
             "timeout": choices.one_of("timeout", ["200ms", "500ms"]),
-            "memtable-bytes": choices.labelled("memtable", memtables),
+            "memtable-bytes": choices.choose("memtable", memtables),
         },
         "workloads": [],
         "phases": {
             "warm-up": "500ms",
             "faults": "0s",
             "recovery": choices.one_of("recovery phase", ["0s", "1s"]),
-            "quiesce": format!("{QUIESCE:?}"),
+            "quiesce": format!("{QUIESCE_TIMEOUT:?}"),
         },
         "must-recover": true,
     })).expect("tests draw every option")
@@ -191,7 +193,7 @@ impl Quorums {
         let pairs = (1..=n).cartesian_product(1..=n);
         let weighted =
             pairs.flat_map(|(r, w)| vec![(format!("{n}/{r}/{w}"), (r, w)); weight(r, w)]);
-        let (r, w) = choices.labelled("N/R/W", weighted);
+        let (r, w) = choices.choose("N/R/W", weighted);
         let is_sloppy = n < members && choices.one_in("sloppy quorums", 2);
         Quorums { n, r: r.into(), w: w.into(), is_sloppy, overlap: r + w > n && !is_sloppy }
     }
@@ -221,12 +223,12 @@ fn replication_change(suite: &Suite, Quorums { n, r, w, .. }: Quorums) -> Option
 }
 
 /// Whether `fault` can take effect, and a correct store satisfies the properties of `suite` under it.
-fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
+fn store_tolerates(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
     let cluster = &suite.cluster;
     let (is_synced, has_two_copies) = (cluster.sync == Sync::Always, quorums.w != Level::from(1));
     // An isolated member answers reads with R=1 from a copy that gets no more writes.
     let reads_stale_copy =
-        fault.has(FaultTag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
+        fault.has_tag(FaultTag::CutsLinks) && quorums.overlap && quorums.r == Level::from(1);
     let uses_lww = cluster.keyspaces.values().any(|keyspace| keyspace.policy == Policy::Lww);
     let uses_clocks = uses_lww || cluster.keyspaces.contains_key("lock");
     // A fault with one of these tags needs the condition beside it.
@@ -239,5 +241,5 @@ fn survives(suite: &Suite, quorums: Quorums, fault: &FaultSpec) -> bool {
         (FaultTag::ChangesMembers, cluster.spares > 0 && !reads_stale_copy),
         (FaultTag::ShrinksCluster, quorums.n < cluster.nodes - cluster.spares),
     ];
-    conditions.into_iter().all(|(tag, is_met)| is_met || !fault.has(tag))
+    conditions.into_iter().all(|(tag, is_met)| is_met || !fault.has_tag(tag))
 }

@@ -108,7 +108,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         };
         let candidates =
             WORKLOAD_KINDS.into_iter().filter(is_eligible).map(|entry| (entry.0, entry));
-        let (name, kind) = choices.labelled(&format!("workload#{slot}"), candidates);
+        let (name, kind) = choices.choose(&format!("workload#{slot}"), candidates);
         deletes |= kind.deletes;
         let policy = match kind.policies {
             [only] => only,
@@ -135,7 +135,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
         deletes |= add_atomic_workload(suite, quorums, choices);
     }
     if deletes {
-        suite.cluster.reap_every = choices.labelled("reaping", REAP_INTERVALS);
+        suite.cluster.reap_every = choices.choose("reaping", REAP_INTERVALS);
     }
 }
 

@@ -14,7 +14,7 @@ use faults::power_loss::discard_unsynced;
 use faults::prelude::*;
 use plan::fault::Point;
 use rand::seq::IndexedRandom;
-use sandbox::disk::Orders;
+use sandbox::disk::DiskFaultSettings;
 use sandbox::process::ExitEvidence;
 
 use crate::target::CRASH_POINTS;
@@ -53,7 +53,7 @@ impl fmt::Display for Crash {
     }
 }
 
-affects!(Crash.node);
+impl_affected!(Crash.node);
 
 /// The nemesis that makes a node crash at a point.
 pub struct CrashAt {
@@ -132,14 +132,19 @@ impl Fault for CrashAt {
 impl Nemesis for CrashAt {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let mut disk = cx.cluster.disk(&self.crash.node)?;
-        self.crashes_before = disk.hits()?.crashes;
-        self.stops_at_point = disk.set_stop_at_point(self.crash.power_loss)?;
-        disk.set_faults(cx.fault, &Orders { crash_at: Some(self.crash.point), ..Orders::default() })
+        self.crashes_before = disk.fault_counts()?.crashes;
+        self.stops_at_point = disk.set_pause_at_crash_point(self.crash.power_loss)?;
+        disk.set_faults(
+            cx.fault,
+            &DiskFaultSettings { crash_at: Some(self.crash.point), ..DiskFaultSettings::default() },
+        )
     }
 
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let mut disk = cx.cluster.disk(&self.crash.node)?;
-        if self.stops_at_point && self.exit.is_none() && disk.hits()?.crashes > self.crashes_before
+        if self.stops_at_point
+            && self.exit.is_none()
+            && disk.fault_counts()?.crashes > self.crashes_before
         {
             self.exit = disk.cancel_crash(cx.fault, true).await?;
         }
@@ -150,7 +155,8 @@ impl Nemesis for CrashAt {
         let Crash { node, power_loss, .. } = &self.crash;
         let exit =
             cx.cluster.disk(node)?.cancel_crash(cx.fault, self.stops_at_point).await?.or(self.exit);
-        let reached = cx.cluster.disk(node)?.hits()?.crashes.saturating_sub(self.crashes_before);
+        let reached =
+            cx.cluster.disk(node)?.fault_counts()?.crashes.saturating_sub(self.crashes_before);
         cx.evidence.set_effective(exit.is_some() && reached > 0);
         cx.evidence.note("times it got there", reached);
         let Some(exit) = exit else {
@@ -169,7 +175,7 @@ impl Nemesis for CrashAt {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::EMBEDDED;
+    use plan::suite::STORE_SUITES;
 
     use super::*;
 
@@ -178,7 +184,8 @@ mod tests {
     }
 
     fn read_with(of_cluster: &str, points: &str) -> Result<Suite, String> {
-        let smoke = EMBEDDED[0].text.replacen("cluster:\n", &format!("cluster:\n{of_cluster}"), 1);
+        let smoke =
+            STORE_SUITES[0].text.replacen("cluster:\n", &format!("cluster:\n{of_cluster}"), 1);
         let (above, _) = smoke.split_once("faults:\n").expect("it has faults");
         let fault = format!("crash-at: {{ points: {points}, every: 3s, lasting: 1s }}");
         let text = format!("{above}faults:\n  - {fault}\n");

@@ -41,7 +41,7 @@ pub(crate) fn sample_keys(directory: &Path) -> Vec<String> {
 }
 
 /// Fills the data directory of `config` by running a new single-node cluster that writes and deletes `keys`.
-pub(crate) async fn create(config: Config, keys: &[String]) -> Result<()> {
+pub(crate) async fn populate_data_dir(config: Config, keys: &[String]) -> Result<()> {
     let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
     let mut config = new_cluster(config);
     config.members = vec![Member::new(&config.node, address, ANY_PORT)];

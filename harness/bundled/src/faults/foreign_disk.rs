@@ -33,7 +33,7 @@ impl Fault for ForeignDisk {
             error with which it refused, time to catch up",
         example: "foreign-disk: { every: 4s, lasting: 2s }",
         requires: &[DISK_IDENTITY, Capability::Placement],
-        selects: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK,
         tags: &[
             FaultTag::ReservesNodes,
             FaultTag::LosesDisk,
@@ -70,7 +70,7 @@ impl Nemesis for ForeignDisk {
         cx.evidence.set_effective(deleted > 0 && start != Some(StartOutcome::Unknown));
         let outcome = match start {
             Some(StartOutcome::Refused(reason)) => format!("refused: {reason}"),
-            Some(StartOutcome::Runs) => "it started, and answers".to_owned(),
+            Some(StartOutcome::Running) => "it started, and answers".to_owned(),
             _ => "neither answered nor refused".to_owned(),
         };
         cx.evidence.note("on the foreign directory", outcome);
@@ -83,7 +83,7 @@ impl Nemesis for ForeignDisk {
         }
         let node = from_ref(&self.node);
         cx.cluster.kill(node).await?;
-        if let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_old_copy()? {
+        if let Some(exit) = cx.cluster.disk(&self.node)?.exit_on_bad_data()? {
             cx.evidence.note("after its start", exit.to_string());
         }
         cx.cluster.disk(&self.node)?.erase()?;
@@ -96,7 +96,7 @@ async fn replace_with_foreign(mut disk: Disk<'_>) -> Result<usize> {
     let keys = foreign_cluster::sample_keys(&disk.node().data);
     disk.erase()?;
     let config = read_config(disk.node())?;
-    let created = foreign_cluster::create(config, &keys).await;
+    let created = foreign_cluster::populate_data_dir(config, &keys).await;
     created.context("failed to create the data directory of another cluster")?;
     disk.allow_refusal();
     Ok(keys.len())

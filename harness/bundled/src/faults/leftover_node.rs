@@ -30,7 +30,7 @@ impl Fault for LeftoverNode {
         evidence: "wait status, whether its log names a leftover node, time to catch up",
         example: "leftover-node: { every: 4s, lasting: 3s }",
         requires: &[DISK_IDENTITY, Capability::Placement],
-        selects: NodeSelection::ONE_DISK,
+        node_selection: NodeSelection::ONE_DISK,
         tags: &[
             FaultTag::ReservesNodes,
             FaultTag::LosesDisk,
@@ -66,7 +66,7 @@ impl Nemesis for LeftoverNode {
         cx.cluster.links().partition(cx.fault, &Grudge::isolate(&self.node, &all))?;
         let mut disk = cx.cluster.disk(&self.node)?;
         disk.erase()?;
-        let (config, node_dir) = (read_config(disk.node())?, disk.node().local_home.clone());
+        let (config, node_dir) = (read_config(disk.node())?, disk.node().local_directory.clone());
         let started = foreign_cluster::start_leftover(config, &node_dir).await;
         self.stop_leftover = Some(started.context("failed to start the leftover node")?);
         cx.cluster.start_and_watch(node).await?;

@@ -41,7 +41,7 @@ impl Fault for SwapDisks {
             refused",
         example: "swap-disks: { nodes: [n1, n4], at: 5s, lasting: 2s }",
         requires: &[DISK_IDENTITY],
-        selects: NodeSelection::FaultDecides(
+        node_selection: NodeSelection::FaultDecides(
             "has no effect, because exactly two nodes swap their disks",
         ),
         nodes_help: "Two of these, or a single one and any other; default: any two.",
@@ -100,7 +100,7 @@ impl Nemesis for SwapDisks {
         let starts = cx.cluster.start_and_watch(&self.nodes).await?;
         self.has_refused = starts.values().any(|start| matches!(start, StartOutcome::Refused(_)));
         let outcome: BTreeMap<String, String> =
-            starts.into_iter().map(|(node, start)| (node, describe(start))).collect();
+            starts.into_iter().map(|(node, start)| (node, describe_start(start))).collect();
         cx.evidence.note_each("with the other's disk", &outcome);
         Ok(())
     }
@@ -118,9 +118,9 @@ impl Nemesis for SwapDisks {
     }
 }
 
-fn describe(start: StartOutcome) -> String {
+fn describe_start(start: StartOutcome) -> String {
     match start {
-        StartOutcome::Runs => "it started, and answers".to_owned(),
+        StartOutcome::Running => "it started, and answers".to_owned(),
         StartOutcome::Refused(why) => {
             format!("refused to start on another node's disk: {why}")
         }

@@ -35,7 +35,7 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
         format!("{key} is at {percent:.1} % of the ring, in keyspace {keyspace} {settings}"),
         format!("preference list: {}{then}{}", replicas.join(" "), fallbacks.join(" ")),
     ];
-    let actors = Actors::of(&states);
+    let actors = Actors::from_states(&states);
     let width = replies.iter().map(|reply| reply.node.len()).max().unwrap_or(0);
     let rank = |node: &str| replicas.iter().chain(fallbacks).position(|name| name == node);
     let mut nodes = Map::new();
@@ -67,7 +67,7 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
 struct Actors<'a>(BTreeSet<&'a str>);
 
 impl<'a> Actors<'a> {
-    fn of(states: &[&'a KeyState]) -> Actors<'a> {
+    fn from_states(states: &[&'a KeyState]) -> Actors<'a> {
         let records =
             states.iter().flat_map(|&state| state.record.iter().chain(state.hints.values()));
         Actors(records.flat_map(|record| record.clock.keys()).map(String::as_str).collect())

@@ -44,7 +44,7 @@ impl Inspector for BundledStore {
         Ok(PeerView {
             down: names("nodes_down_list:"),
             suspected: names("nodes_suspected_list:"),
-            hints: control::field(&info, "hints_pending")?,
+            hints: control::info_field(&info, "hints_pending")?,
         })
     }
 
@@ -53,8 +53,9 @@ impl Inspector for BundledStore {
         node: &NodeContext,
         is_local: bool,
     ) -> BTreeMap<String, String> {
-        let entry =
-            |name: &str, file: &str| (name.to_owned(), node.home.join(file).display().to_string());
+        let entry = |name: &str, file: &str| {
+            (name.to_owned(), node.directory.join(file).display().to_string())
+        };
         let mut variables = BTreeMap::from([entry(EVENTS_VARIABLE, STORE_EVENTS_FILE)]);
         variables.extend(is_local.then(|| entry(TRACES_VARIABLE, STORE_TRACES_FILE)));
         variables

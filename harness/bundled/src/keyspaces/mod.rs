@@ -43,7 +43,7 @@ impl Keyspaces for BundledStore {
         let seed = |member: &store::Member| Some((member.node.clone(), member.token_seed.clone()?));
         let seeds = members.iter().filter_map(seed).collect();
         let weights = members.into_iter().map(|member| (member.node, member.weight)).collect();
-        Ok(Configuration { keyspaces, weights, sites, seeds })
+        Ok(Configuration { keyspaces, weights, sites, token_seeds: seeds })
     }
 
     fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String> {
@@ -63,7 +63,7 @@ impl Keyspaces for BundledStore {
                     let member = view.members.get(&peer.name)?;
                     let (weight, token_seed) =
                         (member.weight.unwrap_or(1), member.token_seed.clone());
-                    Some(store::Member { weight, token_seed, ..config::member(suite, peer) })
+                    Some(store::Member { weight, token_seed, ..config::member_entry(suite, peer) })
                 });
                 (file.members, file.join, file.replaces) = (members.collect(), false, None);
             }
@@ -82,14 +82,14 @@ impl Keyspaces for BundledStore {
 
 /// Reads the configuration with which `node` starts next.
 pub(crate) fn read_config(node: &NodeContext) -> Result<store::Config> {
-    let path = node.local_home.join(CONFIG_FILE);
+    let path = node.local_directory.join(CONFIG_FILE);
     let text = std::fs::read_to_string(&path)
         .with_context(|| format!("failed to read {}", path.display()))?;
     yaml::parse(&text).with_context(|| format!("failed to parse {}", path.display()))
 }
 
 /// Builds the ring from each node's weight, site (data centre and rack) and the seed of its tokens.
-fn ring(Configuration { weights, sites, seeds, .. }: &Configuration) -> Ring {
+fn ring(Configuration { weights, sites, token_seeds: seeds, .. }: &Configuration) -> Ring {
     let id = |node: &str| NodeId::new(node).expect("nodes are named n1, n2, …");
     let sites = sites.iter().map(|(node, site)| {
         (id(node), Site { datacentre: site.datacentre.clone(), rack: site.rack.clone() })
@@ -116,7 +116,7 @@ pub(crate) async fn has_adopted(
     node: &str,
     address: SocketAddr,
 ) -> Result<bool> {
-    let roots = control::roots(address, Duration::from_millis(250)).await?;
+    let roots = control::merkle_roots(address, Duration::from_millis(250)).await?;
     let is_suite_keyspace = |set: &String| {
         set.split_once('/').is_some_and(|(name, _)| configuration.keyspaces.contains_key(name))
     };

@@ -14,7 +14,7 @@ pub(super) fn describe_keyspaces(plan: &Plan) -> BTreeMap<String, String> {
     let describe = |name: &String| {
         let settings = sequence.iter().filter_map(|(_, configuration)| {
             let keyspace = configuration.keyspaces.get(name)?;
-            Some(describe_keyspace(keyspace, &configuration.replicas(keyspace.n)))
+            Some(describe_keyspace(keyspace, &configuration.replicas_per_datacentre(keyspace.n)))
         });
         settings.dedup().join(", then ")
     };

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use plan::scale::{Autoscaler, LoadSurvey, Meter, ScalingAction};
+use plan::scale::{Autoscaler, LoadMeter, LoadSurvey, ScalingAction};
 use plan::targets::membership::{Change, ChangeError};
 use resp::{Address, ConnectOptions};
 use store::cluster::map::ClusterMap;
@@ -30,7 +30,7 @@ pub struct ScaleController {
     options: ConnectOptions,
     launch_template: YamlTarget,
     /// Turns the members' counters into rates.
-    meter: Meter,
+    meter: LoadMeter,
     scaler: Autoscaler,
     log: DecisionLog,
     is_dry_run: bool,
@@ -50,8 +50,8 @@ impl ScaleController {
         Ok(ScaleController {
             member_addresses: BTreeSet::new(),
             options,
-            launch_template: policy.definition().map_err(|error| anyhow!(error.message))?,
-            meter: Meter::new(policy.nodes.keys().cloned()),
+            launch_template: policy.launch_template().map_err(|error| anyhow!(error.message))?,
+            meter: LoadMeter::new(policy.nodes.keys().cloned()),
             scaler: Autoscaler::new(policy.scale.clone()),
             policy,
             log: DecisionLog::open(log, print)?,
@@ -96,7 +96,7 @@ impl ScaleController {
             self.member_addresses = map.members.iter().map(store::Member::client_address).collect();
             self.poll_joining(map, &mut survey)?;
         }
-        let observation = self.meter.add(start.elapsed(), &survey);
+        let observation = self.meter.observe(start.elapsed(), &survey);
         let decision = self.scaler.decide(&observation);
         self.log.record_decision(&decision, &observation)?;
         match map {

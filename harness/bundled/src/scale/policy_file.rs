@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use plan::scale::Policy;
-use plan::suite::{NodesByLocation, SuiteError, ValidationError, steps};
+use plan::suite::{NodesByLocation, SuiteError, ValidationError, yaml_path};
 use plan::targets::Description;
 use serde::Deserialize;
 use targets::yaml::{Addresses, TemplateNode, TemplateVariables, YamlTarget};
@@ -45,24 +45,27 @@ impl PolicyFile {
     fn parse(name: &str, text: &str) -> Result<PolicyFile, SuiteError> {
         let file: PolicyFile =
             yaml::parse(text).map_err(|error| SuiteError::syntax(name, text, &error))?;
-        file.validate().map_err(|error| SuiteError::meaning(name, text, error))?;
+        file.validate().map_err(|error| SuiteError::semantic(name, text, error))?;
         Ok(file)
     }
 
     fn validate(&self) -> Result<(), ValidationError> {
         if self.cluster.is_empty() {
-            return Err(ValidationError::at(steps!["cluster"], "names no address of a member"));
+            return Err(ValidationError::at(yaml_path!["cluster"], "names no address of a member"));
         }
-        self.scale.validate().map_err(|error| error.below("scale"))?;
+        self.scale.validate().map_err(|error| error.prefixed_with("scale"))?;
         if self.nodes.is_empty() {
-            return Err(ValidationError::at(steps!["nodes"], "names no node that could be added"));
+            return Err(ValidationError::at(
+                yaml_path!["nodes"],
+                "names no node that could be added",
+            ));
         }
-        let definition = self.definition()?;
+        let definition = self.launch_template()?;
         self.nodes.iter().try_for_each(|(node, &client)| validate_node(&definition, node, client))
     }
 
     /// Returns the target whose templates give the command line and files of a new node.
-    pub(super) fn definition(&self) -> Result<YamlTarget, ValidationError> {
+    pub(super) fn launch_template(&self) -> Result<YamlTarget, ValidationError> {
         let program = std::env::current_exe().unwrap_or_else(|_| "schism".into());
         YamlTarget::joining(&self.target, &program.display().to_string())
     }
@@ -76,18 +79,19 @@ fn validate_node(
     client: SocketAddr,
 ) -> Result<(), ValidationError> {
     let config_error =
-        |message: String| ValidationError::at(steps!["target", "files", CONFIG_FILE], message);
+        |message: String| ValidationError::at(yaml_path!["target", "files", CONFIG_FILE], message);
     let ip = client.ip();
     let addresses = Some(Addresses {
         client: SocketAddr::new(ip, 1).to_string(),
         peer: SocketAddr::new(ip, 2).to_string(),
     });
     let member = TemplateNode { node: "member".to_owned(), ip, addresses };
-    let variables = variables(node, 1, client, Path::new("/nodes"), vec![member]);
+    let variables = template_variables(node, 1, client, Path::new("/nodes"), vec![member]);
     let launch = definition.render_launch(variables, None)?;
     let Some(text) = launch.files.get(CONFIG_FILE) else {
         if launch.command.iter().any(|word| word.ends_with(CONFIG_FILE)) {
-            let error = ValidationError::at(steps!["target"], "has no configuration for the nodes");
+            let error =
+                ValidationError::at(yaml_path!["target"], "has no configuration for the nodes");
             return Err(error.help("add files: { node.yaml: … }, as docs/store/scaling.md shows"));
         }
         return Ok(());
@@ -113,7 +117,7 @@ fn validate_node(
 }
 
 /// Returns the values for the templates of a node.
-pub(super) fn variables(
+pub(super) fn template_variables(
     node: &str,
     number: usize,
     client: SocketAddr,

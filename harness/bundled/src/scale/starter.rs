@@ -18,7 +18,7 @@ use store_cli::PASSWORD_VARIABLE;
 use targets::yaml::{Addresses, TemplateNode, YamlTarget};
 use tokio::process::{Child, Command};
 
-use super::policy_file::variables;
+use super::policy_file::template_variables;
 
 /// The timeout of the connection attempt that tests whether a node's address is already in use.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -47,7 +47,7 @@ pub(super) fn start(
     }
     let directory =
         std::path::absolute(directory).context("failed to find the working directory")?;
-    let variables = variables(node, number, client, &directory, members(map));
+    let variables = template_variables(node, number, client, &directory, template_members(map));
     let Launch { command, environment, files, .. } =
         definition.render_launch(variables.clone(), None)?;
     archive_directory(&variables.home)?;
@@ -98,7 +98,7 @@ impl JoiningNode {
     }
 }
 
-fn members(map: &ClusterMap) -> Vec<TemplateNode> {
+fn template_members(map: &ClusterMap) -> Vec<TemplateNode> {
     let members = map.members.iter().map(|member| TemplateNode {
         node: member.node.clone(),
         ip: member.client.ip(),

@@ -25,7 +25,7 @@ pub(crate) async fn collect(
     options: &ConnectOptions,
 ) -> Result<(ClusterMap, LoadSurvey)> {
     let requests = addresses.iter().map(async |address| {
-        let map = control::map(options.endpoint(address.clone()), REQUEST_TIMEOUT).await;
+        let map = control::cluster_map(options.endpoint(address.clone()), REQUEST_TIMEOUT).await;
         map.with_context(|| format!("{address} does not answer"))
     });
     let (maps, errors): (Vec<_>, Vec<_>) = join_all(requests).await.into_iter().partition_result();

@@ -19,7 +19,7 @@ use anyhow::Result;
 use batch::seed_search::SeedSearch;
 pub use row::SelftestRow;
 use store::Bug;
-pub use table::table;
+pub use table::format_table;
 use trial::SelftestTrial;
 
 /// Runs two trials for each bug and seed, one with the bug and one control run, and calls `print` with a line for each.

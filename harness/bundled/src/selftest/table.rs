@@ -17,7 +17,7 @@ const HEADER: [&str; 8] = [
 ];
 
 /// Returns the table with aligned columns.
-pub fn table(rows: &[SelftestRow]) -> String {
+pub fn format_table(rows: &[SelftestRow]) -> String {
     let header = HEADER.map(str::to_owned);
     let lines: Vec<[String; 8]> = std::iter::once(header).chain(rows.iter().map(cells)).collect();
     results::align_columns("", &lines, 0..0).trim_end().to_owned()
@@ -38,12 +38,12 @@ fn cells(row: &SelftestRow) -> [String; 8] {
         or_none(row.quantile(|cost| cost.operations, 500).map(|count| count.to_string())),
         or_none(row.quantile(|cost| cost.counterexample_ops, 500).map(|count| count.to_string())),
         expected_checker(row.bug),
-        controls(row),
+        format_controls(row),
     ]
 }
 
 /// Formats the verdicts on the control runs: `20/20 valid`, followed by other verdicts if there are any.
-fn controls(row: &SelftestRow) -> String {
+fn format_controls(row: &SelftestRow) -> String {
     let count = |verdict| row.count_controls(verdict);
     let others =
         [Verdict::Unknown, Verdict::Invalid].into_iter().filter(|verdict| count(*verdict) > 0);
@@ -75,7 +75,7 @@ mod tests {
         row.add(&TrialReport::Missed { runs: 9 });
         row.add(&TrialReport::Control(Verdict::Valid));
         row.add(&TrialReport::Control(Verdict::Unknown));
-        insta::assert_snapshot!(table(&[row]), @r"
+        insta::assert_snapshot!(format_table(&[row]), @r"
         bug            found  median s  95 % s  operations  counterexample  found by         control run
         ack-one-short  3/4    3.0       9.0     300         3               linearizability  1/2 valid, 1 unknown
         ");

@@ -50,11 +50,15 @@ impl TrialReport {
 impl SelftestTrial {
     /// Executes the trial. Runs are kept only if the result is not as expected.
     pub(super) fn execute(&self, search: &SeedSearch) -> Result<TrialReport> {
-        let output_dir = search.runs.join(format!("{}-{}", self.name(), self.seed));
-        let suite = if self.is_control { suite_of(self.bug).healthy() } else { suite_of(self.bug) };
+        let output_dir = search.runs_dir.join(format!("{}-{}", self.name(), self.seed));
+        let suite = if self.is_control {
+            suite_of(self.bug).without_planted_bug()
+        } else {
+            suite_of(self.bug)
+        };
         let report = TrialReport::Missed { runs: 0 };
         let progress = TrialProgress { trial: *self, report, took: Duration::ZERO, operations: 0 };
-        Ok(search.repeat(&suite, &output_dir, progress)?.report)
+        Ok(search.run_until_done(&suite, &output_dir, progress)?.report)
     }
 
     /// Returns a suffix for the trial's progress line, with the command that reproduces it.

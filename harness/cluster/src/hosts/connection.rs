@@ -23,8 +23,8 @@ use tokio::process::{Child, ChildStdin, ChildStdout};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 
-use super::protocol::{AgentCall, FromAgent, NodeCall, ProcessStatus, ToAgent, line};
-use super::transport::{Build, Transport};
+use super::protocol::{AgentCall, FromAgent, NodeCall, ProcessStatus, ToAgent, to_json_line};
+use super::transport::{OwnBinary, Transport};
 use crate::instance::LOG;
 use crate::tasks::{JoinSet, spawn_blocking};
 
@@ -95,7 +95,7 @@ impl Connection {
     pub(super) async fn open(
         node: &str,
         host: &Host,
-        build: &Build,
+        build: &OwnBinary,
         directory: PathBuf,
     ) -> Result<Connection> {
         let name: Arc<str> = format!("{node} on {}", host.via).into();
@@ -105,12 +105,15 @@ impl Connection {
         let stderr_log = directory.join(TRANSPORT_LOG);
         let Transport { child, input, output } =
             Transport::open(host, build, &stderr_log).await.map_err(|why| {
-                anyhow!("{name}: failed to start the agent: {}", explain(&why, &stderr_log))
+                anyhow!(
+                    "{name}: failed to start the agent: {}",
+                    with_stderr_tail(&why, &stderr_log)
+                )
             })?;
         let (outbox, messages) = unbounded_channel();
         let agent = Agent { name, outbox, state: Arc::default() };
         let mut tasks = JoinSet::default();
-        tasks.spawn(write(input, messages));
+        tasks.spawn(send_messages(input, messages));
         tasks.spawn(agent.clone().read(output, log, stderr_log));
         Ok(Connection { agent, child, _tasks: tasks })
     }
@@ -129,7 +132,7 @@ impl Connection {
 
 impl Agent {
     /// Sends `call` and awaits the reply. `T` is the reply type that the variant's documentation names.
-    pub(crate) async fn ask<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
+    pub(crate) async fn call_node<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.call(AgentCall::Node(call)).await
     }
 
@@ -177,7 +180,7 @@ impl Agent {
     }
 
     /// Waits until the connection is lost, and returns the cause.
-    pub(crate) async fn lost(self) -> anyhow::Error {
+    pub(crate) async fn wait_until_lost(self) -> anyhow::Error {
         loop {
             match self.status() {
                 Err(loss) if !self.state().is_closing => return loss,
@@ -198,7 +201,7 @@ impl Agent {
     async fn read(self, mut output: BufReader<ChildStdout>, mut log: File, stderr_log: PathBuf) {
         let why = loop {
             if let Err(why) = self.receive(&mut output, &mut log).await {
-                break format!("lost the agent: {}", explain(&why, &stderr_log));
+                break format!("lost the agent: {}", with_stderr_tail(&why, &stderr_log));
             }
         };
         let mut state = self.state();
@@ -237,7 +240,7 @@ impl Agent {
 }
 
 /// Sends `messages`, and heartbeats between them.
-async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) {
+async fn send_messages(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) {
     let mut heartbeats = interval(HEARTBEAT_INTERVAL);
     heartbeats.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -246,12 +249,12 @@ async fn write(mut input: ChildStdin, mut messages: UnboundedReceiver<ToAgent>) 
             _ = heartbeats.tick() => ToAgent::Heartbeat,
         };
         // If this fails, the reader notices the end of the connection, and knows its cause.
-        let _ = input.write_all(&line(&message)).await;
+        let _ = input.write_all(&to_json_line(&message)).await;
     }
 }
 
 /// Formats `error` with the last lines of the file `stderr_log`, the standard error of the remote command.
-fn explain(error: &anyhow::Error, stderr_log: &Path) -> String {
+fn with_stderr_tail(error: &anyhow::Error, stderr_log: &Path) -> String {
     let printed = logs::tail(stderr_log, 4096).unwrap_or_default();
     let last = printed.lines().map(str::trim).filter(|line| !line.is_empty()).tail(3).join(" / ");
     if last.is_empty() { format!("{error:#}") } else { format!("{error:#}; it printed: {last}") }

@@ -31,7 +31,7 @@ use protocol::{AgentCall, Hello, Welcome};
 pub(super) use protocol::{FirewallCall, NodeCall};
 use results::RunDirectory;
 use serde::de::DeserializeOwned;
-use transport::Build;
+use transport::OwnBinary;
 
 use crate::tasks::{spawn_blocking, try_join_all};
 
@@ -40,7 +40,7 @@ const SSH_PORT: u16 = 22;
 /// The connection to each node's agent, with the host's details from its `Welcome` reply. Dropping it ends all agents.
 #[derive(Debug)]
 pub struct Hosts {
-    all: BTreeMap<String, (Connection, Welcome)>,
+    by_node: BTreeMap<String, (Connection, Welcome)>,
     has_firewalls: bool,
 }
 
@@ -48,7 +48,7 @@ impl Hosts {
     /// Starts an agent on each host of `plan`. Fails if a host has one of `ports` in use, has a high latency, or cannot
     /// be partitioned although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
-        let build = Build::of_this_process()?;
+        let build = OwnBinary::of_this_process()?;
         let needs_sandbox = plan.suite.cluster.target().info.needs_sandbox;
         let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
             let connection = Connection::open(node, host, &build, run.node(node)).await?;
@@ -59,7 +59,7 @@ impl Hosts {
             anyhow::Ok((node.clone(), (connection, welcome)))
         });
         let all = try_join_all(connected.collect()).await?.into_iter().collect();
-        let hosts = Hosts { all, has_firewalls: plan.cuts_links() };
+        let hosts = Hosts { by_node: all, has_firewalls: plan.cuts_links() };
         hosts.ensure_distinct()?;
         if hosts.has_firewalls {
             hosts.ensure_none_is_local()?;
@@ -70,25 +70,25 @@ impl Hosts {
 
     /// Returns the address of a node. *Panics* if the plan has no such node, as do all methods that take a node.
     pub(super) fn address(&self, node: &str) -> Ipv4Addr {
-        self.all[node].1.address
+        self.by_node[node].1.address
     }
 
     pub(super) fn agent(&self, node: &str) -> &Agent {
-        &self.all[node].0.agent
+        &self.by_node[node].0.agent
     }
 
     pub(super) fn agents(&self) -> Vec<Agent> {
-        self.all.values().map(|(connection, _)| connection.agent.clone()).collect()
+        self.by_node.values().map(|(connection, _)| connection.agent.clone()).collect()
     }
 
     /// Returns the directory of a node and the path of `schism`, both on its host.
     pub(super) fn paths(&self, node: &str) -> (&Path, &Path) {
-        let (_, Welcome { home, program, .. }) = &self.all[node];
+        let (_, Welcome { home, program, .. }) = &self.by_node[node];
         (home, program)
     }
 
     /// Replaces all partitions by `grudge`. Each host switches atomically, and all at about the same time.
-    pub(super) fn set_cut(&self, grudge: &Grudge) -> Result<()> {
+    pub(super) fn set_partition(&self, grudge: &Grudge) -> Result<()> {
         ensure!(
             self.has_firewalls,
             "the plan declared no partitions, so the hosts cannot be partitioned"
@@ -103,7 +103,7 @@ impl Hosts {
     /// Returns the number of packets dropped since the start, for each pair `(from, to)`.
     pub(super) fn dropped(&self) -> Result<BTreeMap<(String, String), u64>> {
         let counts: Vec<BTreeMap<Ipv4Addr, u64>> = self.call_all(|_| FirewallCall::Dropped)?;
-        let pairs = self.all.keys().zip(&counts).cartesian_product(self.all.keys());
+        let pairs = self.by_node.keys().zip(&counts).cartesian_product(self.by_node.keys());
         let counted = pairs.filter_map(|((to, counts), from)| {
             Some(((from.clone(), to.clone()), *counts.get(&self.address(from))?))
         });
@@ -120,12 +120,12 @@ impl Hosts {
 
     /// Tells all agents to exit, and waits until they have removed their files.
     pub(super) async fn close(&mut self) -> Result<()> {
-        let closing = self.all.values_mut().map(|(connection, _)| connection.close());
+        let closing = self.by_node.values_mut().map(|(connection, _)| connection.close());
         try_join_all(closing.collect()).await.map(drop)
     }
 
     fn ensure_distinct(&self) -> Result<()> {
-        let mut pairs = self.all.keys().array_combinations();
+        let mut pairs = self.by_node.keys().array_combinations();
         let same = pairs.find(|[a, b]| self.address(a) == self.address(b));
         let Some([a, b]) = same else { return Ok(()) };
         let address = self.address(a);
@@ -135,7 +135,7 @@ impl Hosts {
     /// Refuses a host that is this machine, because its partitions would also cut off the clients.
     fn ensure_none_is_local(&self) -> Result<()> {
         let own = agent::own_addresses()?;
-        let local = self.all.keys().find(|node| own.contains(&self.address(node)));
+        let local = self.by_node.keys().find(|node| own.contains(&self.address(node)));
         let Some(node) = local else { return Ok(()) };
         bail!(
             "the host of {node} is this machine ({}), so partitions would block the \
@@ -145,10 +145,11 @@ impl Hosts {
     }
 
     fn install_firewalls(&self) -> Result<()> {
-        let ports = self.all.values().filter_map(|(_, welcome)| welcome.ssh_port);
+        let ports = self.by_node.values().filter_map(|(_, welcome)| welcome.ssh_port);
         let open_ports: BTreeSet<u16> = ports.chain([SSH_PORT]).collect();
         let install = |node: &str| {
-            let peers = self.all.keys().filter(|peer| *peer != node).map(|peer| self.address(peer));
+            let peers =
+                self.by_node.keys().filter(|peer| *peer != node).map(|peer| self.address(peer));
             FirewallCall::Install { peers: peers.collect(), open_ports: open_ports.clone() }
         };
         self.call_all::<()>(install).map(drop)
@@ -157,7 +158,7 @@ impl Hosts {
     /// Sends a firewall call to all hosts before waiting for any. Returns the replies in the order of the nodes.
     fn call_all<T: DeserializeOwned>(&self, call: impl Fn(&str) -> FirewallCall) -> Result<Vec<T>> {
         let sent =
-            self.all.keys().map(|node| self.agent(node).send(AgentCall::Firewall(call(node))));
+            self.by_node.keys().map(|node| self.agent(node).send(AgentCall::Firewall(call(node))));
         sent.collect::<Result<Vec<PendingCall>>>()?.into_iter().map(PendingCall::wait).collect()
     }
 }

@@ -17,7 +17,7 @@ use sandbox::process::ExitEvidence;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::instance::{MachineRequest, NodeSetup, ProcessOrder};
+use crate::instance::{MachineRequest, NodeSetup, ProcessCommand};
 
 /// The line that an agent prints when it has started.
 pub(super) const READY: &str = "schism: ready";
@@ -96,7 +96,7 @@ pub(crate) enum NodeCall {
     /// Writes the node's files. It must precede all other node calls.
     Create(Box<NodeSetup>),
     Request(MachineRequest),
-    Order(ProcessOrder),
+    Order(ProcessCommand),
     /// Runs the command line `words` and returns its output, without blocking other calls.
     Run {
         environment: BTreeMap<String, String>,
@@ -140,7 +140,7 @@ pub(crate) struct ProcessStatus {
     pub(crate) waited: Option<(i32, Duration)>,
 }
 
-pub(super) fn line(message: &impl Serialize) -> Vec<u8> {
+pub(super) fn to_json_line(message: &impl Serialize) -> Vec<u8> {
     let mut line = serde_json::to_vec(message).expect("paths of hosts arrive as text");
     line.push(b'\n');
     line

@@ -35,17 +35,17 @@ const STEP_TIMEOUT: Duration = Duration::from_mins(1);
 const CHUNK_BYTES: usize = 256 << 10;
 
 /// The binary of this process, for uploading to hosts.
-pub(super) struct Build {
+pub(super) struct OwnBinary {
     /// Version and hash, which name its directory in the cache of a host.
     name: String,
     bytes: Vec<u8>,
 }
 
-impl Build {
-    pub(super) fn of_this_process() -> Result<Build> {
+impl OwnBinary {
+    pub(super) fn of_this_process() -> Result<OwnBinary> {
         let bytes = std::fs::read("/proc/self/exe").context("failed to read the schism binary")?;
         let name = format!("{}-{:032x}", env!("CARGO_PKG_VERSION"), xxh3_128(&bytes));
-        Ok(Build { name, bytes })
+        Ok(OwnBinary { name, bytes })
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) struct Transport {
 
 impl Transport {
     /// Starts the agent on `host`, and returns when it is ready. Standard error is written to `log`.
-    pub(super) async fn open(host: &Host, build: &Build, log: &Path) -> Result<Transport> {
+    pub(super) async fn open(host: &Host, build: &OwnBinary, log: &Path) -> Result<Transport> {
         let argv = transport_command(host);
         let log =
             File::create(log).with_context(|| format!("failed to create {}", log.display()))?;
@@ -74,7 +74,11 @@ impl Transport {
         Ok(transport)
     }
 
-    async fn bootstrap(&mut self, host: &Host, Build { name, bytes }: &Build) -> Result<()> {
+    async fn bootstrap(
+        &mut self,
+        host: &Host,
+        OwnBinary { name, bytes }: &OwnBinary,
+    ) -> Result<()> {
         let directory = host.directory.as_deref().unwrap_or_default();
         self.send(format!("{name}\n{}\n{directory}\n", bytes.len()).as_bytes()).await?;
         let mut line = Vec::new();

@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_128;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Locks all `hosts` until this process exits. Calls `on_wait` for each host that another run still has locked.
-pub(crate) fn take(hosts: &BTreeMap<String, Host>, on_wait: impl Fn(&Host)) -> Result<()> {
+pub(crate) fn lock_hosts(hosts: &BTreeMap<String, Host>, on_wait: impl Fn(&Host)) -> Result<()> {
     let name = |host: &Host| {
         let endpoint = format!("{} {:?}", host.via, host.options);
         format!("schism-host-{:032x}", xxh3_128(endpoint.as_bytes()))

@@ -8,27 +8,27 @@ use sandbox::antithesis::{library, pause_flag, shared_directory};
 use workloads::antithesis::{AssertionLog, OUTPUT_VARIABLE};
 use workloads::test_template::QuietRequests;
 
-use super::{Instance, ProcessOrder};
+use super::{Instance, ProcessCommand};
 
 impl Instance {
     /// Points the SDK of the node's next process to a new output file. Does nothing for the bundled store.
     pub(super) fn redirect_assertions(&mut self) -> Result<()> {
         if self.assertions.is_none() && self.has_image() {
-            let shared = shared_directory(&self.home);
+            let shared = shared_directory(&self.directory);
             // Installs the program with which test commands ask for a period without faults.
             QuietRequests::below(&shared).program()?;
-            self.assertions = Some(AssertionLog::watch_container(&shared, &self.home)?);
-        } else if self.assertions.is_none() && self.start.container.is_some() {
-            self.assertions = Some(AssertionLog::watch(&self.home)?);
+            self.assertions = Some(AssertionLog::watch_container(&shared, &self.directory)?);
+        } else if self.assertions.is_none() && self.start_options.container.is_some() {
+            self.assertions = Some(AssertionLog::watch(&self.directory)?);
         }
         let Some(log) = &self.assertions else { return Ok(()) };
         let path = log.next_path()?.display().to_string();
         // In an image, the sandbox sets these variables.
         if !self.has_image() {
-            self.start.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
+            self.start_options.environment.insert(OUTPUT_VARIABLE.to_owned(), path);
             // Programs without an SDK append to `sdk.jsonl` in this directory, which is the same file.
-            let directory = self.home.display().to_string();
-            self.start.environment.insert("ANTITHESIS_OUTPUT_DIR".to_owned(), directory);
+            let directory = self.directory.display().to_string();
+            self.start_options.environment.insert("ANTITHESIS_OUTPUT_DIR".to_owned(), directory);
         }
         Ok(())
     }
@@ -51,17 +51,19 @@ impl Instance {
     pub fn find_assertion_loss(&self) -> Option<String> {
         self.assertions.as_ref()?;
         match &self.rootfs {
-            Some(rootfs) => library::find_loss(&self.home, &rootfs.overlay().root),
+            Some(rootfs) => library::find_loss(&self.directory, &rootfs.overlay().root),
             None => library::find_loss_on_machine(),
         }
     }
 
     /// Keeps test commands from starting in a paused container, as Docker does.
-    pub(super) fn update_pause_flag(&self, command: &ProcessOrder) -> Result<()> {
-        let flag = pause_flag(&self.home);
+    pub(super) fn update_pause_flag(&self, command: &ProcessCommand) -> Result<()> {
+        let flag = pause_flag(&self.directory);
         match command {
-            ProcessOrder::Pause if self.has_image() => fs::write(flag, "")?,
-            ProcessOrder::Start | ProcessOrder::Resume if flag.exists() => fs::remove_file(flag)?,
+            ProcessCommand::Pause if self.has_image() => fs::write(flag, "")?,
+            ProcessCommand::Start | ProcessCommand::Resume if flag.exists() => {
+                fs::remove_file(flag)?
+            }
             _ => {}
         }
         Ok(())

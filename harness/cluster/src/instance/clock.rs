@@ -37,18 +37,18 @@ impl Instance {
         Ok(match request {
             ClockRequest::Add(skew) => {
                 let slot = self.controller()?.add(skew)?;
-                self.mirror_clock()?;
+                self.copy_skews_to_vdso()?;
                 json!(slot)
             }
             ClockRequest::Remove(slot) => {
                 self.controller()?.remove(*slot)?;
-                json!(self.mirror_clock()?)
+                json!(self.copy_skews_to_vdso()?)
             }
             ClockRequest::SkewedReads(slot) => {
                 let via_library = self.controller()?.skewed_reads(*slot)?;
                 json!(self.vdso.as_ref().map(|vdso| via_library + vdso.skewed_reads(*slot)))
             }
-            ClockRequest::Patch => json!(self.patch_clock()),
+            ClockRequest::Patch => json!(self.patch_vdso()),
             ClockRequest::State => {
                 json!(ClockState { slots: self.controller()?.slots()?, true_micros: true_micros() })
             }
@@ -59,17 +59,17 @@ impl Instance {
         self.clock.as_ref().context("the plan has no clock faults")
     }
 
-    fn mirror_clock(&mut self) -> Result<()> {
+    fn copy_skews_to_vdso(&mut self) -> Result<()> {
         let slots = self.controller()?.slots()?;
         if let Some(vdso) = &mut self.vdso {
             vdso.set(&slots);
         }
         // A failure is ignored here, because the clock fault retries with `ClockRequest::Patch` and reports the error.
-        self.patch_clock();
+        self.patch_vdso();
         Ok(())
     }
 
-    fn patch_clock(&mut self) -> Option<String> {
+    fn patch_vdso(&mut self) -> Option<String> {
         let vdso = self.vdso.as_mut()?;
         let process = self.process.as_ref().filter(|process| process.exit().is_none())?;
         let mut failure = None;

@@ -27,7 +27,7 @@ pub(super) use sandbox::home::{LOG, disk_of, write_file};
 use sandbox::image::Rootfs;
 use sandbox::isolation::private_tmp;
 use sandbox::network::silence::Silence;
-use sandbox::process::{Connections, ExitEvidence, NodeProcess, Start, WrappedShutdown};
+use sandbox::process::{Connections, ExitEvidence, NodeProcess, StartOptions, WrappedShutdown};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 pub(super) use setup::{FaultControls, NodeSetup};
@@ -40,13 +40,13 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Instance {
     name: String,
     /// The node's directory.
-    home: PathBuf,
+    directory: PathBuf,
     /// The program, arguments and environment for the next start.
-    start: Start,
+    start_options: StartOptions,
     /// The node's network namespace. `None`: it shares that of this process.
     network: Option<OwnedFd>,
     /// Drops the node's packets in a power loss, so that peers get no FIN or RST. `None`: connections close normally.
-    silence: Option<Arc<Silence>>,
+    packet_blocker: Option<Arc<Silence>>,
     /// The root file system, if the node runs in a container image.
     rootfs: Option<Rootfs>,
     clock: Option<ClockController>,
@@ -74,7 +74,7 @@ pub struct Instance {
 
 /// Starts or signals a node's process. The reply is sent once the kernel shows the effect.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) enum ProcessOrder {
+pub(super) enum ProcessCommand {
     Start,
     /// Sends SIGKILL. Returns a [`StopResult`].
     Kill,
@@ -92,25 +92,28 @@ pub(super) enum ProcessOrder {
 
 /// The result of killing or terminating a process.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(super) struct ProcessEnd {
+pub(super) struct StopResult {
     /// False if the process had already exited by itself.
     pub(super) was_running: bool,
     pub(super) exit: ExitEvidence,
 }
 
 impl Instance {
-    /// Executes `command`. All commands except `Start` fail if the node was never started.
-    pub(super) async fn execute(&mut self, command: ProcessOrder) -> Result<Value> {
+    /// Executes `command`. All commands except `StartOptions` fail if the node was never started.
+    pub(super) async fn execute(&mut self, command: ProcessCommand) -> Result<Value> {
         self.update_pause_flag(&command)?;
-        if let ProcessOrder::Start = command {
+        if let ProcessCommand::Start = command {
             self.redirect_assertions().context("failed to collect the server's assertions")?;
-            self.seed_new_disk()?;
+            self.populate_new_disk()?;
             self.power_on()?;
             self.footprint.watch_start();
-            let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.home.join(LOG));
-            let in_image =
-                self.rootfs.as_ref().map(|rootfs| rootfs.contain(&self.start)).transpose()?;
-            let start = in_image.as_ref().unwrap_or(&self.start);
+            let (network, log) = (self.network.as_ref().map(AsFd::as_fd), self.directory.join(LOG));
+            let in_image = self
+                .rootfs
+                .as_ref()
+                .map(|rootfs| rootfs.contain(&self.start_options))
+                .transpose()?;
+            let start = in_image.as_ref().unwrap_or(&self.start_options);
             let spawner = self.data.mounted().map(|disk| &disk.spawner);
             let spawner = spawner.or(self.rootfs.as_ref().and_then(Rootfs::spawner));
             let process = NodeProcess::spawn_on(spawner, &self.name, start, network, &log).await?;
@@ -125,15 +128,15 @@ impl Instance {
         }
         let (signal, process) = (self.stop_signal, self.process()?);
         let was_running = process.is_running()?;
-        let to_reply = |exit| json!(ProcessEnd { was_running, exit });
+        let to_reply = |exit| json!(StopResult { was_running, exit });
         match command {
-            ProcessOrder::Kill => Ok(to_reply(process.kill().await?)),
-            ProcessOrder::PowerOff => Ok(to_reply(self.power_off().await?)),
-            ProcessOrder::Terminate => Ok(to_reply(process.stop(signal, STOP_TIMEOUT).await?)),
-            ProcessOrder::Reset(selected, stall) => {
+            ProcessCommand::Kill => Ok(to_reply(process.kill().await?)),
+            ProcessCommand::PowerOff => Ok(to_reply(self.power_off().await?)),
+            ProcessCommand::Terminate => Ok(to_reply(process.stop(signal, STOP_TIMEOUT).await?)),
+            ProcessCommand::Reset(selected, stall) => {
                 evidence_unless_exited(process.reset_connections(&selected, stall).await, process)
             }
-            ProcessOrder::Pause => evidence_unless_exited(process.pause().await, process),
+            ProcessCommand::Pause => evidence_unless_exited(process.pause().await, process),
             _ => evidence_unless_exited(process.resume().await, process),
         }
     }
@@ -153,7 +156,7 @@ impl Instance {
     }
 
     /// Returns how the last process ended, or `None` if it runs or none was started.
-    pub(super) fn exit(&mut self) -> Result<Option<ExitEvidence>> {
+    pub(super) fn exit_status(&mut self) -> Result<Option<ExitEvidence>> {
         let Some(process) = &mut self.process else { return Ok(None) };
         process.is_running()?;
         Ok(process.exit())
@@ -165,9 +168,9 @@ impl Instance {
         Some((process.pid(), process.waited().ok()?))
     }
 
-    pub(super) fn abandon(&mut self) {
+    pub(super) fn kill_without_wait(&mut self) {
         self.process = None;
-        private_tmp::remove_links(&self.home);
+        private_tmp::remove_links(&self.directory);
     }
 
     fn process(&mut self) -> Result<&mut NodeProcess> {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use sandbox::disk::Orders;
+use sandbox::disk::DiskFaultSettings;
 use sandbox::network::silence::Silence;
 use sandbox::process::ExitEvidence;
 
@@ -17,7 +17,7 @@ impl Instance {
     /// Silences and kills the process. An exited process is not silenced, because no restart would undo that.
     pub(super) async fn power_off(&mut self) -> Result<ExitEvidence> {
         let is_running = self.process()?.is_running()?;
-        let silence = self.silence.as_deref().filter(|_| is_running);
+        let silence = self.packet_blocker.as_deref().filter(|_| is_running);
         let (Some(disk), Some(process)) = (self.data.mounted(), &mut self.process) else {
             begin_silence(silence, &self.name)?;
             return Ok(self.process()?.kill().await?);
@@ -34,22 +34,24 @@ impl Instance {
 
     /// Silences a killed node until its next start, and destroys its sockets. Returns the error text if they remain.
     pub(super) fn discard_connections(&self) -> Result<Option<String>> {
-        let Some(silence) = self.silence.as_deref() else { return Ok(None) };
+        let Some(silence) = self.packet_blocker.as_deref() else { return Ok(None) };
         begin_silence(Some(silence), &self.name)?;
         Ok(silence.discard_connections().err().map(|error| error.to_string()))
     }
 
     /// Makes the node pause at its injected crash point instead of killing itself, so that it can be silenced first.
     /// Returns whether it will pause, which requires that it can be silenced.
-    pub(super) fn set_stop_at_point(&self, stops: bool) -> Result<bool> {
-        let (Some(dir), Some(_)) = (&self.fault_dir, &self.silence) else { return Ok(false) };
-        Orders::set_stop_at_point(dir, stops)
+    pub(super) fn set_pause_at_crash_point(&self, stops: bool) -> Result<bool> {
+        let (Some(dir), Some(_)) = (&self.fault_dir, &self.packet_blocker) else {
+            return Ok(false);
+        };
+        DiskFaultSettings::set_stop_at_point(dir, stops)
             .with_context(|| format!("failed to configure the crash point of {}", self.name))?;
         Ok(stops)
     }
 
     pub(super) fn power_on(&self) -> Result<()> {
-        let result = self.silence.as_deref().map_or(Ok(()), Silence::end);
+        let result = self.packet_blocker.as_deref().map_or(Ok(()), Silence::end);
         result.with_context(|| format!("failed to reconnect {} after a power loss", self.name))
     }
 }

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use plan::fault::{Breakpoint, CorruptionMode, FilePattern};
 use plan::seed::Seed;
 use sandbox::disk::recording::Model;
-use sandbox::disk::{Hits, Observer, Orders, count_entries};
+use sandbox::disk::{DiskFaultCounts, DiskFaultSettings, Observer, count_entries};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use workloads::antithesis::AssertionLog;
@@ -48,7 +48,7 @@ pub(crate) enum MachineRequest {
     /// Changes or inspects the wall clock.
     Clock(ClockRequest),
     /// Sets which file operations fail from now on.
-    OrderDisk(Orders),
+    OrderDisk(DiskFaultSettings),
     /// Returns how many file operations the disk faults have affected since the start of the run.
     Hits,
     /// Returns the number of matching file operations since the first request with this pattern.
@@ -106,13 +106,14 @@ impl Instance {
                 json!(self.data.write_beside(&file, &text)?)
             }
             MachineRequest::Read { file } => {
-                json!(std::fs::read_to_string(self.home.join(file)).ok())
+                json!(std::fs::read_to_string(self.directory.join(file)).ok())
             }
             MachineRequest::Assertions => {
                 json!(self.assertions.as_ref().map(AssertionLog::read).transpose()?)
             }
             MachineRequest::SetProgram(program) => {
-                self.start.program = program.map_or_else(schism_binary, |path| Ok(path.into()))?;
+                self.start_options.program =
+                    program.map_or_else(schism_binary, |path| Ok(path.into()))?;
                 Value::Null
             }
             MachineRequest::SetCommand { command, environment, program } => {
@@ -122,11 +123,14 @@ impl Instance {
                     let remedy = "Check `program` of the fault `restart`";
                     ensure_installed(Path::new(program), self.rootfs.as_ref(), remedy)?;
                 }
-                (self.start.program, self.start.arguments) = (first.into(), arguments.to_vec());
-                self.start.environment.extend(environment);
+                (self.start_options.program, self.start_options.arguments) =
+                    (first.into(), arguments.to_vec());
+                self.start_options.environment.extend(environment);
                 Value::Null
             }
-            MachineRequest::Export(variables) => json!(self.start.environment.extend(variables)),
+            MachineRequest::Export(variables) => {
+                json!(self.start_options.environment.extend(variables))
+            }
             MachineRequest::Executables => json!(self.process()?.executables()),
             MachineRequest::LacksFiles => json!(self.process()?.lacks_files()),
             MachineRequest::DenyFiles => {
@@ -143,7 +147,7 @@ impl Instance {
                 .with_context(|| format!("failed to control the clock of {}", self.name))?,
             MachineRequest::OrderDisk(config) => json!(self.set_disk_faults(&config)?),
             MachineRequest::MarkReady => json!(self.footprint.mark_ready()),
-            MachineRequest::SurveyFiles => json!(self.survey_files()),
+            MachineRequest::SurveyFiles => json!(self.record_written_files()),
             MachineRequest::LocateData => json!(self.footprint.locate(&self.data)),
             MachineRequest::BeginShutdown => {
                 let (signal, port) = (self.stop_signal, self.port);
@@ -151,21 +155,21 @@ impl Instance {
                 Value::Null
             }
             MachineRequest::PollShutdown => {
-                let exit = self.exit()?;
+                let exit = self.exit_status()?;
                 let wrapped = self.shutdown.take_if(|_| exit.is_some());
                 if let Some(shutdown) = &mut self.shutdown {
                     shutdown.advance();
                 }
                 json!(wrapped.and_then(|it| it.exit).or(exit))
             }
-            MachineRequest::Hits => json!(self.hits()?),
+            MachineRequest::Hits => json!(self.disk_fault_counts()?),
             MachineRequest::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
             MachineRequest::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
             MachineRequest::Arm { fault, breakpoint, cuts_power } => {
-                let silence = self.silence.clone().filter(|_| cuts_power);
+                let silence = self.packet_blocker.clone().filter(|_| cuts_power);
                 json!(self.observer()?.arm_with(fault, breakpoint, silence)?)
             }
-            MachineRequest::StopAtPoint(stops) => json!(self.set_stop_at_point(stops)?),
+            MachineRequest::StopAtPoint(stops) => json!(self.set_pause_at_crash_point(stops)?),
             MachineRequest::DiscardConnections => json!(self.discard_connections()?),
             MachineRequest::Disarm { fault, only_if_hit } => {
                 json!(self.observer()?.disarm(fault, only_if_hit))
@@ -195,11 +199,11 @@ impl Instance {
         })
     }
 
-    fn set_disk_faults(&self, config: &Orders) -> Result<()> {
+    fn set_disk_faults(&self, config: &DiskFaultSettings) -> Result<()> {
         let directory = self.fault_dir.as_deref();
         let directory = directory
             .context("the plan has no disk faults, so the node runs without the fault layer")?;
-        let result = config.give(directory);
+        let result = config.write_to(directory);
         result.with_context(|| format!("failed to configure disk faults for {}", self.name))
     }
 
@@ -208,9 +212,9 @@ impl Instance {
         observer.with_context(|| format!("the data directory of {} is not on FUSE", self.name))
     }
 
-    fn hits(&self) -> Result<Hits> {
-        let Some(fault_dir) = &self.fault_dir else { return Ok(Hits::default()) };
-        let mut hits = Hits::read(fault_dir).with_context(|| {
+    fn disk_fault_counts(&self) -> Result<DiskFaultCounts> {
+        let Some(fault_dir) = &self.fault_dir else { return Ok(DiskFaultCounts::default()) };
+        let mut hits = DiskFaultCounts::read(fault_dir).with_context(|| {
             format!("failed to read the disk fault counters in {}", fault_dir.display())
         })?;
         hits.crashes += self.data.mounted().map_or(0, |disk| disk.observer.kills());
@@ -218,7 +222,7 @@ impl Instance {
     }
 
     /// Records which files a running external server writes, before a disk fault.
-    fn survey_files(&mut self) {
+    fn record_written_files(&mut self) {
         let process = self.process.as_ref().filter(|it| it.exit().is_none());
         let processes = process.and_then(|it| it.processes().ok()).unwrap_or_default();
         self.footprint.survey(&self.data, &processes);

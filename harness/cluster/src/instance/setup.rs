@@ -15,7 +15,7 @@ use sandbox::disk::DataDirectory;
 use sandbox::disk::recording::RecorderOptions;
 use sandbox::image::Rootfs;
 use sandbox::network::silence::Silence;
-use sandbox::process::Start;
+use sandbox::process::StartOptions;
 use serde::{Deserialize, Serialize};
 
 use super::{Footprint, Instance, disk_of, write_file};
@@ -26,7 +26,7 @@ pub(crate) struct NodeSetup {
     pub(crate) name: String,
     /// The node's directory.
     pub(crate) home: PathBuf,
-    pub(crate) start: Start,
+    pub(crate) start: StartOptions,
     /// Files to be written into the directory, by name.
     pub(crate) files: BTreeMap<String, String>,
     pub(crate) controls: FaultControls,
@@ -83,10 +83,10 @@ impl Instance {
             namespace.map(|netns| Silence::prepare(netns.as_fd()).map(Arc::new)).transpose()?;
         let mut instance = Instance {
             name,
-            home,
-            start,
+            directory: home,
+            start_options: start,
             network,
-            silence,
+            packet_blocker: silence,
             rootfs,
             clock,
             fault_dir,
@@ -111,7 +111,7 @@ impl Instance {
                 instance.install_fault_injection(&program, port, setup.records_disk)?;
             }
         }
-        for entry in std::fs::read_dir(&instance.home)? {
+        for entry in std::fs::read_dir(&instance.directory)? {
             instance.initial_files.push(entry?.path());
         }
         Ok(instance)
@@ -120,10 +120,10 @@ impl Instance {
     /// Resets a stopped node to its state before the first start, and moves the directory `data` in as its data.
     pub fn reset(&mut self, data: &Path) -> Result<()> {
         // The data is replaced next, but seeding also fills the image's volumes that are outside the data directory.
-        self.seed_new_disk()?;
+        self.populate_new_disk()?;
         self.data.replace_with(data)?;
         (self.is_disk_new, self.assertions) = (false, None);
-        for entry in std::fs::read_dir(&self.home)? {
+        for entry in std::fs::read_dir(&self.directory)? {
             let path = entry?.path();
             if !self.initial_files.contains(&path) {
                 std::fs::remove_file(&path).or_else(|_| std::fs::remove_dir_all(&path))?;
@@ -133,7 +133,7 @@ impl Instance {
     }
 
     /// Copies the initial content of the image's volumes to the disk, if the disk is new or was erased.
-    pub fn seed_new_disk(&mut self) -> Result<()> {
+    pub fn populate_new_disk(&mut self) -> Result<()> {
         match (std::mem::take(&mut self.is_disk_new), &mut self.rootfs) {
             (true, Some(rootfs)) => rootfs.seed_volumes(&self.data),
             _ => Ok(()),
@@ -152,7 +152,7 @@ impl Instance {
 
     fn add_fault_arguments(&mut self) {
         let option = |name: &str, path: &Path| [name.to_owned(), path.display().to_string()];
-        let arguments = &mut self.start.arguments;
+        let arguments = &mut self.start_options.arguments;
         arguments.extend(self.clock.iter().flat_map(|clock| option("--clock", clock.path())));
         arguments.extend(self.fault_dir.iter().flat_map(|path| option("--disk-faults", path)));
     }
@@ -166,10 +166,10 @@ impl Instance {
         if let Some(clock) = &self.clock {
             let preloaded = match &self.rootfs {
                 Some(rootfs) => Some(rootfs.variable(PRELOAD)),
-                None => self.start.environment.get(PRELOAD).map(String::as_str),
+                None => self.start_options.environment.get(PRELOAD).map(String::as_str),
             };
             let variables = preloaded_environment(program.as_ref(), clock.path(), port, preloaded)?;
-            self.start.environment.extend(variables);
+            self.start_options.environment.extend(variables);
             if let Some(rootfs) = &self.rootfs {
                 rootfs.share_file(clock.path())?;
                 rootfs.share_file(&clock.path().with_extension("so"))?;
@@ -177,7 +177,7 @@ impl Instance {
             self.vdso = Some(VdsoClock::new(port));
         }
         if records_disk {
-            let options = RecorderOptions::new(self.home.join("disk-faults/recording"));
+            let options = RecorderOptions::new(self.directory.join("disk-faults/recording"));
             return self.data.record(options, Box::new(|| 0));
         }
         let mounted =

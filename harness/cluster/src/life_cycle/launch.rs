@@ -45,15 +45,19 @@ struct Launcher<'c> {
 
 impl Cluster {
     /// Starts all nodes except the spares for the first time, and sets them up.
-    pub async fn launch(&mut self) -> Result<()> {
+    pub async fn start_nodes(&mut self) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let members = plan.suite.member_names();
-        let contexts = self.contexts(&members);
+        let contexts = self.node_contexts(&members);
         let mut launcher = Launcher::new(self)?;
         launcher.await_nodes(/* is_after_setup */ false).await?;
         let target = plan.suite.cluster.target();
         let setup = target.setup(&plan.suite, SetupScope::Cluster, &contexts);
-        launcher.cluster.supervising(setup).await?.context("`setup` failed to form a cluster")?;
+        launcher
+            .cluster
+            .supervise_during(setup)
+            .await?
+            .context("`setup` failed to form a cluster")?;
         launcher.await_nodes(/* is_after_setup */ true).await?;
         for node in self.nodes.values_mut() {
             node.supervision.has_test_begun = true;
@@ -81,7 +85,7 @@ impl Cluster {
     ) -> Result<Option<String>> {
         let timeout = timeout.or(self.timeouts.startup);
         let node = self.node(name)?;
-        let timeout = timeout.unwrap_or(node.launch.startup);
+        let timeout = timeout.unwrap_or(node.launch.startup_timeout);
         node.supervision.has_test_begun = true;
         node.start().await?;
         let deadline = Instant::now() + timeout;
@@ -91,7 +95,9 @@ impl Cluster {
             }
             node.supervise().await?;
             let began = Instant::now();
-            let Err(error) = node.probe.answers(READY_CHECK_TIMEOUT).await else { return Ok(None) };
+            let Err(error) = node.probe.check_ready(READY_CHECK_TIMEOUT).await else {
+                return Ok(None);
+            };
             if Instant::now() > deadline {
                 return Ok(Some(node.describe_timeout(timeout, &error)));
             }
@@ -118,10 +124,10 @@ impl<'c> Launcher<'c> {
             stages.insert(name.clone(), Stage::Waiting);
             // A job may change the volumes of a node before that starts.
             if let Ok(instance) = cluster.local_instance(name) {
-                instance.seed_new_disk()?;
+                instance.populate_new_disk()?;
             }
         }
-        let longest = cluster.nodes.values().map(|node| node.launch.startup).max();
+        let longest = cluster.nodes.values().map(|node| node.launch.startup_timeout).max();
         let timeout = cluster.timeouts.startup.or(longest).unwrap_or_default();
         let (set_up_nodes, deadline) = (BTreeSet::new(), Instant::now());
         Ok(Launcher { cluster, dependencies, stages, set_up_nodes, timeout, deadline })
@@ -184,7 +190,7 @@ impl<'c> Launcher<'c> {
             let mut failure = node.take_start_failure()?;
             if failure.is_none() {
                 node.supervise().await?;
-                let error = node.advance(stage, is_after_setup, is_late).await.err();
+                let error = node.advance_stage(stage, is_after_setup, is_late).await.err();
                 failure =
                     error.filter(|_| is_late).map(|it| node.describe_timeout(self.timeout, &it));
             }
@@ -205,9 +211,9 @@ impl<'c> Launcher<'c> {
             }
             let plan = Arc::clone(&self.cluster.plan);
             let target = plan.suite.cluster.target();
-            let contexts = self.cluster.contexts(&names);
+            let contexts = self.cluster.node_contexts(&names);
             let setup = target.setup(&plan.suite, SetupScope::Group, &contexts);
-            self.cluster.supervising(setup).await??;
+            self.cluster.supervise_during(setup).await??;
             self.set_up_nodes.extend(names);
             self.deadline = Instant::now() + self.timeout;
             return Ok(true);
@@ -234,7 +240,7 @@ impl Node {
     async fn run_post_start(&mut self) -> Result<()> {
         let node = Arc::clone(&self.probe.node);
         for command in self.launch.container.clone().map_or_default(|it| it.post_start) {
-            while process_directory(&node.home).is_err() && self.is_running() {
+            while process_directory(&node.directory).is_err() && self.is_running() {
                 sleep(PAUSE_MIN).await;
             }
             node.run(&node.in_image(&command), node.timeouts.command()).await?;
@@ -243,7 +249,7 @@ impl Node {
     }
 
     /// Runs the node's next checks, and advances `stage` for each that passes. The error says why it is not ready.
-    async fn advance(
+    async fn advance_stage(
         &mut self,
         stage: &mut Stage,
         is_after_setup: bool,
@@ -294,7 +300,7 @@ impl Node {
         };
         let node = &self.probe.node;
         let is_due = is_late || uptime >= check.next_after(self.supervision.health_checked_at);
-        ensure!(is_due || is_reachable(&node.home, *port)?, "its health check is not due yet");
+        ensure!(is_due || is_reachable(&node.directory, *port)?, "its health check is not due yet");
         let result = node.check_health(check).await;
         self.supervision.health_checked_at = self.uptime().unwrap_or_default();
         result.map(|()| true)
@@ -309,7 +315,7 @@ impl Node {
     fn take_start_failure(&mut self) -> Result<Option<String>> {
         self.handle_exit()?;
         let Some(exit) = self.supervision.crashes.pop() else { return Ok(None) };
-        let mut why = format!("it {}; end of its log: {}", exit.status, exit.ending.excerpt);
+        let mut why = format!("it {}; end of its log: {}", exit.status, exit.log_summary.excerpt);
         let hint = self.probe.target.info.job_hint;
         if exit.status.code == Some(0) && !exit.is_during_test && !hint.is_empty() {
             why.extend([". ", hint]);

@@ -42,7 +42,7 @@ pub struct Supervision {
     /// The crashes that have yet to be reported.
     pub(crate) crashes: Vec<UnplannedExit>,
     /// The exits that do not count as crashes, because they were allowed and the policy has restarted the node.
-    pub tolerated: Vec<UnplannedExit>,
+    pub tolerated_exits: Vec<UnplannedExit>,
     after_start: JoinSet<()>,
 }
 
@@ -56,7 +56,7 @@ struct Backoff {
 pub struct UnplannedExit {
     pub status: ExitEvidence,
     /// The cause and the last lines from the node's log.
-    pub ending: logs::Ending,
+    pub log_summary: logs::ExitSummary,
     pub time: Instant,
     pub uptime: Duration,
     pub is_during_test: bool,
@@ -74,7 +74,7 @@ impl Cluster {
     }
 
     /// Awaits `work`, and applies the restart policies meanwhile.
-    pub async fn supervising<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
+    pub async fn supervise_during<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
         let mut work = Box::pin(work);
         loop {
             // `select!` could cancel a node's start halfway, so supervision and `work` alternate instead.
@@ -103,7 +103,7 @@ impl Cluster {
                 node.handle_exit()?;
             }
             for crash in node.supervision.crashes.drain(..) {
-                let UnplannedExit { status, ending, is_during_shutdown, .. } = crash;
+                let UnplannedExit { status, log_summary: ending, is_during_shutdown, .. } = crash;
                 // The file only helps people who read the logs, so an error is ignored. The history records the crash.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
                 let when = if is_during_shutdown { " during its shutdown" } else { "" };
@@ -197,7 +197,7 @@ impl Node {
         let is_during_test = self.supervision.has_test_begun;
         let exit = UnplannedExit {
             status,
-            ending: self.summarize_log(),
+            log_summary: self.summarize_log(),
             time: Instant::now(),
             uptime,
             is_during_test,
@@ -205,7 +205,7 @@ impl Node {
         };
         let is_allowed = status.code.is_some_and(|code| self.launch.may_exit.allows(code));
         if is_restarting && (is_allowed || !is_during_test) {
-            self.supervision.tolerated.push(exit);
+            self.supervision.tolerated_exits.push(exit);
         } else {
             self.supervision.crashes.push(exit);
         }

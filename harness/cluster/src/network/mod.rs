@@ -19,7 +19,7 @@ use plan::seed::Seed;
 use plan::suite::Suite;
 use results::RunDirectory;
 use sandbox::isolation;
-use sandbox::network::fabric::{Carried, Fabric, Interface};
+use sandbox::network::fabric::{Fabric, Interface, LinkCounters};
 use sandbox::network::relays::Relays;
 pub use sandbox::network::{fabric, relays};
 
@@ -28,7 +28,7 @@ use crate::hosts::Hosts;
 /// Number of packets dropped so far, by directed pair.
 pub type DroppedPackets = BTreeMap<(String, String), u64>;
 /// The packet counters of each impaired link, by `(from, to)`.
-pub type LinkStatistics = BTreeMap<(String, String), Carried>;
+pub type LinkStatistics = BTreeMap<(String, String), LinkCounters>;
 
 /// The port on which a node with an address of its own listens for clients.
 pub const CLIENT_PORT: u16 = 7000;
@@ -37,19 +37,19 @@ pub const PEER_PORT: u16 = 7001;
 
 /// Returns all ports on which the suite's nodes listen, with the client port first.
 pub fn ports(suite: &Suite) -> Vec<u16> {
-    let group_ports = suite.groups().into_iter().filter_map(|group| group.port);
+    let group_ports = suite.tested_groups().into_iter().filter_map(|group| group.port);
     suite.cluster.target().info.ports.clone().into_iter().chain(group_ports).unique().collect()
 }
 
 /// Fails if relays cannot produce the fault `act`. `name` describes the fault in the error message.
 pub(super) fn check_relay_support(act: &Act, name: &str) -> Result<()> {
     ensure!(
-        !act.has(FaultTag::NeedsNamespaces),
+        !act.has_tag(FaultTag::NeedsNamespaces),
         "`{}`{} needs network namespaces, not relays; see `schism doctor`",
         act.kind(),
         if act.links.as_ref().is_some_and(includes_clients) { " with `clients`" } else { "" }
     );
-    let visible = act.impairment.as_ref().map(relays::require_visible).transpose();
+    let visible = act.impairment.as_ref().map(relays::ensure_supported).transpose();
     visible.map(drop).with_context(|| format!("{name} would have no effect"))
 }
 
@@ -57,7 +57,8 @@ fn interfaces(suite: &Suite) -> Vec<Interface> {
     if let Some(interfaces) = suite.cluster.target().info.interfaces.clone() {
         return interfaces;
     }
-    let mut interfaces = Interface::numbered(&[suite.node_names(), suite.support_names()].concat());
+    let mut interfaces =
+        Interface::numbered(&[suite.node_names(), suite.support_node_names()].concat());
     let groups = suite.all_groups();
     for interface in &mut interfaces {
         interface.has_default_route =
@@ -100,7 +101,7 @@ impl Network {
             );
         }
         for (key, impairment) in plan.suite.cluster.permanent_impairments() {
-            let visible = relays::require_visible(&impairment);
+            let visible = relays::ensure_supported(&impairment);
             visible.with_context(|| format!("cluster.{key} is not supported with relays"))?;
         }
         for planned in &plan.faults {
@@ -112,11 +113,11 @@ impl Network {
 
     /// Returns the address of a node.
     pub fn ip(&self, node: &str) -> IpAddr {
-        self.client(node).ip()
+        self.client_address(node).ip()
     }
 
     /// Returns the address where a node listens for clients.
-    pub fn client(&self, node: &str) -> SocketAddr {
+    pub fn client_address(&self, node: &str) -> SocketAddr {
         match self {
             Network::Namespaces(fabric) => (fabric.address(node), CLIENT_PORT).into(),
             Network::Relays(relays) => relays.client(node),
@@ -125,7 +126,7 @@ impl Network {
     }
 
     /// Returns the address at which the node `seen_by` reaches `node`. For a node itself, that is its listen address.
-    pub fn peer(&self, node: &str, seen_by: &str) -> SocketAddr {
+    pub fn peer_address(&self, node: &str, seen_by: &str) -> SocketAddr {
         match self {
             Network::Namespaces(fabric) => (fabric.address(node), PEER_PORT).into(),
             Network::Relays(relays) => relays.peer(node, seen_by),

@@ -23,7 +23,7 @@ pub(crate) struct NetworkFaults {
 }
 
 impl NetworkFaults {
-    pub(crate) fn partition(&self) -> Grudge {
+    pub(crate) fn partitioned_links(&self) -> Grudge {
         self.partitions.values().fold(Grudge::none(), Grudge::union)
     }
 

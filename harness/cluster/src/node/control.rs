@@ -10,7 +10,7 @@ use sandbox::process::{Connections, ExitEvidence, FilesEvidence, ResetEvidence};
 
 use super::{ExpectedExit, Node};
 use crate::READY_CHECK_TIMEOUT;
-use crate::instance::{MachineRequest, ProcessOrder};
+use crate::instance::{MachineRequest, ProcessCommand};
 
 impl Node {
     /// Stalls the `selected` TCP connections for `stall`, then resets them. Returns `None` if the node is not running.
@@ -22,7 +22,7 @@ impl Node {
         if !self.is_running() {
             return Ok(None);
         }
-        let result = self.runner.control(ProcessOrder::Reset(selected, stall)).await;
+        let result = self.runner.control(ProcessCommand::Reset(selected, stall)).await;
         result.context("failed to reset connections; that needs Linux 5.6, and in a container the capability SYS_PTRACE")
     }
 
@@ -50,7 +50,7 @@ impl Node {
     }
 
     pub async fn answers_new_client(&self) -> bool {
-        self.probe.answers(READY_CHECK_TIMEOUT).await.is_ok()
+        self.probe.check_ready(READY_CHECK_TIMEOUT).await.is_ok()
     }
 
     /// Returns the exit status if the node exited while `Cluster::allow_exit` allowed it. The caller must restart it.
@@ -71,14 +71,14 @@ impl Node {
 
     /// Sets the binary for the next start. `None` restores the original: the target's command, or this `schism` binary.
     pub(crate) fn set_program(&mut self, plan: &Plan, program: Option<String>) -> Result<()> {
-        self.upgrade.clone_from(&program);
+        self.upgraded_program.clone_from(&program);
         let target = &self.probe.target;
         // Some targets render their whole start command from the program. For others, only the executable is replaced.
-        if target.info.relaunches {
+        if target.info.relaunches_on_upgrade {
             let mut node = (*self.probe.node).clone();
             node.program = program;
             let launch = target.launch(plan, &node)?;
-            return self.relaunch(launch);
+            return self.replace_launch(launch);
         }
         if !target.supports(Capability::Upgrade) {
             return Ok(());
@@ -88,11 +88,11 @@ impl Node {
     }
 
     /// Uses `launch` for the next start. Writes only changed files, because the server may have edited the others.
-    fn relaunch(&mut self, launch: Launch) -> Result<()> {
+    fn replace_launch(&mut self, launch: Launch) -> Result<()> {
         let Launch { command, mut environment, mut files, program, .. } = launch.clone();
         environment.retain(|name, value| self.launch.environment.get(name) != Some(&*value));
         files.retain(|name, text| self.launch.files.get(name) != Some(&*text));
-        files.into_iter().try_for_each(|(name, text)| self.write(&name, text))?;
+        files.into_iter().try_for_each(|(name, text)| self.write_file(&name, text))?;
         self.launch =
             Launch { fail_on_log: std::mem::take(&mut self.launch.fail_on_log), ..launch };
         self.runner.request(MachineRequest::SetCommand { command, environment, program })

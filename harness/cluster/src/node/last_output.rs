@@ -3,7 +3,7 @@
 
 use std::fs::File;
 
-use logs::Ending;
+use logs::ExitSummary;
 
 use super::Node;
 use crate::instance::LOG;
@@ -12,9 +12,9 @@ use crate::instance::LOG;
 const SEARCHED_BYTES: u64 = 1 << 20;
 
 impl Node {
-    pub(crate) fn summarize_log(&self) -> Ending {
+    pub(crate) fn summarize_log(&self) -> ExitSummary {
         let log = self.directory.join(LOG);
-        self.summarize_log_since(self.log_start).unwrap_or_else(|| Ending {
+        self.summarize_log_since(self.log_start).unwrap_or_else(|| ExitSummary {
             cause: None,
             excerpt: match self.log_start {
                 0 => format!("{} is empty", log.display()),
@@ -24,8 +24,8 @@ impl Node {
     }
 
     /// Summarizes the log after the byte `offset`. Returns `None` if nothing was logged there.
-    pub(super) fn summarize_log_since(&self, offset: u64) -> Option<Ending> {
-        Ending::of(&self.log_since(offset))
+    pub(super) fn summarize_log_since(&self, offset: u64) -> Option<ExitSummary> {
+        ExitSummary::of(&self.log_since(offset))
     }
 
     /// Returns the log after the byte `offset`, but at most its last `SEARCHED_BYTES`.

@@ -16,17 +16,17 @@ use nix::sys::signal::Signal;
 use plan::targets::Launch;
 use results::events::{EventKind, Journal, STORE_EVENTS_FILE};
 pub(super) use runner::NodeRunner;
-use sandbox::disk::Hits;
+use sandbox::disk::DiskFaultCounts;
 use sandbox::process::ExitEvidence;
 pub(super) use server::instance_setup;
 pub use shutdown::has_fatal_signal;
 pub(super) use shutdown::{PANIC_EXIT_CODE, ShutdownScope};
 
-use crate::instance::{MachineRequest, ProcessEnd, ProcessOrder, write_file};
+use crate::instance::{MachineRequest, ProcessCommand, StopResult, write_file};
 use crate::life_cycle::Supervision;
 use crate::marks;
 use crate::members::MemberState;
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 use crate::restarts::{PendingRestart, Shutdown};
 use crate::tasks::JoinSet;
 
@@ -37,13 +37,13 @@ pub struct Node {
     pub directory: PathBuf,
     pub(super) runner: NodeRunner,
     /// Queries the server, and holds the node's name and addresses.
-    pub probe: Probe,
+    pub probe: NodeProbe,
     /// The server's command, environment and files.
     pub launch: Launch,
     /// The name and digest of the node's container image.
     pub(super) image: Option<String>,
-    upgrade: Option<String>,
-    identification: JoinSet<()>,
+    upgraded_program: Option<String>,
+    version_task: JoinSet<()>,
     /// The length of the log when the current process was started.
     log_start: u64,
     /// Whether the disk was erased, and the node has not been ready since.
@@ -51,7 +51,7 @@ pub struct Node {
     /// Whether an erased disk is made durable once the node is ready on it.
     pub(super) syncs_new_disks: bool,
     /// Set while the node shuts down for a graceful restart. `is_started` is false during that time.
-    pub(super) restart: Option<PendingRestart>,
+    pub(super) pending_restart: Option<PendingRestart>,
     /// The results of graceful shutdowns by fault number, until each fault collects its own.
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
     /// Unclean shutdowns that the run has yet to record as reasons for the verdict `Unknown`.
@@ -63,11 +63,11 @@ pub struct Node {
     /// Whether its data was replaced with an old copy, and it has not caught up since.
     pub(super) is_rolled_back: bool,
     /// The exit status of the last process, if it rejected rolled-back or corrupted data.
-    pub(super) exit_on_old_copy: Option<ExitEvidence>,
-    pub(super) fault_counts_at_start: Hits,
+    pub(super) exit_on_bad_data: Option<ExitEvidence>,
+    pub(super) fault_counts_at_start: DiskFaultCounts,
     /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
-    pub(super) state: MemberState,
+    pub(super) member_state: MemberState,
     /// The numbers of the faults that may make the node exit, so that its next exit is no crash.
     pub(super) faults_allowing_exit: BTreeSet<u64>,
     /// The exit status of the last process, if `faults_allowing_exit` allowed the exit.
@@ -88,7 +88,7 @@ pub(super) enum ExpectedExit {
 
 impl Node {
     pub(super) fn new(
-        probe: Probe,
+        probe: NodeProbe,
         launch: Launch,
         runner: NodeRunner,
         directory: PathBuf,
@@ -99,21 +99,21 @@ impl Node {
             probe,
             launch,
             image: None,
-            upgrade: None,
-            identification: JoinSet::default(),
+            upgraded_program: None,
+            version_task: JoinSet::default(),
             log_start: 0,
             has_new_disk: false,
             syncs_new_disks: false,
-            restart: None,
+            pending_restart: None,
             shutdowns: BTreeMap::new(),
             unclean_shutdowns: Vec::new(),
             has_corrupted_disk: false,
             runs_on_corrupt_data: false,
             is_rolled_back: false,
-            exit_on_old_copy: None,
-            fault_counts_at_start: Hits::default(),
+            exit_on_bad_data: None,
+            fault_counts_at_start: DiskFaultCounts::default(),
             is_started: false,
-            state: MemberState::default(),
+            member_state: MemberState::default(),
             faults_allowing_exit: BTreeSet::new(),
             allowed_exit: None,
             supervision: Supervision::default(),
@@ -123,19 +123,19 @@ impl Node {
     /// Starts the process, without waiting for it to answer.
     pub(super) async fn start(&mut self) -> Result<()> {
         // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
-        self.fault_counts_at_start = self.hits().unwrap_or_default();
+        self.fault_counts_at_start = self.disk_fault_counts().unwrap_or_default();
         self.log_start = self.log_length();
         // The variables that the target's `setup` command has exported.
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
             self.runner.request::<()>(MachineRequest::Export(exported))?;
         }
-        self.record(EventKind::Start, "");
-        self.runner.control::<()>(ProcessOrder::Start).await?;
-        self.identify();
+        self.record_event(EventKind::Start, "");
+        self.runner.control::<()>(ProcessCommand::Start).await?;
+        self.record_version();
         self.is_started = true;
         self.begin_supervision();
-        self.exit_on_old_copy = None;
+        self.exit_on_bad_data = None;
         if self.allowed_exit.take().is_some() {
             self.faults_allowing_exit.clear();
         }
@@ -153,15 +153,18 @@ impl Node {
 
     /// Kills the node. Returns `None` if it had exited by itself, even just before the signal arrived.
     pub(super) async fn kill(&mut self) -> Result<Option<ExitEvidence>> {
-        self.kill_by(ProcessOrder::Kill).await
+        self.kill_by(ProcessCommand::Kill).await
     }
 
     /// Kills the node, and suspends its restart policy. Returns `None` if it had exited with no restart scheduled.
-    pub(super) async fn kill_by(&mut self, command: ProcessOrder) -> Result<Option<ExitEvidence>> {
+    pub(super) async fn kill_by(
+        &mut self,
+        command: ProcessCommand,
+    ) -> Result<Option<ExitEvidence>> {
         if !self.is_started {
             return self.suspend_restarts();
         }
-        let ProcessEnd { was_running, exit } = self.end_process(command).await?;
+        let StopResult { was_running, exit } = self.end_process(command).await?;
         let is_our_kill = was_running && exit.signal == Some(Signal::SIGKILL as i32);
         if is_our_kill || self.classify_exit(exit)? == Some(ExpectedExit::BadDisk) {
             self.is_started = false;
@@ -174,14 +177,14 @@ impl Node {
         if !self.is_started {
             return self.suspend_restarts();
         }
-        let ProcessEnd { was_running, exit } = self.shut_down(ShutdownScope::WithPeers).await?;
+        let StopResult { was_running, exit } = self.shut_down(ShutdownScope::WithPeers).await?;
         self.is_started = !was_running;
         Ok(self.suspend_restarts()?.or(was_running.then_some(exit)))
     }
 
-    async fn shut_down(&mut self, scope: ShutdownScope) -> Result<ProcessEnd> {
+    async fn shut_down(&mut self, scope: ShutdownScope) -> Result<StopResult> {
         let log_length = self.log_length();
-        let stopped = self.end_process(ProcessOrder::Terminate).await?;
+        let stopped = self.end_process(ProcessCommand::Terminate).await?;
         if stopped.was_running {
             self.check_shutdown(stopped.exit, log_length, scope)?;
         }
@@ -189,8 +192,8 @@ impl Node {
     }
 
     /// Kills or terminates the process. An error fails the run, so a late exit must not be reported as a crash too.
-    async fn end_process(&mut self, command: ProcessOrder) -> Result<ProcessEnd> {
-        let stopped: ProcessEnd =
+    async fn end_process(&mut self, command: ProcessCommand) -> Result<StopResult> {
+        let stopped: StopResult =
             self.runner.control(command).await.inspect_err(|_| self.is_started = false)?;
         self.record_exit(stopped.exit);
         Ok(stopped)
@@ -200,12 +203,14 @@ impl Node {
     /// *Requires* that the crash point is disarmed, so that the node cannot reach it later.
     pub(super) async fn exit_at_crash_point(
         &mut self,
-        command: ProcessOrder,
+        command: ProcessCommand,
     ) -> Result<Option<ExitEvidence>> {
-        if !self.is_started || self.hits()?.crashes <= self.fault_counts_at_start.crashes {
+        if !self.is_started
+            || self.disk_fault_counts()?.crashes <= self.fault_counts_at_start.crashes
+        {
             return Ok(None);
         }
-        let ProcessEnd { exit, .. } = self.end_process(command).await?;
+        let StopResult { exit, .. } = self.end_process(command).await?;
         let has_reached_point = self.classify_exit(exit)? == Some(ExpectedExit::CrashPoint);
         self.is_started = !has_reached_point;
         Ok(has_reached_point.then_some(exit))
@@ -217,14 +222,14 @@ impl Node {
     /// is irrelevant: it may heal just before the node exits, or be active without any effect.
     pub(super) fn classify_exit(&mut self, exit: ExitEvidence) -> Result<Option<ExpectedExit>> {
         let is_killed = exit.signal == Some(Signal::SIGKILL as i32);
-        if is_killed && self.hits()?.crashes > self.fault_counts_at_start.crashes {
+        if is_killed && self.disk_fault_counts()?.crashes > self.fault_counts_at_start.crashes {
             return Ok(Some(ExpectedExit::CrashPoint));
         }
         // Some targets reject bad data with code 254 or 255. For others any exit counts, because etcd, for one, panics.
-        let is_refusal =
-            !self.probe.target.info.refuses_foreign_data || matches!(exit.code, Some(254 | 255));
+        let is_refusal = !self.probe.target.info.rejects_foreign_data_dir
+            || matches!(exit.code, Some(254 | 255));
         if (self.is_rolled_back || self.runs_on_corrupt_data) && is_refusal {
-            self.exit_on_old_copy = Some(exit);
+            self.exit_on_bad_data = Some(exit);
             return Ok(Some(ExpectedExit::BadDisk));
         }
         let has_bad_disk = self.has_corrupted_disk || self.has_disk_failed()?;
@@ -237,22 +242,22 @@ impl Node {
 
     /// Returns whether a fault has made a file operation fail since the process was started.
     pub(super) fn has_disk_failed(&mut self) -> Result<bool> {
-        Ok(self.hits()?.failures() > self.fault_counts_at_start.failures())
+        Ok(self.disk_fault_counts()?.failures() > self.fault_counts_at_start.failures())
     }
 
     /// Returns the disk fault counters since the start of the run. They are zero if the plan has no disk faults.
-    pub(super) fn hits(&mut self) -> Result<Hits> {
+    pub(super) fn disk_fault_counts(&mut self) -> Result<DiskFaultCounts> {
         self.runner.request(MachineRequest::Hits)
     }
 
     /// Shuts the node down for good, and writes how it ended beside its log.
     pub(super) async fn stop(&mut self, scope: ShutdownScope) -> Result<()> {
-        if std::mem::take(&mut self.is_started) || self.restart.take().is_some() {
-            let ProcessEnd { exit, .. } = self.shut_down(scope).await?;
+        if std::mem::take(&mut self.is_started) || self.pending_restart.take().is_some() {
+            let StopResult { exit, .. } = self.shut_down(scope).await?;
             let result = std::fs::write(self.directory.join("exit"), format!("{exit}\n"));
             result.context("failed to record the node's exit status")?;
         }
-        while self.identification.join_next().await.is_some() {}
+        while self.version_task.join_next().await.is_some() {}
         if let Some(shapes) = self.runner.request::<Option<String>>(MachineRequest::FileShapes)? {
             write_file(&self.directory.join("file-operations"), &shapes)?;
         }
@@ -267,7 +272,7 @@ impl Node {
     }
 
     /// Writes a file into the node's directory. The run directory keeps a copy of what is on a host.
-    pub(super) fn write(&mut self, file: &str, text: String) -> Result<()> {
+    pub(super) fn write_file(&mut self, file: &str, text: String) -> Result<()> {
         if self.runner.is_remote() {
             write_file(&self.directory.join(file), &text)?;
         }
@@ -276,17 +281,21 @@ impl Node {
 
     /// Returns the exit status if the process has exited and that is not handled yet. Records the exit as an event.
     pub(super) fn poll_exit(&mut self) -> Result<Option<ExitEvidence>> {
-        Ok(self.runner.exit()?.filter(|_| self.is_started).inspect(|exit| self.record_exit(*exit)))
+        Ok(self
+            .runner
+            .exit_status()?
+            .filter(|_| self.is_started)
+            .inspect(|exit| self.record_exit(*exit)))
     }
 
-    pub(super) fn record(&self, kind: EventKind, text: &str) {
+    pub(super) fn record_event(&self, kind: EventKind, text: &str) {
         self.probe.journal.record(&self.probe.node.name, kind, text);
     }
 
     pub(super) fn record_exit(&self, exit: ExitEvidence) {
         let has_completed = exit.code == Some(0) && !self.receives_faults();
         let remark = if has_completed { Journal::COMPLETED } else { "" };
-        self.record(EventKind::Exit, &format!("{exit}{remark}"));
+        self.record_event(EventKind::Exit, &format!("{exit}{remark}"));
     }
 }
 
@@ -296,7 +305,7 @@ mod tests {
     use std::sync::Arc;
 
     use bundled::BundledStore;
-    use sandbox::process::Start;
+    use sandbox::process::StartOptions;
 
     use super::*;
     use crate::instance::{FaultControls, Instance, NodeSetup};
@@ -308,7 +317,8 @@ mod tests {
     /// Returns a node whose process is a shell that runs `script`, with a disk that takes orders.
     async fn node(home: &Path, script: &str) -> Node {
         let arguments = vec!["-c".to_owned(), script.to_owned()];
-        let start = Start { program: "/bin/sh".into(), arguments, ..Start::default() };
+        let start =
+            StartOptions { program: "/bin/sh".into(), arguments, ..StartOptions::default() };
         let instance = NodeSetup {
             records_disk: false,
             name: "n1".to_owned(),
@@ -320,7 +330,7 @@ mod tests {
             has_disk_faults: true,
         };
         let runner = NodeRunner::Local(Box::new(Instance::create(instance, None, None).unwrap()));
-        let probe = Probe::at(Arc::new(BundledStore), ([127, 0, 0, 1], 1).into());
+        let probe = NodeProbe::for_address(Arc::new(BundledStore), ([127, 0, 0, 1], 1).into());
         let mut node = Node::new(probe, Launch::new(["sh"]), runner, home.to_owned());
         node.start().await.unwrap();
         node
@@ -334,14 +344,14 @@ mod tests {
             [KILLED, PANIC_EXIT_CODE].map(|exit| node.classify_exit(exit).unwrap())
         };
         assert_eq!(excuses(&mut node), [None, None]);
-        let reached = Hits { crashes: 1, slow_syncs: 9, ..Hits::default() };
+        let reached = DiskFaultCounts { crashes: 1, slow_syncs: 9, ..DiskFaultCounts::default() };
         reached.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::CrashPoint), None]);
         node.fault_counts_at_start = reached;
         assert_eq!(excuses(&mut node), [None, None], "the point was reached by an earlier process");
-        Hits { full: 1, ..reached }.save(&home.path().join("disk-faults")).unwrap();
+        DiskFaultCounts { full: 1, ..reached }.save(&home.path().join("disk-faults")).unwrap();
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
-        node.fault_counts_at_start = Hits { full: 1, ..reached };
+        node.fault_counts_at_start = DiskFaultCounts { full: 1, ..reached };
         assert_eq!(excuses(&mut node), [None, None], "an earlier process was refused the write");
         node.has_corrupted_disk = true;
         assert_eq!(excuses(&mut node), [Some(ExpectedExit::BadDisk); 2]);
@@ -352,13 +362,15 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let mut node = node(home.path(), "while :; do sleep 1; done").await;
         assert_eq!(
-            node.exit_at_crash_point(ProcessOrder::Kill).await.unwrap(),
+            node.exit_at_crash_point(ProcessCommand::Kill).await.unwrap(),
             None,
             "the node has not reached the point"
         );
         assert_eq!(node.poll_exit().unwrap(), None, "the node must still run");
-        Hits { crashes: 1, ..Hits::default() }.save(&home.path().join("disk-faults")).unwrap();
-        assert_eq!(node.exit_at_crash_point(ProcessOrder::Kill).await.unwrap(), Some(KILLED));
+        DiskFaultCounts { crashes: 1, ..DiskFaultCounts::default() }
+            .save(&home.path().join("disk-faults"))
+            .unwrap();
+        assert_eq!(node.exit_at_crash_point(ProcessCommand::Kill).await.unwrap(), Some(KILLED));
         assert!(!node.is_started, "the end must not be reported as a crash later");
     }
 

@@ -9,7 +9,7 @@ use sandbox::process::ExitEvidence;
 use serde::de::DeserializeOwned;
 
 use crate::hosts::{Agent, NodeCall};
-use crate::instance::{Instance, MachineRequest, ProcessOrder};
+use crate::instance::{Instance, MachineRequest, ProcessCommand};
 use crate::machine::Machine;
 
 pub(crate) enum NodeRunner {
@@ -28,18 +28,21 @@ impl NodeRunner {
     }
 
     /// Starts or signals the process, and awaits the effect. `T` is the reply type that the variant documents.
-    pub(crate) async fn control<T: DeserializeOwned>(&mut self, order: ProcessOrder) -> Result<T> {
+    pub(crate) async fn control<T: DeserializeOwned>(
+        &mut self,
+        order: ProcessCommand,
+    ) -> Result<T> {
         let reply = match self {
             NodeRunner::Local(instance) => instance.execute(order).await,
-            NodeRunner::Remote(agent) => agent.ask(NodeCall::Order(order)).await,
+            NodeRunner::Remote(agent) => agent.call_node(NodeCall::Order(order)).await,
         };
         Ok(serde_json::from_value(reply?)?)
     }
 
     /// Returns how the last process ended, or `None` if it runs or none was started.
-    pub(super) fn exit(&mut self) -> Result<Option<ExitEvidence>> {
+    pub(super) fn exit_status(&mut self) -> Result<Option<ExitEvidence>> {
         match self {
-            NodeRunner::Local(instance) => instance.exit(),
+            NodeRunner::Local(instance) => instance.exit_status(),
             NodeRunner::Remote(agent) => Ok(agent.status()?.exit),
         }
     }
@@ -60,9 +63,9 @@ impl NodeRunner {
     }
 
     /// Kills a process on this machine without waiting for its end.
-    pub(crate) fn abandon(&mut self) {
+    pub(crate) fn kill_without_wait(&mut self) {
         if let NodeRunner::Local(instance) = self {
-            instance.abandon();
+            instance.kill_without_wait();
         }
     }
 

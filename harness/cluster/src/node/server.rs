@@ -8,14 +8,18 @@ use plan::Plan;
 use plan::fault::{Act, FaultTag};
 use plan::targets::Launch;
 use sandbox::isolation::private_tmp;
-use sandbox::process::Start;
+use sandbox::process::StartOptions;
 use sandbox::process::output::PIPE_VARIABLE;
 
 use crate::instance::{FaultControls, NodeSetup};
-use crate::probe::Probe;
+use crate::probe::NodeProbe;
 
 /// Returns the setup of a node. It enables only the kinds of fault injection that the faults in `plan` need.
-pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> Result<NodeSetup> {
+pub(crate) fn instance_setup(
+    plan: &Plan,
+    probe: &NodeProbe,
+    mut launch: Launch,
+) -> Result<NodeSetup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
     // An unmodified (`Outside`) server runs in a sandbox, whose directory (`container`) is the node's own (`home`).
@@ -26,9 +30,12 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
         }
         let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =
-            launch.install.unwrap_or("Install it, or name its path in `target`".to_owned());
+            launch.install_hint.unwrap_or("Install it, or name its path in `target`".to_owned());
         let (port, stop_signal) = (node.address.port(), launch.stop_signal);
-        (FaultControls::Outside { program, port, remedy, stop_signal }, Some(node.home.clone()))
+        (
+            FaultControls::Outside { program, port, remedy, stop_signal },
+            Some(node.directory.clone()),
+        )
     } else {
         (FaultControls::Options, None)
     };
@@ -36,8 +43,8 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
     let acts = || plan.faults.iter().map(|fault| &fault.act);
     Ok(NodeSetup {
         name: node.name.clone(),
-        home: node.home.clone(),
-        start: Start {
+        home: node.directory.clone(),
+        start: StartOptions {
             program,
             arguments: command.collect(),
             environment: launch.environment,
@@ -45,7 +52,7 @@ pub(crate) fn instance_setup(plan: &Plan, probe: &Probe, mut launch: Launch) -> 
         },
         files: launch.files,
         controls,
-        has_clock_faults: acts().any(|act| act.has(FaultTag::SkewsClock)),
+        has_clock_faults: acts().any(|act| act.has_tag(FaultTag::SkewsClock)),
         records_disk: acts().any(|act| act.records_disk),
         has_disk_faults: acts().any(Act::intercepts_disk),
     })

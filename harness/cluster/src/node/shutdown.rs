@@ -37,7 +37,7 @@ enum ShutdownOutcome {
 
 /// The most severe message that a node has logged since it was asked to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Logged {
+enum LogSeverity {
     Nothing,
     /// A fatal error or an exception, which may only acknowledge the signal.
     Error,
@@ -45,12 +45,14 @@ enum Logged {
     Panic,
 }
 
-impl Logged {
-    fn from_cause(cause: Option<&str>) -> Logged {
+impl LogSeverity {
+    fn from_cause(cause: Option<&str>) -> LogSeverity {
         match cause.map(str::to_lowercase) {
-            None => Logged::Nothing,
-            Some(cause) if cause.contains("panic") || cause.contains("assert") => Logged::Panic,
-            Some(_) => Logged::Error,
+            None => LogSeverity::Nothing,
+            Some(cause) if cause.contains("panic") || cause.contains("assert") => {
+                LogSeverity::Panic
+            }
+            Some(_) => LogSeverity::Error,
         }
     }
 }
@@ -69,15 +71,16 @@ pub fn has_fatal_signal(exit: ExitEvidence) -> bool {
     )
 }
 
-fn classify(exit: ExitEvidence, logged: Logged, scope: ShutdownScope) -> ShutdownOutcome {
+fn classify(exit: ExitEvidence, logged: LogSeverity, scope: ShutdownScope) -> ShutdownOutcome {
     use Signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     let is_alone = scope == ShutdownScope::Alone;
-    let logged = if scope == ShutdownScope::WithDependencies { Logged::Nothing } else { logged };
+    let logged =
+        if scope == ShutdownScope::WithDependencies { LogSeverity::Nothing } else { logged };
     match (exit_signal(exit), exit.code) {
         _ if has_fatal_signal(exit) => ShutdownOutcome::Crash,
         // The log and the exit code disagree: another thread has panicked, or the stop signal raised an exception.
-        (None, Some(0)) if logged == Logged::Panic => ShutdownOutcome::Unclean,
-        (None, Some(1)) if logged == Logged::Error => ShutdownOutcome::Unclean,
+        (None, Some(0)) if logged == LogSeverity::Panic => ShutdownOutcome::Unclean,
+        (None, Some(1)) if logged == LogSeverity::Error => ShutdownOutcome::Unclean,
         // Dying of SIGTERM or SIGINT is a normal way to stop. The other stop signals need a handler, so they are clean
         // only as the exit code of a shell that has trapped and forwarded them.
         (Some(SIGTERM | SIGINT), _)
@@ -86,7 +89,7 @@ fn classify(exit: ExitEvidence, logged: Logged, scope: ShutdownScope) -> Shutdow
         (Some(_), _) if is_alone => ShutdownOutcome::Unclean,
         // The harness sent the signal: a wrapper died of the stop signal, or a slow node got SIGKILL.
         (Some(_), _) => ShutdownOutcome::Clean,
-        (None, _) if logged != Logged::Nothing => ShutdownOutcome::Crash,
+        (None, _) if logged != LogSeverity::Nothing => ShutdownOutcome::Crash,
         (None, Some(PANIC_EXIT_CODE)) if scope != ShutdownScope::WithDependencies => {
             ShutdownOutcome::Crash
         }
@@ -110,7 +113,7 @@ impl Node {
                 || self.launch.may_exit.allows(code)
         });
         let log_end = self.summarize_log_since(log_length);
-        let logged = Logged::from_cause(log_end.as_ref().and_then(|log| log.cause.as_deref()));
+        let logged = LogSeverity::from_cause(log_end.as_ref().and_then(|log| log.cause.as_deref()));
         let outcome = classify(exit, logged, scope);
         if is_expected_code
             || outcome == ShutdownOutcome::Clean
@@ -119,11 +122,11 @@ impl Node {
             return Ok(());
         }
         let log_end =
-            log_end.unwrap_or_else(|| logs::Ending { cause: None, ..self.summarize_log() });
+            log_end.unwrap_or_else(|| logs::ExitSummary { cause: None, ..self.summarize_log() });
         if outcome == ShutdownOutcome::Crash {
             self.supervision.crashes.push(UnplannedExit {
                 status: exit,
-                ending: log_end,
+                log_summary: log_end,
                 time: Instant::now(),
                 uptime: Duration::ZERO,
                 is_during_test: true,
@@ -144,7 +147,7 @@ impl Node {
             self.has_corrupted_disk || self.runs_on_corrupt_data || self.is_rolled_back;
         Ok(has_bad_disk
             || !self.faults_allowing_exit.is_empty()
-            || self.state != MemberState::Member && !has_fatal_signal(exit)
+            || self.member_state != MemberState::Member && !has_fatal_signal(exit)
             || self.has_disk_failed()?)
     }
 }
@@ -187,7 +190,7 @@ mod tests {
         ] {
             let outcomes =
                 [ShutdownScope::Alone, ShutdownScope::WithPeers, ShutdownScope::WithDependencies]
-                    .map(|it| classify(exit, Logged::from_cause(cause), it));
+                    .map(|it| classify(exit, LogSeverity::from_cause(cause), it));
             assert_eq!(outcomes, expected, "{exit}, {cause:?}");
         }
     }

@@ -113,7 +113,7 @@ impl CommandSubject {
                 {
                     return Ok(Some(symptom));
                 }
-                self.disk().mark()?;
+                self.disk().current_crash_point()?;
                 self.run("the write after the recovery", write, Prints::Acknowledgements, None)
             }
             (Steps::Recover | Steps::RecoverAndWrite | Steps::Write, _) => self.read("the check"),
@@ -204,8 +204,10 @@ impl Subject for CommandSubject {
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         self.mount(RecorderOptions { watches_outside: !has_fault, ..options })?;
         // The times of files lag behind the system's clock.
-        let (first, start) =
-            (self.disk().mark()?, File::create(&self.shell.output)?.metadata()?.modified()?);
+        let (first, start) = (
+            self.disk().current_crash_point()?,
+            File::create(&self.shell.output)?.metadata()?.modified()?,
+        );
         let mut recorded = Recorded { first, ready: first, ..Recorded::default() };
         let workload =
             self.run("the workload", &self.commands.workload, Prints::Acknowledgements, None)?;
@@ -216,12 +218,12 @@ impl Subject for CommandSubject {
             u64::from(self.commands.setup.is_none() && (self.position > 0 || has_fault));
         if has_fault {
             recorded.after_restart = self.read_write_read()?;
-            recorded.last = self.disk().mark()?;
+            recorded.last = self.disk().current_crash_point()?;
         } else {
             require_success(workload)?;
             self.note_outside_files(&mut recorded, start)?;
             let outcome = self.read_write_read()?;
-            let after_write = self.disk().mark()?;
+            let after_write = self.disk().current_crash_point()?;
             require_success(outcome)?;
             self.note_limits(&mut recorded)?;
             let crashes_write = self.commands.write.is_some()
@@ -248,7 +250,7 @@ impl Subject for CommandSubject {
         let Some(options) = &check.recorder else { return self.run_steps(check.steps) };
         self.mount(options.clone())?;
         let outcome = self.run_steps(check.steps)?;
-        self.disk().mark()?;
+        self.disk().current_crash_point()?;
         self.shell.data.unmount()?;
         fs::write(options.directory.join(ACKNOWLEDGED), &*self.shell.terminal.output())?;
         Ok(outcome)

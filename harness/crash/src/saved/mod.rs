@@ -125,7 +125,7 @@ impl SavedState {
             Worker::start(&subject, &scratch, Storage::Memory, &goes_on).or_else(|error| {
                 scratch.work = own_path;
                 Worker::start(&subject, &scratch, Storage::Memory, &goes_on).inspect(|_| {
-                    monitor.note(&format!(
+                    monitor.print_note(&format!(
                         "note: the data has another path than it had in the test: {error}"
                     ));
                 })

@@ -223,7 +223,7 @@ impl Trial<'_> {
             cause.suggestion = suggestion;
             (cause.number, cause.states) = (at + 1, earlier.map_or(1, |it| it.states + 1));
             (cause.symptom, cause.output) = (symptom.summary, symptom.detail);
-            cause.directory = self.search.options.home.join(format!("cause-{}", cause.number));
+            cause.directory = self.search.options.directory.join(format!("cause-{}", cause.number));
             cause.repeat =
                 format!("{} {}", self.search.options.replay_command, shell_word(&cause.directory));
             report.causes.resize_with((at + 1).max(index.by_key.len()), Cause::default);
@@ -259,7 +259,11 @@ impl Trial<'_> {
     }
 
     fn save(&self, worker: &mut Worker<'_>, state: Candidate<'_>, cause: &Cause) -> Result<()> {
-        self.search.monitor.note(&format!("found cause {}: {}", cause.number, cause.heading()));
+        self.search.monitor.print_note(&format!(
+            "found cause {}: {}",
+            cause.number,
+            cause.heading()
+        ));
         let _ = std::fs::remove_dir_all(&cause.directory);
         state.files.write_to(&cause.directory.join(DATA))?;
         state.run.write_trace(&cause.directory.join("trace.txt"))?;

@@ -88,7 +88,7 @@ pub struct Options {
     /// The delay of each fsync during the workload.
     pub fsync_delay: Duration,
     /// The directory for the results.
-    pub home: PathBuf,
+    pub directory: PathBuf,
     /// The command that checks a saved state, without its argument.
     pub replay_command: String,
 }
@@ -100,7 +100,7 @@ pub trait Monitor: Sync {
     /// Shows the progress, if an update is due.
     fn show_status(&self, status: &dyn Fn() -> String);
     /// Prints a line.
-    fn note(&self, text: &str);
+    fn print_note(&self, text: &str);
 }
 
 /// A search over the recordings of one program.
@@ -131,7 +131,7 @@ impl<'a> Search<'a> {
             waivers: options.waivers.clone(),
             ..Report::default()
         };
-        let (scratch, start) = (Scratch::create(&options.home)?, Instant::now());
+        let (scratch, start) = (Scratch::create(&options.directory)?, Instant::now());
         Ok(Search {
             options,
             monitor,
@@ -169,7 +169,7 @@ impl<'a> Search<'a> {
             // A violation counts, whatever goes wrong later.
             Err(error) if self.has_violation() => {
                 self.report().has_given_up = true;
-                self.monitor.note(&format!("stopped early: {error:#}"));
+                self.monitor.print_note(&format!("stopped early: {error:#}"));
             }
             result => result?,
         }
@@ -185,7 +185,7 @@ impl<'a> Search<'a> {
     pub fn finish(self) -> Result<Report> {
         let mut report = self.report.into_inner().unwrap_or_else(PoisonError::into_inner);
         report.duration_ms = self.start.elapsed().as_millis() as u64;
-        report.write(&self.options.home)?;
+        report.write(&self.options.directory)?;
         Ok(report)
     }
 }

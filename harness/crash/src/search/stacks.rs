@@ -71,7 +71,9 @@ impl Trial<'_> {
             return Ok(());
         }
         if !CallStack::is_available() {
-            self.search.monitor.note("note: install gdb to see the call stacks of each cause");
+            self.search
+                .monitor
+                .print_note("note: install gdb to see the call stacks of each cause");
             return Ok(());
         }
         "recording call stacks".clone_into(&mut self.search.report().phase);

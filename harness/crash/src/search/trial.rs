@@ -101,13 +101,13 @@ impl<'a> Trial<'a> {
 
     pub(super) fn run(&mut self) -> Result<()> {
         let Search { options, monitor, .. } = self.search;
-        monitor.note(&format!(
+        monitor.print_note(&format!(
             "seed {}: recording the file operations of {}",
             self.seed, options.suite
         ));
         let (run, mut recorder) = self.record(None)?;
         self.search.report().gaps.extend(run.facts.gaps.iter().cloned());
-        run.write_trace(&options.home.join(format!("trace-{}.txt", self.seed)))?;
+        run.write_trace(&options.directory.join(format!("trace-{}.txt", self.seed)))?;
         self.has_large_files = run.recording.base_bytes() >= large_files::BYTES_MIN;
         let mut worker = self.take_worker()?;
         let unknown = match run.facts.unknown.clone() {

@@ -143,7 +143,7 @@ pub(crate) struct CustomAct {
     options: Options,
 }
 
-affects!(CustomAct.nodes);
+impl_affected!(CustomAct.nodes);
 
 /// Adapts a [`CustomFault`] to the internal trait [`Fault`].
 struct Custom<T>(PhantomData<T>);

@@ -24,7 +24,7 @@ pub(super) struct ChangeMonitor {
     /// Set once the members' latest view of the membership includes the change.
     pub(super) has_begun: Arc<AtomicBool>,
     /// Publishes why the change is not complete yet, for the fault's evidence.
-    pub(super) waits_for: watch::Sender<String>,
+    pub(super) wait_reason: watch::Sender<String>,
 }
 
 impl ChangeMonitor {
@@ -40,7 +40,7 @@ impl ChangeMonitor {
             let views = members::query_views_during(&self.nodes, Some(self.change.node())).await;
             let wait_reason = match views {
                 Err(error) => format!("{error:#}"),
-                Ok(survey) if self.change.is_in(&survey.latest) => {
+                Ok(survey) if self.change.has_begun_in(&survey.latest) => {
                     self.has_begun.store(true, Ordering::Relaxed);
                     match survey.check_converged() {
                         Ok(()) => return Ok(survey),
@@ -51,11 +51,11 @@ impl ChangeMonitor {
                     if !latest.has_member(name)
                         || latest.lacks_epoch && name == self.change.node() =>
                 {
-                    self.waits_for.borrow().clone()
+                    self.wait_reason.borrow().clone()
                 }
-                Ok(_) if should_give_up => return Err(self.waits_for.borrow().clone()),
+                Ok(_) if should_give_up => return Err(self.wait_reason.borrow().clone()),
                 Ok(_) => {
-                    let result = node.request(&self.change, REQUEST_TIMEOUT).await;
+                    let result = node.request_change(&self.change, REQUEST_TIMEOUT).await;
                     may_have_begun |= !matches!(result, Err(ChangeError::Refused(_)));
                     match (result, &self.change) {
                         (Err(error), _) => error.to_string(),
@@ -64,7 +64,7 @@ impl ChangeMonitor {
                     }
                 }
             };
-            self.waits_for.send_replace(wait_reason);
+            self.wait_reason.send_replace(wait_reason);
             sleep(POLL_INTERVAL).await;
         }
         unreachable!("a cluster has nodes")

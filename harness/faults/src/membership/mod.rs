@@ -51,7 +51,7 @@ enum Stage {
     AwaitingDown(JoinHandle<()>),
     Changing(JoinHandle<Result<MembershipViews, String>>),
     /// The change is complete, but the member that left still runs.
-    Ending(Box<MembershipViews>),
+    AwaitingExit(Box<MembershipViews>),
     Over,
 }
 
@@ -64,7 +64,7 @@ pub struct MembershipChange {
     /// Whether the members' view includes the change. From then on the fault counts as effective.
     has_begun: Arc<AtomicBool>,
     /// Why the change is not complete yet. It becomes evidence if the fault does not finish.
-    waits_for: watch::Sender<String>,
+    wait_reason: watch::Sender<String>,
     started_at: Option<Instant>,
     /// The members' views of the membership before the change.
     before: Option<MembershipViews>,
@@ -79,7 +79,7 @@ impl Stage {
         match self {
             Stage::Surveying(task) | Stage::Changing(task) => task.abort(),
             Stage::AwaitingDown(task) => task.abort(),
-            Stage::Ending(_) | Stage::Over => {}
+            Stage::AwaitingExit(_) | Stage::Over => {}
         }
     }
 }
@@ -97,7 +97,7 @@ impl MembershipChange {
             stage: Stage::Over,
             is_ending: Arc::default(),
             has_begun: Arc::default(),
-            waits_for: watch::Sender::new(NO_REPLY_YET.to_owned()),
+            wait_reason: watch::Sender::new(NO_REPLY_YET.to_owned()),
             started_at: None,
             before: None,
             refusals: 0,
@@ -105,7 +105,7 @@ impl MembershipChange {
         }
     }
 
-    fn survey(&mut self, cx: &mut FaultContext<'_>) {
+    fn start_survey(&mut self, cx: &mut FaultContext<'_>) {
         let nodes = cx.cluster.members().peers_of(self.change.node());
         self.stage = Stage::Surveying(spawn(survey_before_change(nodes)));
     }
@@ -124,7 +124,7 @@ impl MembershipChange {
                 return self.destroy_member(lost, cx).await;
             }
             Change::Join { node, replaces: None } => {
-                cx.cluster.members().admit(&node, None).await?;
+                cx.cluster.members().start_joining(&node, None).await?;
             }
             Change::Leave { node } => cx.cluster.members().mark_leaving(&node)?,
             Change::Remove { node, .. } => {
@@ -141,7 +141,7 @@ impl MembershipChange {
     }
 
     async fn destroy_member(&mut self, member: String, cx: &mut FaultContext<'_>) -> Result<()> {
-        let Some(exit) = cx.cluster.members().lose(&member).await? else {
+        let Some(exit) = cx.cluster.members().destroy(&member).await? else {
             cx.evidence.note("not applied", format!("{member} was not running"));
             self.stage = Stage::Over;
             return Ok(());
@@ -153,10 +153,10 @@ impl MembershipChange {
 
     /// Waits in the background until the others have marked `member` down, because they refuse to remove a live member.
     fn await_down(&mut self, member: String, cx: &mut FaultContext<'_>) {
-        self.waits_for.send_replace(format!("the members have not marked {member} down"));
+        self.wait_reason.send_replace(format!("the members have not marked {member} down"));
         let nodes = cx.cluster.members().peers_of(self.change.node());
         self.stage = Stage::AwaitingDown(spawn(async move {
-            while !members::survey(&nodes).await.is_ok_and(|views| views.is_down(&member)) {
+            while !members::query_views(&nodes).await.is_ok_and(|views| views.is_down(&member)) {
                 sleep(POLL_INTERVAL).await;
             }
         }));
@@ -181,7 +181,7 @@ impl MembershipChange {
             change: self.change.clone(),
             is_ending: self.is_ending.clone(),
             has_begun: self.has_begun.clone(),
-            waits_for: self.waits_for.clone(),
+            wait_reason: self.wait_reason.clone(),
         };
         self.stage = Stage::Changing(spawn(monitor.run()));
     }
@@ -213,11 +213,11 @@ impl MembershipChange {
         after: Box<MembershipViews>,
     ) -> Result<()> {
         if let Change::Leave { node } | Change::Remove { node, .. } = &self.change {
-            cx.cluster.members().retire(node).await?;
+            cx.cluster.members().stop_removed(node).await?;
             let MemberState::Spare(Some(exit)) = cx.cluster.members().state(node)? else {
-                self.waits_for
+                self.wait_reason
                     .send_replace(format!("{node} is no longer a member, but still runs"));
-                self.stage = Stage::Ending(after);
+                self.stage = Stage::AwaitingExit(after);
                 return Ok(());
             };
             cx.evidence.note("exit", exit.to_string());
@@ -235,7 +235,7 @@ impl MembershipChange {
 #[async_trait]
 impl Nemesis for MembershipChange {
     async fn inject(&mut self, mut cx: FaultContext<'_>) -> Result<()> {
-        self.survey(&mut cx);
+        self.start_survey(&mut cx);
         Ok(())
     }
 
@@ -250,21 +250,21 @@ impl Nemesis for MembershipChange {
                     let listed: Vec<_> = before.latest.members.keys().collect();
                     let why =
                         format!("`membership.list` shows {listed:?}, which are not the members");
-                    self.waits_for.send_replace(why);
-                    self.survey(&mut cx);
+                    self.wait_reason.send_replace(why);
+                    self.start_survey(&mut cx);
                 }
                 Ok(before) => {
                     self.before = Some(before);
                     self.begin(&mut cx).await?;
                 }
                 Err(why) => {
-                    self.waits_for.send_replace(why);
-                    self.survey(&mut cx);
+                    self.wait_reason.send_replace(why);
+                    self.start_survey(&mut cx);
                 }
             },
             Stage::AwaitingDown(task) if task.is_finished() => {
                 if let Change::Join { node, replaces } = &self.change {
-                    cx.cluster.members().admit(node, replaces.as_deref()).await?;
+                    cx.cluster.members().start_joining(node, replaces.as_deref()).await?;
                 }
                 self.start_monitor(&mut cx);
             }
@@ -280,8 +280,9 @@ impl Nemesis for MembershipChange {
                 }
             }
             Stage::Changing(_) => self.retry_join(&mut cx).await?,
-            Stage::Ending(_) => {
-                if let Stage::Ending(after) = std::mem::replace(&mut self.stage, Stage::Over) {
+            Stage::AwaitingExit(_) => {
+                if let Stage::AwaitingExit(after) = std::mem::replace(&mut self.stage, Stage::Over)
+                {
                     self.complete(&mut cx, after).await?;
                 }
             }
@@ -295,10 +296,10 @@ impl Nemesis for MembershipChange {
         let can_cancel = match &self.stage {
             Stage::Surveying(_) => true,
             Stage::AwaitingDown(_) => matches!(self.change, Change::Remove { .. }),
-            Stage::Changing(_) | Stage::Ending(_) | Stage::Over => false,
+            Stage::Changing(_) | Stage::AwaitingExit(_) | Stage::Over => false,
         };
         if can_cancel {
-            let why = self.waits_for.borrow().clone();
+            let why = self.wait_reason.borrow().clone();
             self.cancel(&mut cx, &why)?;
         }
         Ok(if self.is_over() { Healed::Over } else { Healed::StillRunning })
@@ -318,7 +319,7 @@ impl Nemesis for MembershipChange {
             let refusal =
                 self.last_refusal.as_ref().filter(|_| !self.has_begun.load(Ordering::Relaxed));
             cx.evidence
-                .note(FaultWindow::NOT_COMPLETE, refusal.unwrap_or(&self.waits_for.borrow()));
+                .note(FaultWindow::NOT_COMPLETE, refusal.unwrap_or(&self.wait_reason.borrow()));
         }
         cx.cluster.links().heal(cx.fault)
     }
@@ -353,7 +354,7 @@ fn record_difference(before: &MembershipViews, after: &MembershipViews, evidence
 
 /// Returns the state of the cluster before a change, or why none can begin.
 pub(super) async fn survey_before_change(nodes: NodeProbes) -> Result<MembershipViews, String> {
-    let survey = members::survey(&nodes).await.map_err(|error| format!("{error:#}"))?;
+    let survey = members::query_views(&nodes).await.map_err(|error| format!("{error:#}"))?;
     match &survey.latest.phase {
         Some(phase) => Err(format!("another change is in progress (phase `{phase}`)")),
         None => Ok(survey),

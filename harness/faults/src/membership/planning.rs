@@ -7,7 +7,7 @@
 //! membership faults and data centres, keys without a keyspace use `QUORUM`, so that a second data centre can join.
 
 use plan::configuration::Configuration;
-use plan::suite::steps;
+use plan::suite::yaml_path;
 
 use crate::prelude::*;
 
@@ -28,9 +28,10 @@ pub(crate) fn validate_nodes(
     suite: &Suite,
     path: &[PathSegment],
 ) -> ValidationResult {
-    let groups = suite.groups();
-    let can_change =
-        |node: &String| groups.iter().any(|group| group.changes_members && group.contains(node));
+    let groups = suite.tested_groups();
+    let can_change = |node: &String| {
+        groups.iter().any(|group| group.has_membership_commands && group.contains(node))
+    };
     if nodes.is_empty() || nodes.iter().any(can_change) {
         return Ok(());
     }
@@ -54,12 +55,12 @@ pub(crate) fn require_two_copies(suite: &Suite) -> ValidationResult {
     };
     let Some(name) = suite.cluster.keyspaces.keys().find(is_unsafe) else { return Ok(()) };
     let message = "a lost disk may have the only copy of a write while w is 1";
-    Err(ValidationError::at(steps!["cluster", "keyspaces", name.as_str(), "w"], message))
+    Err(ValidationError::at(yaml_path!["cluster", "keyspaces", name.as_str(), "w"], message))
 }
 
 /// Whether another membership change is planned for the same time. The members can carry out only one at a time.
 pub(crate) fn overlaps_membership_change(cx: &DrawContext<'_>) -> bool {
-    cx.planned.iter().any(|other| other.act.changes_members() && cx.meets(other))
+    cx.planned.iter().any(|other| other.act.changes_members() && cx.may_overlap(other))
 }
 
 /// Plans one change, unless it would overlap another. `act` builds it from the shuffled `selected_nodes`, or all nodes.

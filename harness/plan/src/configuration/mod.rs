@@ -19,7 +19,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use settings::{Keyspace, Level};
 
-pub use self::over_time::{at, at_end, sequence};
+pub use self::over_time::{active_at, at_end, sequence};
 use crate::suite::{
     PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes,
 };
@@ -83,7 +83,7 @@ pub struct Configuration {
     /// Data centres and racks of the nodes.
     pub sites: BTreeMap<String, Site>,
     /// For each node that replaced a dead member: the seed of the ring tokens that it took over from that member.
-    pub seeds: BTreeMap<String, String>,
+    pub token_seeds: BTreeMap<String, String>,
 }
 
 /// The location of a node. A name is empty if the suite does not set it.
@@ -107,7 +107,7 @@ pub struct InvalidConfiguration {
 
 impl InvalidConfiguration {
     /// Converts this to a validation error. `keyspaces` is the YAML path of the map that holds the keyspace.
-    pub fn below(self, keyspaces: &[PathSegment]) -> ValidationError {
+    pub fn into_validation_error(self, keyspaces: &[PathSegment]) -> ValidationError {
         let field = [self.keyspace.as_str().into(), self.field.into()];
         ValidationError::at(&[keyspaces, &field].concat(), self.message)
     }
@@ -119,7 +119,7 @@ impl Configuration {
         let members = suite.member_names().into_iter();
         let weights = members.map(|node| (node.clone(), suite.weight(&node))).collect();
         let (keyspaces, sites) = (suite.cluster.keyspaces.clone(), suite.sites());
-        Configuration { keyspaces, weights, sites, seeds: BTreeMap::new() }
+        Configuration { keyspaces, weights, sites, token_seeds: BTreeMap::new() }
     }
 
     /// Returns the configuration after `change`, if nodes would accept it.
@@ -137,7 +137,7 @@ impl Configuration {
 
     /// Returns an error for the first keyspace whose quorums are impossible.
     pub fn check(&self) -> Result<(), InvalidConfiguration> {
-        let members = self.replicas(usize::MAX).into_iter().max().unwrap_or(0);
+        let members = self.replicas_per_datacentre(usize::MAX).into_iter().max().unwrap_or(0);
         let has_centres = self.sites.values().any(|site| *site != Site::default());
         self.keyspaces.iter().try_for_each(|(name, &Keyspace { n, r, w, .. })| {
             let invalid = |field, message| {
@@ -150,7 +150,7 @@ impl Configuration {
                 );
                 return invalid("n", message);
             }
-            let total = self.replicas(n).iter().sum();
+            let total = self.replicas_per_datacentre(n).iter().sum();
             let limit_name = if has_centres { "the replicas in all data centres" } else { "n" };
             for (field, value) in [("r", r), ("w", w)] {
                 if value.of(total).is_none() {
@@ -162,12 +162,12 @@ impl Configuration {
     }
 
     /// Returns how many replicas a key has in each data centre, in a keyspace with this `n`.
-    pub fn replicas(&self, n: usize) -> Vec<usize> {
-        self.centres().values().map(|nodes| nodes.len().min(n)).collect()
+    pub fn replicas_per_datacentre(&self, n: usize) -> Vec<usize> {
+        self.key_holders_by_datacentre().values().map(|nodes| nodes.len().min(n)).collect()
     }
 
     /// Returns the nodes with a weight above 0, by data centre.
-    pub(crate) fn centres(&self) -> BTreeMap<&str, Vec<&String>> {
+    pub(crate) fn key_holders_by_datacentre(&self) -> BTreeMap<&str, Vec<&String>> {
         let mut centres = BTreeMap::<_, Vec<_>>::new();
         for (node, _) in self.weights.iter().filter(|(_, weight)| **weight > 0) {
             let centre = self.sites.get(node).map_or("", |site| &site.datacentre);
@@ -181,7 +181,7 @@ impl Configuration {
         let Some(&Keyspace { n, w, .. }) = self.keyspaces.get(keyspace) else {
             return false;
         };
-        let copies = self.centres().into_values().map(|centre| {
+        let copies = self.key_holders_by_datacentre().into_values().map(|centre| {
             let selected_count = centre.iter().filter(|node| nodes.contains(node)).count();
             (selected_count.min(n), centre.len().min(n))
         });
@@ -206,7 +206,7 @@ pub fn validate_weights(
     for (node, &weight) in weights {
         let path = [path, &[node.as_str().into()]].concat();
         require_known_nodes(suite, std::slice::from_ref(node), &path)
-            .map_err(|error| error.up_to(&path))?;
+            .map_err(|error| error.truncated_to(&path))?;
         if weight > WEIGHT_MAX {
             bail_at!(&path, "a weight must be from 0 to {WEIGHT_MAX}, not {weight}");
         }

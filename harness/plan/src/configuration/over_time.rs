@@ -44,7 +44,7 @@ pub fn sequence(
 }
 
 /// Returns the active configuration at `time` of a run of `suite` with these faults.
-pub fn at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Configuration {
+pub fn active_at(suite: &Suite, faults: &[PlannedFault], time: Duration) -> Configuration {
     let before = faults.iter().filter(|fault| fault.at <= time).cloned().collect::<Vec<_>>();
     let current = sequence(suite, &before).ok().and_then(|mut sequence| sequence.pop());
     current.map_or_else(|| Configuration::initial(suite), |(_, configuration)| configuration)

@@ -56,13 +56,13 @@ impl Act {
     }
 
     /// Whether it has `tag`. A scenario also has the tags of its steps.
-    pub fn has(&self, tag: FaultTag) -> bool {
+    pub fn has_tag(&self, tag: FaultTag) -> bool {
         self.tags.contains(&tag)
     }
 
     /// Whether it has [`FaultTag::ChangesMembers`].
     pub fn changes_members(&self) -> bool {
-        self.has(FaultTag::ChangesMembers)
+        self.has_tag(FaultTag::ChangesMembers)
     }
 
     /// Validates an act that was read from a plan file. `path` is its YAML path, for errors.
@@ -70,13 +70,13 @@ impl Act {
         self.data.info().check_support(suite, path)?;
         let path = &[path, &[self.kind().into()]].concat();
         // The order of `self.nodes` is not that of the file, so the error points at the whole fault.
-        require_known_nodes(suite, &self.nodes, path).map_err(|error| error.up_to(path))?;
+        require_known_nodes(suite, &self.nodes, path).map_err(|error| error.truncated_to(path))?;
         self.data.validate(suite, path)
     }
 
     /// Returns the nodes whose processes no other fault may control at the same time.
     pub fn reserved_nodes(&self) -> &[String] {
-        if self.has(FaultTag::ReservesNodes) { &self.subjects } else { &[] }
+        if self.has_tag(FaultTag::ReservesNodes) { &self.subjects } else { &[] }
     }
 
     /// Returns the data, if this is a scenario: a scripted sequence of other faults.
@@ -85,37 +85,40 @@ impl Act {
     }
 
     /// Narrows a membership change to its first candidate node that is eligible in `membership`, or says why none is.
-    pub fn chosen(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
-        self.data.choose(membership)
+    pub fn narrow_to_eligible(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
+        self.data.narrow_to_eligible(membership)
     }
 
     /// Returns this act with two nodes in each other's place.
     #[must_use]
-    pub fn swapped(&self, first: &str, second: &str) -> Act {
+    pub fn with_nodes_swapped(&self, first: &str, second: &str) -> Act {
         self.data.rename(&links::swap(first, second))
     }
 
     /// Returns the groups of nodes if this is a partition with a clean split.
     pub fn sides(&self) -> Option<Vec<Vec<&str>>> {
-        self.links.as_ref().filter(|_| self.has(FaultTag::CutsLinks))?.sides()
+        self.links.as_ref().filter(|_| self.has_tag(FaultTag::CutsLinks))?.sides()
     }
 
     /// Returns the node that has lost its disk when this fault is over, and must catch up.
     pub fn wiped_node(&self) -> Option<&str> {
-        self.reserved_nodes().first().filter(|_| self.has(FaultTag::LosesDisk)).map(String::as_str)
+        self.reserved_nodes()
+            .first()
+            .filter(|_| self.has_tag(FaultTag::LosesDisk))
+            .map(String::as_str)
     }
 
     /// Whether nodes must transfer keys to each other after this fault. The next such fault waits for that transfer,
     /// because two at once could destroy every copy of a key.
     pub fn moves_keys(&self) -> bool {
-        self.has(FaultTag::LosesDisk)
-            || self.has(FaultTag::ChangesPlacement)
+        self.has_tag(FaultTag::LosesDisk)
+            || self.has_tag(FaultTag::ChangesPlacement)
             || self.changes_members()
     }
 
     /// Whether it has [`FaultTag::InterceptsDisk`].
     pub fn intercepts_disk(&self) -> bool {
-        self.has(FaultTag::InterceptsDisk)
+        self.has_tag(FaultTag::InterceptsDisk)
     }
 }
 
@@ -167,7 +170,7 @@ trait ErasedAct: Any + Send + Sync {
     fn debug(&self) -> &dyn fmt::Debug;
     fn equals(&self, other: &Act) -> bool;
     fn validate(&self, suite: &Suite, path: &[PathSegment]) -> ValidationResult;
-    fn choose(&self, membership: &MembershipSnapshot) -> Result<Act, String>;
+    fn narrow_to_eligible(&self, membership: &MembershipSnapshot) -> Result<Act, String>;
     fn rename(&self, new_name: &dyn Fn(&str) -> String) -> Act;
 }
 
@@ -192,13 +195,13 @@ impl<F: Fault> ErasedAct for TypedAct<F> {
         F::validate_act(&self.0, suite, path)
     }
 
-    fn choose(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
-        F::choose(&self.0, membership).map(Act::new::<F>)
+    fn narrow_to_eligible(&self, membership: &MembershipSnapshot) -> Result<Act, String> {
+        F::narrow_to_eligible(&self.0, membership).map(Act::new::<F>)
     }
 
     fn rename(&self, new_name: &dyn Fn(&str) -> String) -> Act {
         let mut data = self.0.clone();
-        data.rename(new_name);
+        data.rename_nodes(new_name);
         Act::new::<F>(data)
     }
 }

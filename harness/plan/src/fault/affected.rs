@@ -8,7 +8,7 @@ use crate::scenario::ScenarioAct;
 /// Access to the nodes or network links that an act affects. A `String` is one node's name.
 pub trait Affected {
     /// Returns the nodes that the act lists by name. An act that has only links returns none.
-    fn named(&self) -> &[String] {
+    fn named_nodes(&self) -> &[String] {
         &[]
     }
     /// Returns the affected links, if this is a network fault.
@@ -16,23 +16,23 @@ pub trait Affected {
         None
     }
     /// Replaces each node's name with `new_name(name)`.
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String);
+    fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String);
 }
 
 impl Affected for String {
-    fn named(&self) -> &[String] {
+    fn named_nodes(&self) -> &[String] {
         std::slice::from_ref(self)
     }
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+    fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
         *self = new_name(self);
     }
 }
 
 impl Affected for Vec<String> {
-    fn named(&self) -> &[String] {
+    fn named_nodes(&self) -> &[String] {
         self
     }
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+    fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
         let was_sorted = self.is_sorted();
         *self = self.iter().map(|node| new_name(node)).collect();
         if was_sorted {
@@ -45,38 +45,38 @@ impl Affected for Grudge {
     fn links(&self) -> Option<&Grudge> {
         Some(self)
     }
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
+    fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
         *self = self.renamed(new_name);
     }
 }
 
 /// Implements [`Affected`] for an act's type by delegating to one of its fields.
 #[macro_export]
-macro_rules! affects {
+macro_rules! impl_affected {
     ($act:ident.$field:ident) => {
         impl Affected for $act {
-            fn named(&self) -> &[String] {
-                self.$field.named()
+            fn named_nodes(&self) -> &[String] {
+                self.$field.named_nodes()
             }
             fn links(&self) -> Option<&$crate::grudge::Grudge> {
                 Affected::links(&self.$field)
             }
-            fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
-                self.$field.rename(new_name);
+            fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
+                self.$field.rename_nodes(new_name);
             }
         }
     };
 }
 
-affects!(Impaired.links);
-affects!(Reconfiguration.nodes);
+impl_affected!(Impaired.links);
+impl_affected!(Reconfiguration.nodes);
 
 impl Affected for ScenarioAct {
-    fn named(&self) -> &[String] {
+    fn named_nodes(&self) -> &[String] {
         &self.reserved
     }
 
-    fn rename(&mut self, new_name: &dyn Fn(&str) -> String) {
-        self.nodes.rename(new_name);
+    fn rename_nodes(&mut self, new_name: &dyn Fn(&str) -> String) {
+        self.nodes.rename_nodes(new_name);
     }
 }

@@ -18,7 +18,7 @@ pub struct CatalogueEntry {
     /// Name in plans and histories. Suites accept it too.
     pub kind: &'static str,
     /// What the fault does, and how it is healed.
-    pub what: &'static str,
+    pub effect: &'static str,
     /// The fault's parameters, except for its start time and duration.
     pub parameters: &'static [FaultParameter],
     /// What the run observes to confirm that the fault took effect.
@@ -33,21 +33,22 @@ pub struct FaultParameter {
     /// Key in the suite.
     pub name: &'static str,
     /// Type of the value, with its unit.
-    pub takes: &'static str,
+    pub value_type: &'static str,
     /// Meaning, and the default if the key is absent.
-    pub means: &'static str,
+    pub description: &'static str,
 }
 
 /// Returns every built-in fault, the most common ones first.
 pub fn catalogue() -> &'static [CatalogueEntry] {
-    static ENTRIES: LazyLock<Vec<CatalogueEntry>> =
-        LazyLock::new(|| registry::built_in_faults().iter().map(FaultKind::entry).collect());
+    static ENTRIES: LazyLock<Vec<CatalogueEntry>> = LazyLock::new(|| {
+        registry::built_in_faults().iter().map(FaultKind::catalogue_entry).collect()
+    });
     &ENTRIES
 }
 
 impl FaultKind {
     /// Builds the catalogue entry from the JSON schema of the fault's options. This leaks strings, so cache the result.
-    pub fn entry(&self) -> CatalogueEntry {
+    pub fn catalogue_entry(&self) -> CatalogueEntry {
         let mut generator = SchemaGenerator::default();
         let options = schema::options(self, &mut generator);
         let keys = options["properties"].as_object().into_iter().flatten();
@@ -59,12 +60,12 @@ impl FaultKind {
         let sorted = specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
         let parameters = sorted.map(|(name, key)| FaultParameter {
             name: name.clone().leak(),
-            takes: describe_type(key, &generator).leak(),
-            means: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
+            value_type: describe_type(key, &generator).leak(),
+            description: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
         });
         let FaultInfo { name: kind, about: what, evidence, example, .. } = self.info;
         let parameters = parameters.collect_vec().leak();
-        CatalogueEntry { kind, what, parameters, evidence, example }
+        CatalogueEntry { kind, effect: what, parameters, evidence, example }
     }
 }
 

@@ -62,11 +62,11 @@ pub trait Fault: 'static {
 
     /// Returns the act's summary, nodes and links.
     fn describe_act(act: &Self::Act) -> ActInfo {
-        ActInfo::new(act, act.named().join(" "))
+        ActInfo::new(act, act.named_nodes().join(" "))
     }
 
     /// Narrows a membership change to its first candidate node that is eligible now, or says why none is.
-    fn choose(act: &Self::Act, _now: &MembershipSnapshot) -> Result<Self::Act, String> {
+    fn narrow_to_eligible(act: &Self::Act, _now: &MembershipSnapshot) -> Result<Self::Act, String> {
         Ok(act.clone())
     }
 

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::links::most_affected;
+use super::links::most_affected_node;
 use crate::grudge::Grudge;
 
 /// Which packets are affected, as the selected nodes see them.
@@ -26,7 +26,7 @@ impl Direction {
     }
 
     /// Returns the links in this direction between the `selected` nodes and their `peers`.
-    pub fn between(self, selected: &[String], peers: &[String]) -> Grudge {
+    pub fn links_between(self, selected: &[String], peers: &[String]) -> Grudge {
         match self {
             Direction::Inbound => Grudge::one_way(peers, selected),
             Direction::Outbound => Grudge::one_way(selected, peers),
@@ -36,12 +36,12 @@ impl Direction {
 
     /// Restricts a two-sided partition to this direction, as seen from the side of `node` (default: the smaller side).
     pub(super) fn restrict_partition(self, links: Grudge, node: Option<&str>) -> Grudge {
-        let Some(node) = node.or(most_affected(&links)).filter(|_| !self.is_both()) else {
+        let Some(node) = node.or(most_affected_node(&links)).filter(|_| !self.is_both()) else {
             return links;
         };
         let nodes = links.nodes().into_iter().map(str::to_owned);
         let (peers, selected): (Vec<_>, Vec<_>) =
             nodes.partition(|other| links.cuts(node, other) || links.cuts(other, node));
-        self.between(&selected, &peers)
+        self.links_between(&selected, &peers)
     }
 }

@@ -23,7 +23,7 @@ pub struct FaultInfo {
     /// An example entry of a suite.
     pub example: &'static str,
     /// Which values of the options `nodes` and `at-once` the fault accepts.
-    pub selects: NodeSelection,
+    pub node_selection: NodeSelection,
     /// The meaning of its key `nodes`, for the manual.
     pub nodes_help: &'static str,
     /// The capabilities that the target must have.
@@ -41,7 +41,7 @@ impl FaultInfo {
         about: "",
         evidence: "",
         example: "",
-        selects: NodeSelection::Several,
+        node_selection: NodeSelection::Several,
         nodes_help: "The nodes to choose from; default: all.",
         requires: &[],
         tags: &[],
@@ -65,7 +65,7 @@ pub struct OptionsInfo {
     /// Whether no fault of another entry may overlap it.
     pub is_exclusive: bool,
     /// The entry is skipped, without an error, if the target lacks this capability.
-    pub condition: Option<Capability>,
+    pub skipped_without: Option<Capability>,
     /// The tags that it has besides those of its kind.
     pub tags: Vec<FaultTag>,
     /// How `explore` aims this fault at a chosen node.
@@ -117,8 +117,8 @@ impl ActInfo {
         };
         ActInfo {
             summary,
-            subjects: act.named().to_vec(),
-            nodes: act.links().map_or_else(|| act.named().to_vec(), linked_nodes),
+            subjects: act.named_nodes().to_vec(),
+            nodes: act.links().map_or_else(|| act.named_nodes().to_vec(), linked_nodes),
             links: act.links().cloned(),
             ..ActInfo::default()
         }

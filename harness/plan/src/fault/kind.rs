@@ -46,7 +46,7 @@ impl FaultKind {
 
     /// Whether the fault affects only one of its selected `nodes` by default.
     pub fn chooses_one_node(&self) -> bool {
-        !matches!(self.info.selects, NodeSelection::FaultDecides(_))
+        !matches!(self.info.node_selection, NodeSelection::FaultDecides(_))
     }
 
     /// Whether the fault has an option called `key`.
@@ -138,7 +138,7 @@ impl Visitor<'_> for FaultName {
     }
 
     fn visit_str<E: de::Error>(self, name: &str) -> Result<Self::Value, E> {
-        registry::fault(name).ok_or_else(|| {
+        registry::find_fault(name).ok_or_else(|| {
             let known = registry::faults().map(|kind| kind.info.name).join("`, `");
             E::custom(format!("unknown variant `{name}`, expected one of `{known}`"))
         })

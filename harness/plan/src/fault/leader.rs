@@ -6,7 +6,7 @@
 use rand::rngs::ChaCha8Rng;
 use rand::seq::SliceRandom;
 
-use super::links::most_affected;
+use super::links::most_affected_node;
 use super::selector::{NodeBindings, NodeState, Selector, are_fixed, leader_role, require_leader};
 use super::{Act, CommonOptions, FaultSpec};
 use crate::schedule::PlannedFault;
@@ -19,7 +19,7 @@ pub struct ResolvedSpec {
     /// Whether its nodes depend on which node is the leader.
     pub follows_leader: bool,
     /// The placeholder for the leader. `None` with `follows_leader`: the caller uses the act's most affected node.
-    pub(crate) leader: Option<String>,
+    pub(crate) leader_placeholder: Option<String>,
     /// The role (node group) in a selector such as `leader:shard1`.
     pub role: Option<String>,
 }
@@ -32,30 +32,35 @@ impl ResolvedSpec {
         rng: Option<&mut ChaCha8Rng>,
         path: &[PathSegment],
     ) -> ValidationResult<ResolvedSpec> {
-        let selectors = entry.selector_words();
+        let selectors = entry.all_selectors();
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
         if are_fixed(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
-            return Ok(ResolvedSpec { spec, follows_leader: false, leader: None, role: None });
+            return Ok(ResolvedSpec {
+                spec,
+                follows_leader: false,
+                leader_placeholder: None,
+                role: None,
+            });
         }
         let (mut spec, role) = (entry.clone(), leader_role(&selectors).map(str::to_owned));
-        for (key, list) in spec.selectors() {
+        for (key, list) in spec.selectors_mut() {
             let path = &[path, &[key.into()]].concat();
             role.iter().try_for_each(|role| suite.nodes_of_role(role, path).map(drop))?;
             list.iter()
                 .try_for_each(|text| validate_selector(text, key, &bindings, suite, path))?;
         }
         if entry.targets_leader_and_others() {
-            let (_, nodes) = spec.selectors().swap_remove(0);
+            let (_, nodes) = spec.selectors_mut().swap_remove(0);
             *nodes = bindings.order;
-            return Ok(ResolvedSpec { spec, follows_leader: true, leader: None, role });
+            return Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: None, role });
         }
         bindings.order.retain(|node| suite.member_names().contains(node));
         if let Some(rng) = rng {
             bindings.order.shuffle(rng);
         }
         let (spec, leader) = (bindings.bind(entry, suite, path)?, bindings.order.first().cloned());
-        Ok(ResolvedSpec { spec, follows_leader: true, leader, role })
+        Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: leader, role })
     }
 }
 
@@ -97,7 +102,7 @@ impl FaultSpec {
             return false;
         };
         (role.is_none() || !at_once.is_one())
-            && self.selector_words() == nodes
+            && self.all_selectors() == nodes
             && !self.changes_members()
             && !self.describe().leader_is_sole_target
     }
@@ -107,7 +112,7 @@ impl Act {
     /// Returns the node with the most affected links, or else the first node, as a placeholder for the leader.
     pub(crate) fn most_affected_node(&self) -> Option<String> {
         let Some(grudge) = &self.links else { return self.nodes.first().cloned() };
-        most_affected(grudge).map(str::to_owned)
+        most_affected_node(grudge).map(str::to_owned)
     }
 }
 
@@ -137,7 +142,7 @@ impl PlannedFault {
     #[must_use]
     pub fn with_leader(&self, leader: &str) -> PlannedFault {
         let act = match &self.leader {
-            Some(placeholder) => self.act.swapped(placeholder, leader),
+            Some(placeholder) => self.act.with_nodes_swapped(placeholder, leader),
             None => self.act.clone(),
         };
         PlannedFault { act, leader: Some(leader.to_owned()), ..self.clone() }

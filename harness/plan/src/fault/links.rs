@@ -77,7 +77,7 @@ fn draw_partition(shape: Shape, context: &DrawContext<'_>, rng: &mut ChaCha8Rng)
     let is_lost = |nodes: &[String]| {
         context.planned.iter().any(|other| {
             let lost = other.act.changes_members() && other.act.reserved_nodes() == nodes;
-            lost && context.meets(other)
+            lost && context.may_overlap(other)
         })
     };
     let mut centres: Vec<(&String, &Vec<String>)> =
@@ -175,7 +175,8 @@ impl LinkSelection<'_> {
             let message = "has no effect, because the shape or the groups decide the sides";
             return Err(ValidationError::at(&path_of("at-once"), message));
         }
-        let node_count = self.subset(suite, false).map_or(suite.cluster.nodes, |it| it.len());
+        let node_count =
+            self.partitioned_subset(suite, false).map_or(suite.cluster.nodes, |it| it.len());
         for (index, shape) in shapes.iter().enumerate() {
             let why = match shape {
                 _ if node_count < shape.min_nodes() => "needs at least three nodes",
@@ -209,7 +210,7 @@ impl LinkSelection<'_> {
 
     /// Returns the selected nodes if the shape partitions only them: all nodes are selected, or several in a target
     /// with roles (node groups). `None`: the shape is centred on one selected node.
-    pub fn subset(&self, suite: &Suite, follows_leader: bool) -> Option<Vec<String>> {
+    pub fn partitioned_subset(&self, suite: &Suite, follows_leader: bool) -> Option<Vec<String>> {
         let count = self.common.nodes.len();
         let names_roles = count > 1 && !follows_leader && !suite.roles().is_empty();
         (names_roles || count == suite.cluster.nodes).then(|| self.common.nodes.clone())
@@ -230,30 +231,33 @@ impl LinkSelection<'_> {
                     common.nodes = context.suite.client_nodes();
                 }
                 self.direction
-                    .between(&common.choose_nodes(&unreserved, rng), &[CLIENTS.to_owned()])
+                    .links_between(&common.choose_nodes(&unreserved, rng), &[CLIENTS.to_owned()])
             }
             _ if self.direction.is_both() && !self.groups.is_empty() => Grudge::split(self.groups),
             _ if let [first, others @ ..] = self.groups => {
-                self.direction.between(first, &others.concat())
+                self.direction.links_between(first, &others.concat())
             }
-            (None, _) => self.direction.between(&self.common.choose_nodes(&unreserved, rng), &all),
+            (None, _) => {
+                self.direction.links_between(&self.common.choose_nodes(&unreserved, rng), &all)
+            }
             (Some(shape), []) => {
                 self.direction.restrict_partition(draw_partition(shape, context, rng), None)
             }
             (Some(shape), _)
-                if let Some(nodes) = self.subset(context.suite, context.follows_leader) =>
+                if let Some(nodes) =
+                    self.partitioned_subset(context.suite, context.follows_leader) =>
             {
                 self.direction.restrict_partition(draw_shape(shape, &nodes, rng), None)
             }
             (Some(shape), nodes) => {
                 let node = &nodes[rng.random_range(0..nodes.len())];
                 // Draw the shape within the node's role, because a minority only has a meaning among its replicas.
-                let groups = context.suite.groups();
+                let groups = context.suite.tested_groups();
                 let role = groups.into_iter().find(|it| it.contains(node)).map(|group| group.nodes);
                 let role =
                     role.filter(|it| shape != Shape::Isolate && it.len() >= shape.min_nodes());
                 let links = draw_shape(shape, &role.unwrap_or(all), rng);
-                let links = links.renamed(swap(most_affected(&links).unwrap_or(node), node));
+                let links = links.renamed(swap(most_affected_node(&links).unwrap_or(node), node));
                 self.direction.restrict_partition(links, Some(node))
             }
         }
@@ -261,7 +265,7 @@ impl LinkSelection<'_> {
 }
 
 /// Returns the node that is an endpoint of the most `links`. The first one wins a tie.
-pub(super) fn most_affected(links: &Grudge) -> Option<&str> {
+pub(super) fn most_affected_node(links: &Grudge) -> Option<&str> {
     let count =
         |node: &str| links.pairs().filter(|(from, to)| *from == node || *to == node).count();
     links.nodes().into_iter().filter(|node| *node != CLIENTS).rev().max_by_key(|node| count(node))
@@ -278,7 +282,7 @@ pub fn describe_links(links: &Grudge) -> String {
     let has_requests = links.pairs().any(|(from, _)| from == CLIENTS);
     let has_replies = links.pairs().any(|(_, to)| to == CLIENTS);
     match (has_requests, has_replies) {
-        (false, false) => links.links(),
+        (false, false) => links.describe_links(),
         (true, true) => format!("{CLIENTS} ↔ {}", nodes.join(" ")),
         (true, false) => format!("{CLIENTS} → {}", nodes.join(" ")),
         (false, true) => format!("{} → {CLIENTS}", nodes.join(" ")),

@@ -27,20 +27,22 @@ pub struct MembershipSnapshot {
 }
 
 impl MembershipSnapshot {
-    fn centre(&self, node: &str) -> &str {
+    fn datacentre_of(&self, node: &str) -> &str {
         self.datacentres.get(node).map_or("", String::as_str)
     }
 
     /// Whether all keys keep their number of replicas if `spare` takes the place of `lost`.
     pub fn can_replace(&self, lost: &str, spare: &str) -> bool {
-        self.centre(lost) == self.centre(spare) && self.spares[spare] > 0
+        self.datacentre_of(lost) == self.datacentre_of(spare) && self.spares[spare] > 0
             || self.has_enough_replicas_with(lost, 0) && self.has_enough_replicas_with(spare, 0)
     }
 
     /// Whether the data centre of `node` still has enough key-holding members for all replicas if `node` gets `weight`.
     pub fn has_enough_replicas_with(&self, node: &str, weight: u32) -> bool {
-        let weights =
-            self.weights.iter().filter(|(other, _)| self.centre(other) == self.centre(node));
+        let weights = self
+            .weights
+            .iter()
+            .filter(|(other, _)| self.datacentre_of(other) == self.datacentre_of(node));
         let others = weights.filter(|(other, weight)| *other != node && **weight > 0).count();
         others + usize::from(weight > 0) >= self.replicas
     }
@@ -59,7 +61,7 @@ impl MembershipSnapshot {
     }
 
     /// Returns the first spare node among `nodes`.
-    pub fn spare(&self, nodes: &[String]) -> Result<String, String> {
+    pub fn first_spare(&self, nodes: &[String]) -> Result<String, String> {
         let spare = nodes.iter().find(|node| self.spares.contains_key(*node));
         spare.cloned().ok_or_else(|| "there is no spare node".to_owned())
     }
@@ -98,7 +100,7 @@ impl PlannedFault {
             let free: Vec<&&String> = members.iter().filter(is_free).collect();
             if targeted.contains(spare) && has_no_effect && !free.is_empty() {
                 // The fault's number selects the member, so that a replay makes the same choice.
-                act = act.swapped(spare, free[self.fault as usize % free.len()]);
+                act = act.with_nodes_swapped(spare, free[self.fault as usize % free.len()]);
             }
         }
         PlannedFault { act, ..self.clone() }

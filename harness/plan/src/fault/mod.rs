@@ -43,7 +43,7 @@ pub use victims::{AtOnce, CommonOptions};
 
 use crate::schedule::PlannedFault;
 use crate::suite::Suite;
-pub use crate::{affects, fault_options};
+pub use crate::{fault_options, impl_affected};
 
 /// The context in which a fault is drawn.
 pub struct DrawContext<'a> {

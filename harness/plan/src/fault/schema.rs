@@ -41,10 +41,10 @@ pub(crate) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Val
     schema["oneOf"] = TRIGGER_KEYS.map(|key| json!({ "required": [key] })).into();
     let keys = &mut schema["properties"];
     keys["nodes"]["description"] = fault.info.nodes_help.into();
-    if !matches!(fault.info.selects, NodeSelection::Several) {
+    if !matches!(fault.info.node_selection, NodeSelection::Several) {
         keys["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
     }
-    if let NodeSelection::Nothing(_) = fault.info.selects {
+    if let NodeSelection::Nothing(_) = fault.info.node_selection {
         keys["nodes"] =
             json!({ "const": [], "description": "This fault selects its nodes itself." });
     }

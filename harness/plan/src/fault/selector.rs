@@ -128,7 +128,7 @@ impl NodeBindings {
     }
 
     /// Returns the nodes that can become the new leader.
-    pub(crate) fn successors(&self) -> Vec<String> {
+    pub(crate) fn leader_candidates(&self) -> Vec<String> {
         self.followers().iter().filter(|node| !self.leaders.contains(node)).cloned().collect()
     }
 
@@ -158,7 +158,7 @@ impl NodeBindings {
         path: &[PathSegment],
     ) -> ValidationResult<FaultSpec> {
         let mut bound = spec.clone();
-        for (index, (key, selectors)) in bound.selectors().into_iter().enumerate() {
+        for (index, (key, selectors)) in bound.selectors_mut().into_iter().enumerate() {
             let mut path = [path, &[key.into()]].concat();
             path.extend((key == "groups").then(|| PathSegment::from(index - 1)));
             *selectors = self.select(selectors, suite, &path)?;
@@ -213,9 +213,9 @@ impl NodeBindings {
 
 impl FaultSpec {
     /// Returns the selectors of all options that select nodes, such as `nodes` and `groups`.
-    pub fn selector_words(&self) -> Vec<String> {
+    pub fn all_selectors(&self) -> Vec<String> {
         let mut spec = self.clone();
-        spec.selectors().into_iter().flat_map(|(_, list)| std::mem::take(list)).collect()
+        spec.selectors_mut().into_iter().flat_map(|(_, list)| std::mem::take(list)).collect()
     }
 }
 

@@ -46,13 +46,13 @@ impl FaultSpec {
     }
 
     /// Whether it has `tag`. A scenario also has the tags of its steps.
-    pub fn has(&self, tag: FaultTag) -> bool {
+    pub fn has_tag(&self, tag: FaultTag) -> bool {
         self.tags().contains(&tag)
     }
 
     /// Whether it has [`FaultTag::ChangesMembers`].
     pub fn changes_members(&self) -> bool {
-        self.has(FaultTag::ChangesMembers)
+        self.has_tag(FaultTag::ChangesMembers)
     }
 
     /// Validates the entry. `path` is its YAML path, for errors.
@@ -63,40 +63,43 @@ impl FaultSpec {
         let info = self.0.info();
         info.check_support(suite, path)?;
         let path = &[path, &[info.name.into()]].concat();
-        info.selects.validate(&self.common(), path)?;
+        info.node_selection.validate(&self.common(), path)?;
         ResolvedSpec::new(self, suite, None, path)?.spec.0.validate(suite, path)?;
         self.timing().validate(suite, path)
     }
 
     /// Whether the entry is conditional on a capability that the target lacks, so that the parser drops it.
     pub fn is_skipped(&self, suite: &Suite) -> bool {
-        self.describe().condition.is_some_and(|needed| !suite.cluster.supports(needed))
+        self.describe().skipped_without.is_some_and(|needed| !suite.cluster.supports(needed))
     }
 
     /// Returns the options that every fault has: its nodes and its timing.
     pub fn common(&self) -> CommonOptions {
-        self.0.keys().common()
+        self.0.options().common()
     }
 
     /// Returns when it begins, and how long it lasts.
     pub fn timing(&self) -> FaultTiming {
-        self.0.keys().timing()
+        self.0.options().timing()
     }
 
     /// Sets `every`, `at` and `lasting`, but leaves `after-operations` unchanged.
     pub fn set_timing(&mut self, timing: FaultTiming) {
-        self.0.keys_mut().set_timing(timing);
+        self.0.options_mut().set_timing(timing);
     }
 
     /// Returns each list of node selectors (such as `n1` or `leader`) with its YAML key, `nodes` first.
-    pub fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
-        self.0.keys_mut().selectors()
+    pub fn selectors_mut(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
+        self.0.options_mut().selectors_mut()
     }
 
     /// Whether the nodes are chosen at random, so that the run may use a member in place of a node that has not joined.
     pub fn targets_random_nodes(&self) -> bool {
         let selects_none = || {
-            self.clone().selectors().iter().all(|(key, list)| *key == "peers" || list.is_empty())
+            self.clone()
+                .selectors_mut()
+                .iter()
+                .all(|(key, list)| *key == "peers" || list.is_empty())
         };
         !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(selects_none)
     }
@@ -145,7 +148,7 @@ impl PartialEq for FaultSpec {
 
 impl fmt::Debug for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple(self.kind()).field(&self.0.keys()).finish()
+        f.debug_tuple(self.kind()).field(&self.0.options()).finish()
     }
 }
 
@@ -166,8 +169,8 @@ struct TypedOptions<F: Fault>(F::Options);
 /// The object-safe interface of [`TypedOptions`], which forwards to the [`Fault`] implementation.
 trait ErasedOptions: Any + Send + Sync {
     fn info(&self) -> FaultInfo;
-    fn keys(&self) -> &dyn FaultOptions;
-    fn keys_mut(&mut self) -> &mut dyn FaultOptions;
+    fn options(&self) -> &dyn FaultOptions;
+    fn options_mut(&mut self) -> &mut dyn FaultOptions;
     fn data(&self) -> &dyn erased_serde::Serialize;
     fn to_spec(&self) -> FaultSpec;
     fn equals(&self, other: &FaultSpec) -> bool;
@@ -181,11 +184,11 @@ impl<F: Fault> ErasedOptions for TypedOptions<F> {
         F::INFO
     }
 
-    fn keys(&self) -> &dyn FaultOptions {
+    fn options(&self) -> &dyn FaultOptions {
         &self.0
     }
 
-    fn keys_mut(&mut self) -> &mut dyn FaultOptions {
+    fn options_mut(&mut self) -> &mut dyn FaultOptions {
         &mut self.0
     }
 

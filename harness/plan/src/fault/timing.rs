@@ -77,7 +77,7 @@ macro_rules! fault_options {
         }
 
         impl $crate::fault::FaultOptions for $name {
-            fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
+            fn selectors_mut(&mut self) -> Vec<(&'static str, &mut Vec<String>)> {
                 let all = [("nodes", &mut self.nodes) $(, (stringify!($list), &mut self.$list))?].into_iter();
                 all$(.chain(self.$lists.iter_mut().map(|list| (stringify!($lists), list))))?.collect()
             }
@@ -107,7 +107,7 @@ pub trait FaultOptions: std::fmt::Debug {
     fn set_timing(&mut self, timing: FaultTiming);
 
     /// Returns each list of node selectors (such as `n1` or `leader`) with its YAML key, `nodes` first.
-    fn selectors(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;
+    fn selectors_mut(&mut self) -> Vec<(&'static str, &mut Vec<String>)>;
 
     /// Returns a copy of the common options.
     fn common(&self) -> super::CommonOptions;
@@ -139,7 +139,7 @@ pub struct FaultPeriod {
 
 impl FaultTiming {
     /// Draws the periods in which one fault entry is active. All of them end within the faults phase.
-    pub(crate) fn windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
+    pub(crate) fn draw_windows(self, phases: &Phases, rng: &mut ChaCha8Rng) -> Vec<FaultPeriod> {
         let (begin, end) = (phases.warm_up, phases.warm_up + phases.faults);
         let FaultTiming { every, at, after_operations, lasting } = self;
         let Some(every) = every else {
@@ -220,7 +220,7 @@ mod tests {
     };
 
     fn windows(timing: FaultTiming) -> Vec<FaultPeriod> {
-        timing.windows(&PHASES, &mut Seed(1).stream("pace"))
+        timing.draw_windows(&PHASES, &mut Seed(1).stream("pace"))
     }
 
     #[test]

@@ -41,7 +41,7 @@ impl AtOnce {
     }
 
     /// Returns the number of affected nodes among this many candidates.
-    pub fn of(self, nodes: usize) -> usize {
+    pub fn count_among(self, nodes: usize) -> usize {
         match self {
             AtOnce::One => 1,
             AtOnce::Minority => (nodes.saturating_sub(1) / 2).max(1),
@@ -91,7 +91,7 @@ impl CommonOptions {
     pub fn choose_nodes(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<String> {
         let all = context.suite.node_names();
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
-        let wanted = self.at_once.of(candidates.len());
+        let wanted = self.at_once.count_among(candidates.len());
         if context.follows_leader && all.iter().any(|node| context.is_reserved(node)) {
             // The leader is not known yet, and may turn out to be a reserved node.
             return Vec::new();
@@ -116,11 +116,11 @@ impl DrawContext<'_> {
 
     /// Whether a planned fault may reserve `node` during this window.
     pub fn is_reserved(&self, node: &String) -> bool {
-        self.planned.iter().any(|other| other.may_reserve(node) && self.meets(other))
+        self.planned.iter().any(|other| other.may_reserve(node) && self.may_overlap(other))
     }
 
     /// Whether `other` may overlap this window. Always true if either has `after-operations`, whose start is unknown.
-    pub fn meets(&self, other: &PlannedFault) -> bool {
+    pub fn may_overlap(&self, other: &PlannedFault) -> bool {
         let FaultPeriod { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)
     }
@@ -133,7 +133,8 @@ mod tests {
     #[test]
     fn a_majority_and_a_minority_are_of_the_nodes_there_are() {
         let of = |nodes| {
-            [AtOnce::One, AtOnce::Minority, AtOnce::Majority, AtOnce::All].map(|it| it.of(nodes))
+            [AtOnce::One, AtOnce::Minority, AtOnce::Majority, AtOnce::All]
+                .map(|it| it.count_among(nodes))
         };
         assert_eq!(of(5), [1, 2, 3, 5]);
         assert_eq!(of(4), [1, 1, 3, 4]);

@@ -117,7 +117,7 @@ impl Autoscaler {
         let high = gauges.iter().find(|gauge| gauge.value > gauge.thresholds.grow);
         let (reason, since, limit) = match (high, self.high_since, self.low_since) {
             (Some(Gauge { metric, value, thresholds, .. }), Some(since), _) => {
-                let threshold = metric.threshold(thresholds.grow);
+                let threshold = metric.format_threshold(thresholds.grow);
                 (format!("{}, above {threshold}", metric.describe(*value)), since, max)
             }
             (_, _, Some(since)) => {
@@ -157,7 +157,7 @@ fn shrink(load: &ClusterLoad, gauges: &[Gauge], reason: String) -> Decision {
     }
     if let Some(overloaded) = gauges.iter().find(|it| it.after_shrink > it.thresholds.grow) {
         let projected = overloaded.metric.describe(overloaded.after_shrink);
-        let threshold = overloaded.metric.threshold(overloaded.thresholds.grow);
+        let threshold = overloaded.metric.format_threshold(overloaded.thresholds.grow);
         return Decision::hold(format!(
             "{reason}, but {remaining} members would have {projected}, above {threshold}"
         ));

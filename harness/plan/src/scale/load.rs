@@ -63,29 +63,29 @@ pub struct Observation {
 
 /// Turns cumulative counters into rates. `last_poll` has the previous poll's time and each member's latencies.
 #[derive(Debug)]
-pub struct Meter {
+pub struct LoadMeter {
     /// The nodes that may be added and removed.
     nodes: BTreeSet<String>,
     last_poll: Option<(Duration, BTreeMap<String, Histogram>)>,
 }
 
-impl Meter {
+impl LoadMeter {
     /// Returns a meter for a cluster to which `nodes` may be added, and from which they may be removed.
-    pub fn new(nodes: impl IntoIterator<Item = String>) -> Meter {
-        Meter { nodes: nodes.into_iter().collect(), last_poll: None }
+    pub fn new(nodes: impl IntoIterator<Item = String>) -> LoadMeter {
+        LoadMeter { nodes: nodes.into_iter().collect(), last_poll: None }
     }
 
     /// Records the poll `survey`, taken at the time `at`, and returns the load since the previous poll.
-    pub fn add(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
+    pub fn observe(&mut self, at: Duration, survey: &LoadSurvey) -> Observation {
         let answered = survey.members.iter().filter_map(|(node, report)| {
             Some((node.clone(), report.as_ref().ok()?.latencies.clone()))
         });
         let before = self.last_poll.replace((at, answered.collect()));
-        let load = obstacle(survey).map_or_else(|| self.load(at, survey, before), Err);
+        let load = find_obstacle(survey).map_or_else(|| self.load_since(at, survey, before), Err);
         Observation { at, load }
     }
 
-    fn load(
+    fn load_since(
         &self,
         at: Duration,
         survey: &LoadSurvey,
@@ -121,7 +121,7 @@ impl Meter {
     }
 }
 
-fn obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
+fn find_obstacle(survey: &LoadSurvey) -> Option<ScalingObstacle> {
     if let Some(change) = &survey.change {
         return Some(ScalingObstacle::Changing(change.clone()));
     }
@@ -165,25 +165,28 @@ mod tests {
 
     #[test]
     fn rates_are_those_since_the_last_look() {
-        let mut meter = Meter::new(["n2", "n3"].map(str::to_owned));
+        let mut meter = LoadMeter::new(["n2", "n3"].map(str::to_owned));
         let seconds = Duration::from_secs;
         let at = |one, other| survey(&[("n1", Ok(report(one))), ("n2", Ok(report(other)))]);
-        assert!(obstacle_text(meter.add(seconds(1), &at(100, 900))).contains("first poll"));
-        let load = meter.add(seconds(3), &at(300, 1000)).load.expect("a load");
+        assert!(obstacle_text(meter.observe(seconds(1), &at(100, 900))).contains("first poll"));
+        let load = meter.observe(seconds(3), &at(300, 1000)).load.expect("a load");
         assert_eq!((load.members, load.operations_per_second, load.fullest_bytes), (2, 150.0, 10));
         assert_eq!((load.joinable, load.removable, load.largest_n), (1, 1, 3));
         assert_eq!(load.p99, Some(Duration::from_micros(995)));
-        assert!(obstacle_text(meter.add(seconds(4), &at(300, 5))).contains("n2 has just started"));
-        let idle = meter.add(seconds(5), &at(300, 5)).load.expect("a load");
+        assert!(
+            obstacle_text(meter.observe(seconds(4), &at(300, 5))).contains("n2 has just started")
+        );
+        let idle = meter.observe(seconds(5), &at(300, 5)).load.expect("a load");
         assert_eq!((idle.operations_per_second, idle.p99), (0.0, None));
     }
 
     #[test]
     fn a_cluster_that_is_not_whole_has_no_load() {
-        let mut meter = Meter::new([]);
+        let mut meter = LoadMeter::new([]);
         let whole = || ("n1", Ok(report(1)));
-        meter.add(Duration::ZERO, &survey(&[whole()]));
-        let mut next = |survey: &LoadSurvey, at| meter.add(Duration::from_secs(at), survey).load;
+        meter.observe(Duration::ZERO, &survey(&[whole()]));
+        let mut next =
+            |survey: &LoadSurvey, at| meter.observe(Duration::from_secs(at), survey).load;
         let silent = survey(&[whole(), ("n2", Err("timed out".to_owned()))]);
         let why = "n2 does not report: timed out".to_owned();
         assert_eq!(next(&silent, 1), Err(ScalingObstacle::Unknown(why)));

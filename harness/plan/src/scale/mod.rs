@@ -13,6 +13,6 @@ mod policy;
 mod report;
 
 pub use decision::{Autoscaler, Decision, ScalingAction};
-pub use load::{LoadSurvey, Meter, Observation};
+pub use load::{LoadMeter, LoadSurvey, Observation};
 pub use policy::{LatencyThresholds, Policy, Thresholds};
 pub use report::LoadReport;

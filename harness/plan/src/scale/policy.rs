@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::load::ClusterLoad;
 use crate::schema::values::DurationText;
-use crate::suite::{DURATION_MAX, ValidationError, ValidationResult, bail_at, steps};
+use crate::suite::{DURATION_MAX, ValidationError, ValidationResult, bail_at, yaml_path};
 
 /// The shortest interval between two polls of the cluster. Rates over shorter times are noise.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(100);
@@ -111,7 +111,7 @@ impl ScalingMetric {
     }
 
     /// Formats a threshold of this metric, without the metric's name.
-    pub(super) fn threshold(self, value: f64) -> String {
+    pub(super) fn format_threshold(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value}"),
             ScalingMetric::P99 if value == 0.0 => "no requests".to_owned(),
@@ -148,10 +148,10 @@ impl Policy {
     /// Returns the first invalid setting as an error, whose YAML path is relative to the policy.
     pub fn validate(&self) -> ValidationResult {
         if self.min == 0 {
-            bail_at!(steps!["min"], "a cluster has at least 1 member, not 0");
+            bail_at!(yaml_path!["min"], "a cluster has at least 1 member, not 0");
         }
         if self.min > self.max {
-            bail_at!(steps!["min"], "is above max: {} > {}", self.min, self.max);
+            bail_at!(yaml_path!["min"], "is above max: {} > {}", self.min, self.max);
         }
         let p99 = self.p99.map(LatencyThresholds::in_seconds);
         let all = [("operations", self.operations), ("p99", p99), ("disk-bytes", self.disk_bytes)];
@@ -163,20 +163,20 @@ impl Policy {
             let Some(Thresholds { grow, shrink }) = thresholds else { continue };
             for (key, value) in [("grow", grow), ("shrink", shrink)] {
                 if !(value.is_finite() && value >= 0.0) {
-                    bail_at!(steps![name, key], "must be a non-negative number, not {value}");
+                    bail_at!(yaml_path![name, key], "must be a non-negative number, not {value}");
                 }
             }
             if shrink >= grow {
                 let message = "must be below `grow`, or the cluster would oscillate";
-                return Err(ValidationError::at(steps![name, "shrink"], message));
+                return Err(ValidationError::at(yaml_path![name, "shrink"], message));
             }
         }
         let times = [("every", self.every), ("for", self.lasting), ("pause", self.pause)];
         if let Some((name, _)) = times.iter().find(|(_, time)| *time > DURATION_MAX) {
-            bail_at!(steps![*name], "must be at most {DURATION_MAX:?}");
+            bail_at!(yaml_path![*name], "must be at most {DURATION_MAX:?}");
         }
         if self.every < POLL_INTERVAL_MIN {
-            bail_at!(steps!["every"], "must be at least {POLL_INTERVAL_MIN:?}");
+            bail_at!(yaml_path!["every"], "must be at least {POLL_INTERVAL_MIN:?}");
         }
         Ok(())
     }
@@ -185,7 +185,7 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::suite::locate::display;
+    use crate::suite::locate::format_path;
 
     const SOUND: &str = "{ min: 3, max: 5, operations: { grow: 100, shrink: 40 }, for: 5s }";
 
@@ -193,7 +193,7 @@ mod tests {
         assert!(SOUND.contains(from), "there is no `{from}` to replace");
         let policy: Policy = serde_yaml::from_str(&SOUND.replace(from, to)).expect("a policy");
         let ValidationError { path, message, .. } = policy.validate().expect_err("a mistake");
-        format!("{}: {message}", display(&path))
+        format!("{}: {message}", format_path(&path))
     }
 
     #[test]

@@ -8,7 +8,7 @@ use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_du
 use rand::RngExt;
 use rand::rngs::ChaCha8Rng;
 
-use super::{LIBRARY, ScenarioAct, ScenarioStep};
+use super::{BUILT_IN_SCENARIOS, ScenarioAct, ScenarioStep};
 use crate::fault::{
     ActInfo, AtOnce, CommonOptions, DrawContext, Fault, FaultInfo, FaultOptions, FaultTag,
     NodeSelection, OptionsInfo, TimedAct, fault_options,
@@ -51,7 +51,7 @@ fault_options! {
 impl ScenarioSpec {
     /// Returns the steps written in the suite, or else those of the built-in scenario `name`.
     pub fn steps(&self) -> &[ScenarioStep] {
-        let named = self.name.as_ref().and_then(|name| LIBRARY.get(name));
+        let named = self.name.as_ref().and_then(|name| BUILT_IN_SCENARIOS.get(name));
         named.filter(|_| self.steps.is_empty()).unwrap_or(&self.steps)
     }
 
@@ -86,7 +86,9 @@ impl Fault for Scenario {
             or pauses a node meanwhile.",
         evidence: "rounds that reached their last step, and the evidence of each fault that it started",
         example: "scenario: { name: disk-loss-before-repair, at: 1s, lasting: 10s }",
-        selects: NodeSelection::One("belongs in a step, because each step selects its own nodes"),
+        node_selection: NodeSelection::One(
+            "belongs in a step, because each step selects its own nodes",
+        ),
         nodes_help: "The nodes that `leader`, `follower`, `first`, `second`, `others` and `all` select from; default: all.",
         tags: &[FaultTag::ReservesNodes, FaultTag::IsScenario],
         ..FaultInfo::DEFAULT
@@ -96,10 +98,10 @@ impl Fault for Scenario {
         if spec.steps().is_empty() {
             let message = "needs `steps`, or the `name` of a built-in scenario";
             return Err(ValidationError::at(path, message)
-                .help(format!("there are: {}", LIBRARY.keys().join(", "))));
+                .help(format!("there are: {}", BUILT_IN_SCENARIOS.keys().join(", "))));
         }
         let result = Self::validate_act(&spec.act(suite, 0), suite, path);
-        result.map_err(|error| if spec.steps.is_empty() { error.up_to(path) } else { error })
+        result.map_err(|error| if spec.steps.is_empty() { error.truncated_to(path) } else { error })
     }
 
     fn validate_act(act: &ScenarioAct, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
@@ -134,7 +136,7 @@ impl Fault for Scenario {
             leader_is_sole_target: true,
             targets_random_nodes: Some(false),
             is_exclusive: spec.exclusive,
-            condition: spec.if_leader.then_some(Capability::Leader),
+            skipped_without: spec.if_leader.then_some(Capability::Leader),
             tags: spec.steps().iter().flat_map(ScenarioStep::tags).collect(),
             ..OptionsInfo::default()
         }

@@ -78,7 +78,7 @@ impl FaultStep {
     }
 
     /// Returns the step with another value for one of its fault's keys.
-    pub fn with(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
+    pub fn with_option(&self, key: &str, value: &Value) -> Result<FaultStep, String> {
         let mut raw = self.raw.clone();
         for keys in raw.values_mut() {
             keys.insert(key.to_owned(), value.clone());
@@ -98,11 +98,11 @@ impl FaultStep {
             Selector::parse(text).state().map(|state| state == NodeState::NewLeader)
         };
         let mut bound = self.bind(bindings, suite)?;
-        let mut sides = bound.selectors();
+        let mut sides = bound.selectors_mut();
         sides.retain(|(_, nodes)| !nodes.is_empty());
         let may_overlap =
-            sides.len() > 1 && !self.spec.selector_words().iter().map(selector_family).all_equal();
-        if !may_overlap && !self.spec.has(FaultTag::KeepsCorruption) {
+            sides.len() > 1 && !self.spec.all_selectors().iter().map(selector_family).all_equal();
+        if !may_overlap && !self.spec.has_tag(FaultTag::KeepsCorruption) {
             return Ok(());
         }
         let keys = self.raw.values_mut().next().expect("a step has one fault");
@@ -117,13 +117,13 @@ impl FaultStep {
 
     /// Whether the step names its nodes, so that they are the same in every round.
     pub fn has_fixed_nodes(&self) -> bool {
-        let selectors = self.spec.selector_words();
+        let selectors = self.spec.all_selectors();
         !selectors.is_empty() && are_fixed(&selectors)
     }
 
     /// Returns the step's change of quorums or weights, if any. It depends on neither the round nor the seed.
     pub(crate) fn reconfiguration(&self, suite: &Suite) -> Option<Reconfiguration> {
-        if !self.spec.has(FaultTag::ChangesPlacement) {
+        if !self.spec.has_tag(FaultTag::ChangesPlacement) {
             return None;
         }
         let acts = self.draw_bound(&self.spec, suite, &mut Seed(0).stream("reconfiguration"));
@@ -146,7 +146,7 @@ impl FaultStep {
             lasting: spec.timing().lasting,
             after_operations: None,
         };
-        let follows_leader = self.spec.selector_words().iter().any(|text| refers_to_leader(text));
+        let follows_leader = self.spec.all_selectors().iter().any(|text| refers_to_leader(text));
         spec.draw(&DrawContext { suite, planned: &[], window, follows_leader }, rng)
     }
 
@@ -157,7 +157,7 @@ impl FaultStep {
         suite: &Suite,
     ) -> ValidationResult<FaultSpec> {
         let kind = self.spec.kind();
-        if self.spec.has(FaultTag::IsScenario) {
+        if self.spec.has_tag(FaultTag::IsScenario) {
             bail_at!(&[], "`{kind}` cannot be a step of another scenario");
         }
         let spec = bindings.bind(&self.spec, suite, &[kind.into()])?;

@@ -18,7 +18,7 @@ pub struct LiveRecording {
     /// The steps in the order in which they arrived.
     pub steps: Vec<ScenarioStep>,
     /// The time that the `await` steps took.
-    pub awaited: Duration,
+    pub await_time: Duration,
 }
 
 impl LiveRecording {
@@ -38,7 +38,7 @@ impl LiveRecording {
             ScenarioStep::Sleep(time) => *time,
             _ => Duration::from_millis(100),
         });
-        let limit = times.sum::<Duration>() + self.awaited * 3 + MARGIN;
+        let limit = times.sum::<Duration>() + self.await_time * 3 + MARGIN;
         Duration::from_secs(limit.as_secs()).min(DURATION_MAX)
     }
 }
@@ -51,7 +51,7 @@ pub fn validate_across_steps(
 ) -> ValidationResult {
     let faults = steps.iter().filter_map(ScenarioStep::fault);
     let tags = [FaultTag::KeepsCorruption, FaultTag::ChangesPlacement];
-    for fault in faults.filter(|step| tags.iter().any(|tag| step.spec.has(*tag))) {
+    for fault in faults.filter(|step| tags.iter().any(|tag| step.spec.has_tag(*tag))) {
         fault.bind(bindings, &with_scenario(suite, steps, DURATION_MAX))?;
     }
     Ok(())

@@ -28,15 +28,17 @@ use crate::schema::values::{DurationText, Selectors};
 use crate::suite::{Suite, ValidationResult, bail_at};
 
 /// The key, in a fault's recorded evidence, of the round in which a scenario started that fault.
-pub const ROUND: &str = "scenario round";
+pub const ROUND_KEY: &str = "scenario round";
 /// The key, in a scenario's recorded evidence, of the number of complete rounds.
 pub const ROUNDS_COMPLETED_KEY: &str = "rounds completed";
 
 /// The built-in scenarios by name.
-pub static LIBRARY: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> = LazyLock::new(|| {
-    let yaml = serde_yaml::Deserializer::from_str(include_str!("library.yaml"));
-    serde_yaml::with::singleton_map_recursive::deserialize(yaml).expect("tests parse the library")
-});
+pub static BUILT_IN_SCENARIOS: LazyLock<BTreeMap<String, Vec<ScenarioStep>>> =
+    LazyLock::new(|| {
+        let yaml = serde_yaml::Deserializer::from_str(include_str!("library.yaml"));
+        serde_yaml::with::singleton_map_recursive::deserialize(yaml)
+            .expect("tests parse the library")
+    });
 
 /// A scenario in a plan. It has its own copy of the steps, so that a changed library does not affect replays.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -175,7 +177,7 @@ impl Trigger {
                 let nodes = suite.nodes_of_role(role, &[])?.into_iter();
                 Ok(nodes.filter(|node| !bindings.leaders.contains(node)).collect())
             }
-            _ => Ok(bindings.successors()),
+            _ => Ok(bindings.leader_candidates()),
         }
     }
 }
@@ -206,8 +208,8 @@ impl ScenarioStep {
         }
     }
 
-    pub(crate) fn selector_words(&self) -> Vec<String> {
-        let fault_selectors = self.fault().map(|step| step.spec.selector_words());
+    pub(crate) fn all_selectors(&self) -> Vec<String> {
+        let fault_selectors = self.fault().map(|step| step.spec.all_selectors());
         fault_selectors.or_else(|| Some(self.selection()?.0.clone())).unwrap_or_default()
     }
 
@@ -215,7 +217,7 @@ impl ScenarioStep {
     pub fn needs_leader(&self) -> bool {
         matches!(self, ScenarioStep::Await(Trigger::Leader | Trigger::NewLeader))
             || self.awaited_role().is_some()
-            || self.selector_words().iter().any(|text| selector::refers_to_leader(text))
+            || self.all_selectors().iter().any(|text| selector::refers_to_leader(text))
     }
 
     /// Returns the role for whose leader this step waits.
@@ -242,9 +244,9 @@ impl ScenarioStep {
 }
 
 /// Returns the bindings for `steps` up to the next `await: leader`, assuming that the first eligible node leads.
-pub fn bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> NodeBindings {
+pub fn initial_bindings(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> NodeBindings {
     let steps = steps.iter().take_while(|step| **step != ScenarioStep::Await(Trigger::Leader));
-    let selectors: Vec<_> = steps.flat_map(ScenarioStep::selector_words).collect();
+    let selectors: Vec<_> = steps.flat_map(ScenarioStep::all_selectors).collect();
     let mut bindings = NodeBindings::new(nodes, &selectors, suite);
     // If the steps begin with a named node of a role that runs a built-in target, as in `kill: { nodes: n4 }`, put that
     // role's nodes first, so that `await: new-leader` refers to them.

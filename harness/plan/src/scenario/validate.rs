@@ -6,23 +6,23 @@ use regex_lite::Regex;
 use super::{ScenarioStep, Trigger};
 use crate::fault::FaultTag;
 use crate::fault::selector::{NodeBindings, require_leader};
-use crate::suite::{DURATION_MAX, Suite, ValidationError, ValidationResult, bail_at, steps};
+use crate::suite::{DURATION_MAX, Suite, ValidationError, ValidationResult, bail_at, yaml_path};
 use crate::targets::Capability;
 
 /// Checks `steps`, whose selectors choose among `nodes`. The YAML path of an error begins at the key `steps`.
 pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> ValidationResult {
-    let (mut bindings, mut active) = (super::bindings(steps, nodes, suite), Vec::new());
+    let (mut bindings, mut active) = (super::initial_bindings(steps, nodes, suite), Vec::new());
     for (index, step) in steps.iter().enumerate() {
-        let path = steps!["steps", index];
+        let path = yaml_path!["steps", index];
         validate_step(step, &mut bindings, &mut active, suite)
             .map_err(|error| error.within(path))?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
-            let fresh = super::bindings(&steps[index + 1..], bindings.all, suite);
+            let fresh = super::initial_bindings(&steps[index + 1..], bindings.all, suite);
             bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
         // A kill has its effect at once, but a pause or a partition needs time.
         if let Some(fault) = step.fault()
-            && fault.spec.has(FaultTag::CausesTimeouts)
+            && fault.spec.has_tag(FaultTag::CausesTimeouts)
             && !fault.has_duration
         {
             let stop = ScenarioStep::Stop(fault.label.clone());
@@ -51,11 +51,11 @@ pub fn validate_step<'s>(
         require_leader(suite, &[])?;
     }
     if let Some(selection) = step.selection() {
-        selection.nodes(bindings, suite).map_err(|error| error.up_to(&[]))?;
+        selection.nodes(bindings, suite).map_err(|error| error.truncated_to(&[]))?;
     }
     match step {
         ScenarioStep::Start(fault) => {
-            fault.bind(bindings, suite).map_err(|error| error.below("start"))?;
+            fault.bind(bindings, suite).map_err(|error| error.prefixed_with("start"))?;
             active.push(&fault.label);
         }
         ScenarioStep::Stop(label) => {

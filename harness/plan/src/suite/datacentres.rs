@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use super::{
     ClusterSpec, PathSegment, Placement, Suite, ValidationError, ValidationResult, bail_at,
-    require_known_nodes, steps,
+    require_known_nodes, yaml_path,
 };
 use crate::configuration::Site;
 use crate::fault::{Impaired, validate_impairment};
@@ -37,7 +37,7 @@ impl Suite {
     }
 
     /// Returns the nodes that a workload's clients may connect to, given its key `placement`.
-    pub fn nodes_of(&self, placement: &Placement) -> Vec<String> {
+    pub fn nodes_for_placement(&self, placement: &Placement) -> Vec<String> {
         match placement {
             Placement::Any | Placement::PerNode => self.client_nodes(),
             Placement::Role(name) => self.nodes_of_role(name, &[]).unwrap_or_default(),
@@ -97,24 +97,24 @@ pub fn spread_replicas(datacentres: &NodesByLocation, replicas: usize) -> BTreeM
 /// Requires that each node is in one data centre, if there are any, and in one rack at most.
 pub fn validate(suite: &Suite) -> ValidationResult {
     let cluster = &suite.cluster;
-    validate_places(suite, &cluster.datacentres, steps!["cluster", "datacentres"])?;
-    validate_places(suite, &cluster.racks, steps!["cluster", "racks"])?;
+    validate_locations(suite, &cluster.datacentres, yaml_path!["cluster", "datacentres"])?;
+    validate_locations(suite, &cluster.racks, yaml_path!["cluster", "racks"])?;
     let is_placed = |node: &String| !suite.site(node).datacentre.is_empty();
     if !cluster.datacentres.is_empty()
         && let Some(node) = suite.node_names().iter().find(|node| !is_placed(node))
     {
-        bail_at!(steps!["cluster", "datacentres"], "node `{node}` is in none of them");
+        bail_at!(yaml_path!["cluster", "datacentres"], "node `{node}` is in none of them");
     }
     if cluster.wan.is_some() && cluster.datacentres.len() < 2 {
         let error = ValidationError::new("cluster.wan", "needs at least two data centres");
         return Err(error.help("datacentres: { east: [n1, n2], west: [n3, n4] }"));
     }
     let mut impairments = cluster.permanent_impairments();
-    impairments.try_for_each(|(key, value)| validate_impairment(&value, steps!["cluster", key]))
+    impairments.try_for_each(|(key, value)| validate_impairment(&value, yaml_path!["cluster", key]))
 }
 
 /// Rejects invalid names of data centres or racks, unknown nodes, and nodes that are listed twice.
-fn validate_places(
+fn validate_locations(
     suite: &Suite,
     places: &NodesByLocation,
     path: &[PathSegment],

@@ -17,7 +17,7 @@ impl Suite {
         }
         self.timeouts.unset_defaults(self.phases.quiesce);
         self.cluster.unset_store_defaults();
-        let bundled_store = TargetSpec::Named(store_options::TARGET.into());
+        let bundled_store = TargetSpec::Named(store_options::BUNDLED_STORE_NAME.into());
         self.cluster.target.take_if(|spec| *spec == bundled_store);
         // Keep the port if the target inherits one, because then the default value overrides that.
         if let Some(TargetSpec::Described(target)) = &mut self.cluster.target

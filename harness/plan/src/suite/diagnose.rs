@@ -27,7 +27,7 @@ impl std::error::Error for SuiteError {}
 impl SuiteError {
     /// Returns the error for invalid YAML, or for a value of the wrong type.
     pub fn syntax(file: &str, text: &str, error: &serde_yaml::Error) -> SuiteError {
-        let (message, position) = parser_error::split(error);
+        let (message, position) = parser_error::message_and_position(error);
         let (line, column) = position.unwrap_or((1, 1));
         let help = if indented_by_tab(text, line) {
             Some("indent with spaces: YAML does not allow tabs")
@@ -39,7 +39,7 @@ impl SuiteError {
     }
 
     /// Returns a semantic error: the YAML is well-formed, but `error` rejects one of its values.
-    pub fn meaning(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
+    pub fn semantic(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
         error.path = store_options::path_as_written(text, &error.path).unwrap_or(error.path);
         let (line, column) = nearest_position(text, &error.path);
         let (message, help) = (error.to_string(), error.help);
@@ -100,7 +100,7 @@ fn nearest_position(text: &str, path: &[PathSegment]) -> (usize, usize) {
 }
 
 /// Returns the byte offset of a line and column, clamped to the text.
-fn offset(text: &str, line: usize, column: usize) -> usize {
+fn byte_offset(text: &str, line: usize, column: usize) -> usize {
     let start: usize = text.split_inclusive('\n').take(line - 1).map(str::len).sum();
     let rest = text.get(start..).unwrap_or_default();
     let line_text = rest.lines().next().unwrap_or_default();
@@ -115,7 +115,7 @@ impl fmt::Display for SuiteError {
             write!(f, "error: {message:.QUOTED_BYTES_MAX$}\n --> {file}:{line}:{column}")?;
             return self.help.iter().try_for_each(|help| write!(f, "\n  = help: {help}"));
         }
-        let start = offset(&self.text, self.line.max(1), self.column.max(1));
+        let start = byte_offset(&self.text, self.line.max(1), self.column.max(1));
         let token_length =
             self.text[start..].find([' ', ',', '\n', '}', ']', ':']).unwrap_or(1).max(1);
         let end = self.text.ceil_char_boundary(start + token_length);

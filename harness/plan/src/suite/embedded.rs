@@ -22,7 +22,7 @@ macro_rules! embedded {
 }
 
 /// The suites for users. The first is the default.
-pub const EMBEDDED: &[EmbeddedSuite] = embedded!("":
+pub const STORE_SUITES: &[EmbeddedSuite] = embedded!("":
     "smoke"
     "sloppy-handoff"
     "minority-majority"
@@ -212,7 +212,7 @@ pub const BUG_SUITES: &[EmbeddedSuite] = embedded!("bugs/":
 impl EmbeddedSuite {
     /// Returns the embedded suite called `name`.
     pub fn named(name: &str) -> Option<&'static EmbeddedSuite> {
-        let all = [EMBEDDED, TARGET_SUITES, BENCHMARKS, BUG_SUITES];
+        let all = [STORE_SUITES, TARGET_SUITES, BENCHMARKS, BUG_SUITES];
         all.into_iter().flatten().find(|suite| suite.name == name)
     }
 }
@@ -220,7 +220,8 @@ impl EmbeddedSuite {
 /// For tests: parses the suite `smoke` with additional lines in `cluster`, and `faults` instead of its own.
 /// Returns the error message if it is refused.
 pub fn smoke_suite_with(cluster_lines: &str, faults: &[&str]) -> Result<Suite, String> {
-    let text = EMBEDDED[0].text.replacen("cluster:\n", &format!("cluster:\n{cluster_lines}"), 1);
+    let text =
+        STORE_SUITES[0].text.replacen("cluster:\n", &format!("cluster:\n{cluster_lines}"), 1);
     let (above, _) = text.split_once("faults:\n").expect("it has faults");
     let faults: Vec<String> = faults.iter().map(|fault| format!("  - {fault}\n")).collect();
     let text = format!("{above}faults:\n{}", faults.concat());

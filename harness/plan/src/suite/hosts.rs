@@ -19,17 +19,17 @@ use serde::de::{Error, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
-    PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes, steps,
+    PathSegment, Suite, ValidationError, ValidationResult, bail_at, require_known_nodes, yaml_path,
 };
 use crate::schema::values::{HostName, HostOrCommand};
 
 /// The accepted formats of a host's name, for error messages.
-const FORMS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
+const HOST_FORMATS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubectl:POD";
 
 /// A remote machine that runs one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(remote = "Self", deny_unknown_fields)]
-#[schemars(rename = "RemoteHost", transform = or_name)]
+#[schemars(rename = "RemoteHost", transform = accept_name_in_schema)]
 pub struct Host {
     /// How it is reached.
     #[schemars(with = "HostOrCommand")]
@@ -72,7 +72,7 @@ impl FromStr for Via {
         let via = parse_name("ssh://", is_destination).map(Via::Ssh);
         let via = via.or_else(|| parse_name("docker:", is_name).map(Via::Docker));
         let via = via.or_else(|| parse_name("kubectl:", is_name).map(Via::Kubectl));
-        via.ok_or_else(|| format!("`{text}` names no host; expected {FORMS}"))
+        via.ok_or_else(|| format!("`{text}` names no host; expected {HOST_FORMATS}"))
     }
 }
 
@@ -116,7 +116,7 @@ impl<'de> Deserialize<'de> for Via {
             type Value = Via;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write!(f, "{FORMS}, or a command as a list")
+                write!(f, "{HOST_FORMATS}, or a command as a list")
             }
 
             fn visit_str<E: Error>(self, name: &str) -> Result<Via, E> {
@@ -138,7 +138,7 @@ impl Serialize for Host {
 }
 
 /// Makes the JSON schema accept a host's name in place of the map, as the parser does.
-fn or_name(map: &mut schemars::Schema) {
+fn accept_name_in_schema(map: &mut schemars::Schema) {
     let name = HostName::json_schema(&mut schemars::SchemaGenerator::default());
     *map = schemars::json_schema!({ "anyOf": [name, map] });
 }
@@ -150,7 +150,7 @@ impl<'de> Deserialize<'de> for Host {
             type Value = Host;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write!(f, "{FORMS}, or a map with `via`")
+                write!(f, "{HOST_FORMATS}, or a map with `via`")
             }
 
             fn visit_str<E: Error>(self, name: &str) -> Result<Host, E> {
@@ -173,9 +173,9 @@ pub fn validate(suite: &Suite) -> ValidationResult {
         return Ok(());
     }
     for (node, host) in hosts {
-        let path = steps!["cluster", "hosts", node.as_str()];
+        let path = yaml_path!["cluster", "hosts", node.as_str()];
         require_known_nodes(suite, std::slice::from_ref(node), path)
-            .map_err(|error| error.up_to(path))?;
+            .map_err(|error| error.truncated_to(path))?;
         validate_host(host, path)?;
         let is_same = |other: &Host| (&other.via, &other.options) == (&host.via, &host.options);
         if let Some((other, _)) = hosts.iter().find(|(name, host)| *name < node && is_same(host)) {
@@ -186,12 +186,14 @@ pub fn validate(suite: &Suite) -> ValidationResult {
         }
     }
     if let Some(node) = suite.node_names().iter().find(|node| !hosts.contains_key(*node)) {
-        let error =
-            ValidationError::at(steps!["cluster", "hosts"], format!("names no host for {node}"));
+        let error = ValidationError::at(
+            yaml_path!["cluster", "hosts"],
+            format!("names no host for {node}"),
+        );
         return Err(error.help("either all nodes run on hosts, or none"));
     }
     if let Some((key, _)) = suite.cluster.permanent_impairments().next() {
-        bail_at!(steps!["cluster", key], "links between hosts cannot be impaired");
+        bail_at!(yaml_path!["cluster", key], "links between hosts cannot be impaired");
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use itertools::Itertools as _;
 use results::known::KnownFailure;
 use workloads::WorkloadSpec;
 
-use super::{Suite, ValidationError, ValidationResult, steps};
+use super::{Suite, ValidationError, ValidationResult, yaml_path};
 
 /// The checks that the harness runs for any workload. `allow-unknown` may name them, since they can be inconclusive.
 const HARNESS_CHECKERS: [&str; 7] =
@@ -32,7 +32,7 @@ pub(crate) fn validate(suite: &Suite) -> ValidationResult {
         || suite.workloads.iter().chain(&suite.explore_workloads).map(|entry| &entry.workload);
     for (index, entry) in suite.known_failures.iter().enumerate() {
         let error_at = |key: &str, message: String| {
-            ValidationError::at(steps!["known-failures", index, key], message)
+            ValidationError::at(yaml_path!["known-failures", index, key], message)
         };
         let has_custom_checkers = workloads().any(|spec| {
             matches!(spec, WorkloadSpec::Registered(_)) || !spec.checker_commands().is_empty()
@@ -61,7 +61,7 @@ pub(crate) fn validate(suite: &Suite) -> ValidationResult {
 pub fn validate_without_server(entries: &[KnownFailure]) -> ValidationResult {
     for (index, entry) in entries.iter().enumerate() {
         let error_at = |key: &str, message: &str| {
-            ValidationError::at(steps!["known-failures", index, key], message)
+            ValidationError::at(yaml_path!["known-failures", index, key], message)
         };
         if !entry.is_cause() {
             let message = "a test without a server has no anomalies; list a `cause`";

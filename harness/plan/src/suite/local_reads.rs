@@ -4,7 +4,7 @@
 use checker::Reason;
 use workloads::Protocol;
 
-use super::{Suite, ValidationError, ValidationResult, steps};
+use super::{Suite, ValidationError, ValidationResult, yaml_path};
 
 /// Passes if the suite waives the missing check. A subprocess client's support is known only at run time.
 pub fn validate(suite: &Suite) -> ValidationResult {
@@ -17,6 +17,6 @@ pub fn validate(suite: &Suite) -> ValidationResult {
     let index = suite.workloads.iter().position(|entry| entry.workload.demands_local_reads());
     let Some(index) = index else { return Ok(()) };
     let message = "checks `convergence`, but the client `s3` has no local reads";
-    Err(ValidationError::at(steps!["workloads", index, "workload"], message)
+    Err(ValidationError::at(yaml_path!["workloads", index, "workload"], message)
         .help("take it out of `checkers`, or give a target with several nodes `isolated-reads`"))
 }

@@ -30,12 +30,12 @@ impl From<usize> for PathSegment {
 
 /// Returns line and column of the value at `path`, both counted from 1.
 pub fn locate(text: &str, path: &[PathSegment]) -> Option<(usize, usize)> {
-    let error = Walk(path).deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
+    let error = PathWalker(path).deserialize(serde_yaml::Deserializer::from_str(text)).err()?;
     error.location().map(|at| (at.line(), at.column()))
 }
 
 /// Formats a path: `faults[1].kill.nodes[0]`.
-pub(crate) fn display(path: &[PathSegment]) -> String {
+pub(crate) fn format_path(path: &[PathSegment]) -> String {
     path.iter().fold(String::new(), |text, segment| match segment {
         PathSegment::Key(key) if text.is_empty() => key.clone(),
         PathSegment::Key(key) => format!("{text}.{key}"),
@@ -44,9 +44,9 @@ pub(crate) fn display(path: &[PathSegment]) -> String {
 }
 
 /// Skips through a document along the rest of a path.
-struct Walk<'p>(&'p [PathSegment]);
+struct PathWalker<'p>(&'p [PathSegment]);
 
-impl<'de> DeserializeSeed<'de> for Walk<'_> {
+impl<'de> DeserializeSeed<'de> for PathWalker<'_> {
     type Value = ();
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
         match self.0 {
@@ -56,7 +56,7 @@ impl<'de> DeserializeSeed<'de> for Walk<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Walk<'_> {
+impl<'de> Visitor<'de> for PathWalker<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -67,7 +67,7 @@ impl<'de> Visitor<'de> for Walk<'_> {
         while let Some(key) = map.next_key::<String>()? {
             match self.0.split_first() {
                 Some((PathSegment::Key(wanted), rest)) if *wanted == key => {
-                    map.next_value_seed(Walk(rest))?;
+                    map.next_value_seed(PathWalker(rest))?;
                 }
                 _ => _ = map.next_value::<IgnoredAny>()?,
             }
@@ -82,7 +82,7 @@ impl<'de> Visitor<'de> for Walk<'_> {
         for _ in 0..*wanted {
             list.next_element::<IgnoredAny>()?;
         }
-        list.next_element_seed(Walk(rest))?;
+        list.next_element_seed(PathWalker(rest))?;
         while list.next_element::<IgnoredAny>()?.is_some() {}
         Ok(())
     }

@@ -48,7 +48,7 @@ use std::time::Duration;
 
 pub use datacentres::{NodesByLocation, require_datacentre, spread_replicas};
 pub use diagnose::SuiteError;
-pub use embedded::{BUG_SUITES, EMBEDDED, EmbeddedSuite, TARGET_SUITES, smoke_suite_with};
+pub use embedded::{BUG_SUITES, EmbeddedSuite, STORE_SUITES, TARGET_SUITES, smoke_suite_with};
 pub use hosts::{Host, Via};
 pub use jiff::fmt::serde::unsigned_duration::friendly::compact::optional as maybe_duration;
 use jiff::fmt::serde::unsigned_duration::friendly::compact::required as duration;
@@ -79,8 +79,8 @@ use crate::fault::{FaultSpec, FaultTag};
 use crate::impairment::Impairment;
 use crate::scale::Policy;
 use crate::schema::values::{DurationText, NodeGroups, NodeName, NodeWeights};
-pub use crate::steps;
 use crate::targets::{TargetCache, TargetSpec};
+pub use crate::yaml_path;
 
 /// A cluster, the clients that use it, and the faults that are injected meanwhile.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -353,7 +353,7 @@ fn half_a_second() -> Duration {
 impl Suite {
     /// Returns the suite for a control run: without its planted (deliberate) bug, and the failures expected from it.
     #[must_use]
-    pub fn healthy(self) -> Suite {
+    pub fn without_planted_bug(self) -> Suite {
         let found_by = self.found_by.filter(|_| self.bug.is_none());
         let known_failures = if self.bug.is_none() { self.known_failures } else { Vec::new() };
         Suite { bug: None, found_by, known_failures, ..self }
@@ -383,7 +383,7 @@ impl Suite {
 
     /// Whether a run of this suite may partition nodes, for at least one seed.
     pub fn may_cut_links(&self) -> bool {
-        let cuts = |fault: &FaultSpec| fault.has(FaultTag::CutsLinks);
+        let cuts = |fault: &FaultSpec| fault.has_tag(FaultTag::CutsLinks);
         self.cluster.needs_partitions() || self.faults.iter().any(cuts)
     }
 

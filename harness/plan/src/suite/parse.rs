@@ -22,7 +22,7 @@ impl Suite {
     }
 
     /// Parses a suite that may lack workloads, with `values` in place of the defaults of its variables.
-    pub fn parse_cluster(
+    pub fn parse_with_optional_workloads(
         name: &str,
         text: &str,
         values: &VariableValues,
@@ -51,7 +51,7 @@ impl Suite {
             .and_then(|()| known_failures::validate(&suite))
             .and_then(|()| local_reads::validate(&suite))
             .and_then(|()| suite.validate_election_deadline())
-            .map_err(|error| SuiteError::meaning(name, text, error))?;
+            .map_err(|error| SuiteError::semantic(name, text, error))?;
         suite.cluster.unset_defaults_of_target();
         suite.faults =
             suite.faults.iter().filter(|fault| !fault.is_skipped(&suite)).cloned().collect();

@@ -2,7 +2,7 @@
 //! that passes errors on as text, so the parser adds a path and position at each level. Only the innermost are kept.
 
 /// Returns the message with its path but without a position, and the line and column if it has them.
-pub(crate) fn split(error: &serde_yaml::Error) -> (String, Option<(usize, usize)>) {
+pub(crate) fn message_and_position(error: &serde_yaml::Error) -> (String, Option<(usize, usize)>) {
     let text = error.to_string();
     let Some((mut message, mut position)) = split_position(&text) else {
         return (text.clone(), error.location().map(|at| (at.line(), at.column())));

@@ -1,6 +1,6 @@
 //! Validates a workload's per-request read and write quorums (`r` and `w`) against the database under test.
 
-use super::{Suite, ValidationError, ValidationResult, steps};
+use super::{Suite, ValidationError, ValidationResult, yaml_path};
 
 /// Rejects `r` and `w` if the target's client cannot set them per request, or does not support their values.
 pub(super) fn validate(suite: &Suite) -> ValidationResult {
@@ -9,7 +9,7 @@ pub(super) fn validate(suite: &Suite) -> ValidationResult {
         let options = workload.describe().client_options;
         for (key, level) in [("r", options.r), ("w", options.w)] {
             let Some(level) = level else { continue };
-            let path = steps!["workloads", index, "workload", workload.describe().name, key];
+            let path = yaml_path!["workloads", index, "workload", workload.describe().name, key];
             let target = suite.cluster.target();
             let quorums = &target.info.quorums;
             if !quorums.per_request {
@@ -19,7 +19,7 @@ pub(super) fn validate(suite: &Suite) -> ValidationResult {
             }
             let replicas = target.replica_count(suite, workload.describe().keyspace);
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
-            if let Some(why) = quorums.refuse(level, replicas) {
+            if let Some(why) = quorums.unsupported_reason(level, replicas) {
                 return Err(ValidationError::at(path, why));
             }
         }

@@ -65,7 +65,7 @@ impl Load {
 
 impl Rate {
     /// Returns an error message if a ramp is empty, or if any rate is too low or not finite.
-    pub(super) fn validation_message(&self) -> Option<String> {
+    pub(super) fn why_invalid(&self) -> Option<String> {
         let rates = self.rates();
         if rates.is_empty() {
             return Some("names no rate: { 0s: 60, 20s: 600 }".to_owned());
@@ -94,14 +94,14 @@ impl Rate {
     /// Returns the highest rate from `start` on.
     pub fn highest_since(&self, start: Duration) -> f64 {
         let later = self.ramp_times().filter(|time| *time > start);
-        later.map(|time| self.at(time)).fold(self.at(start), f64::max)
+        later.map(|time| self.rate_at(time)).fold(self.rate_at(start), f64::max)
     }
 
     /// Returns the time at which the integral of the rate since `start` reaches `operations`. *Requires* a valid rate.
-    pub fn after(&self, start: Duration, operations: f64) -> Duration {
+    pub fn time_after_operations(&self, start: Duration, operations: f64) -> Duration {
         let (mut now, mut remaining) = (start, operations);
         for end in self.ramp_times().filter(|end| *end > start) {
-            let (rate, end_rate) = (self.at(now), self.at(end));
+            let (rate, end_rate) = (self.rate_at(now), self.rate_at(end));
             let seconds = end.saturating_sub(now).as_secs_f64();
             let operations = f64::midpoint(rate, end_rate) * seconds;
             if operations >= remaining {
@@ -112,7 +112,7 @@ impl Rate {
             }
             (now, remaining) = (end, remaining - operations);
         }
-        now + Duration::from_secs_f64(remaining / self.at(now))
+        now + Duration::from_secs_f64(remaining / self.rate_at(now))
     }
 
     /// Returns the times at which the slope of the rate changes.
@@ -121,7 +121,7 @@ impl Rate {
         ramp.into_iter().flat_map(|ramp| ramp.keys().map(|Moment(time)| *time))
     }
 
-    fn at(&self, time: Duration) -> f64 {
+    fn rate_at(&self, time: Duration) -> f64 {
         let ramp = match self {
             Rate::Constant(rate) => return *rate,
             Rate::Ramp(ramp) => ramp,
@@ -183,7 +183,7 @@ mod tests {
     fn begun(rate: &Rate) -> [u32; 6] {
         let (mut counts, mut now) = ([0; 6], Duration::ZERO);
         loop {
-            now = rate.after(now, 10.0);
+            now = rate.time_after_operations(now, 10.0);
             let Some(count) = counts.get_mut(now.as_secs() as usize / 10) else { return counts };
             *count += 1;
         }
@@ -213,9 +213,9 @@ mod tests {
 
     #[test]
     fn impossible_rates_are_refused() {
-        assert_eq!(rate("{ 0s: 1, 9s: 0.001 }").validation_message(), None);
+        assert_eq!(rate("{ 0s: 1, 9s: 0.001 }").why_invalid(), None);
         for text in ["0", "-1", ".inf", "{ 0s: 1, 9s: 0 }", "{}"] {
-            assert!(rate(text).validation_message().is_some(), "{text} is accepted");
+            assert!(rate(text).why_invalid().is_some(), "{text} is accepted");
         }
         for (text, told) in [("fast", "a number, or a map"), ("{ 10: 5 }", "duration")] {
             let error = serde_yaml::from_str::<Rate>(text).expect_err("a mistake").to_string();

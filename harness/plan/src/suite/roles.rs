@@ -5,18 +5,18 @@ use itertools::Itertools as _;
 
 use super::{
     NODES_MAX, PathSegment, Placement, Suite, ValidationError, ValidationResult, bail_at,
-    require_distinct_nodes, steps,
+    require_distinct_nodes, yaml_path,
 };
 use crate::targets::NodeGroup;
 
 impl Suite {
     /// Returns the node groups under test, which are those that faults may affect.
-    pub fn groups(&self) -> Vec<NodeGroup> {
+    pub fn tested_groups(&self) -> Vec<NodeGroup> {
         self.all_groups().into_iter().filter(NodeGroup::receives_faults).collect()
     }
 
     /// Returns the names of the jobs and other nodes that get no faults.
-    pub fn support_names(&self) -> Vec<String> {
+    pub fn support_node_names(&self) -> Vec<String> {
         let groups = self.all_groups().into_iter().filter(|group| !group.receives_faults());
         groups.flat_map(|group| group.nodes).collect()
     }
@@ -28,7 +28,7 @@ impl Suite {
 
     /// Returns the groups under test that have a name. Most targets have only one unnamed group.
     pub fn roles(&self) -> Vec<NodeGroup> {
-        self.groups().into_iter().filter(|group| !group.name.is_empty()).collect()
+        self.tested_groups().into_iter().filter(|group| !group.name.is_empty()).collect()
     }
 
     /// Returns the nodes that serve clients, in order.
@@ -60,10 +60,10 @@ pub fn validate(suite: &Suite) -> ValidationResult {
     let roles = suite.all_groups();
     let mut unassigned = suite.node_names();
     roles.iter().try_for_each(|role| validate_image(role, suite))?;
-    let path = steps!["cluster", "target", "roles"];
+    let path = yaml_path!["cluster", "target", "roles"];
     for (index, role @ NodeGroup { name, nodes, .. }) in roles.iter().enumerate() {
-        let path_of = |key: &str| [&path[..], steps![index, key]].concat();
-        if name.is_empty() && role.receives_faults() && suite.groups().len() > 1
+        let path_of = |key: &str| [&path[..], yaml_path![index, key]].concat();
+        if name.is_empty() && role.receives_faults() && suite.tested_groups().len() > 1
             || !name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
         {
             bail_at!(&path_of("name"), "must consist of letters, digits, `-` and `_`");
@@ -104,7 +104,7 @@ fn validate_support_nodes(
     if !suite.cluster.hosts.is_empty() || !suite.cluster.target().info.needs_sandbox {
         bail_at!(path, "a role without faults needs network namespaces on this machine");
     }
-    let all = [suite.node_names(), suite.support_names()].concat();
+    let all = [suite.node_names(), suite.support_node_names()].concat();
     if all.len() > NODES_MAX {
         bail_at!(path, "there are more than {NODES_MAX} nodes in all");
     }
@@ -131,7 +131,7 @@ pub(super) fn validate_placement(
     if let Placement::Role(name) = placement {
         suite.nodes_of_role(name, path)?;
     }
-    require_client_nodes(&suite.client_nodes(), &suite.nodes_of(placement), path)
+    require_client_nodes(&suite.client_nodes(), &suite.nodes_for_placement(placement), path)
 }
 
 /// Checks that `nodes` is a non-empty subset of `client_nodes`.
@@ -148,8 +148,9 @@ pub(crate) fn require_client_nodes(
 }
 
 fn validate_image(group: &NodeGroup, suite: &Suite) -> ValidationResult {
-    let invalid =
-        |key: &str, message| Err(ValidationError::at(steps!["cluster", "target", key], message));
+    let invalid = |key: &str, message| {
+        Err(ValidationError::at(yaml_path!["cluster", "target", key], message))
+    };
     match (&group.image, &group.volume) {
         (None, Some(_)) => invalid("volume", "has no effect without `image`"),
         (Some(_), _) if !suite.cluster.hosts.is_empty() => {

@@ -11,7 +11,7 @@ use settings::{Keyspace, Sync};
 use super::locate::locate;
 use super::{
     ClusterSpec, NodesByLocation, PathSegment, Suite, ValidationError, ValidationResult,
-    half_a_second, maybe_duration, steps,
+    half_a_second, maybe_duration, yaml_path,
 };
 use crate::configuration::Weights;
 use crate::references;
@@ -20,7 +20,7 @@ use crate::schema::values::{DurationText, NodeGroups, NodeWeights};
 use crate::targets::{Capability, Description, TargetSpec};
 
 /// The bundled store's name as a target.
-pub const TARGET: &str = "schism";
+pub const BUNDLED_STORE_NAME: &str = "schism";
 
 macro_rules! store_options {
     ($($(#[$attribute:meta])* $field:ident: $type:ty = $default:expr,)*) => {
@@ -96,17 +96,19 @@ store_options! {
 pub(super) fn apply(cluster: &mut ClusterSpec) -> Result<(), String> {
     let Some(TargetSpec::Described(target)) = &mut cluster.target else { return Ok(()) };
     let Some(options) = target.schism.take() else { return Ok(()) };
-    let name = target.like.get_or_insert_with(|| TARGET.to_owned());
-    if name != TARGET {
-        return Err(format!("cluster.target is like {name}, but has the options of `{TARGET}`"));
+    let name = target.like.get_or_insert_with(|| BUNDLED_STORE_NAME.to_owned());
+    if name != BUNDLED_STORE_NAME {
+        return Err(format!(
+            "cluster.target is like {name}, but has the options of `{BUNDLED_STORE_NAME}`"
+        ));
     }
-    if **target == Description::like(TARGET) {
+    if **target == Description::like(BUNDLED_STORE_NAME) {
         cluster.target = None;
     }
     options.move_into(cluster).map_err(|field| {
         let key = field.replace('_', "-");
         format!(
-            "both cluster.{key} and cluster.target.{TARGET}.{key} are set; keep only the second"
+            "both cluster.{key} and cluster.target.{BUNDLED_STORE_NAME}.{key} are set; keep only the second"
         )
     })
 }
@@ -116,11 +118,12 @@ pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationRe
     let target = cluster.target();
     let mut keys = FIELDS.iter().map(|field| field.replace('_', "-"));
     let error = keys.find_map(|key| {
-        let path = steps!["cluster", key.as_str()];
+        let path = yaml_path!["cluster", key.as_str()];
         locate(text, path)?;
         let needed = if key == "spares" { Capability::Membership } else { Capability::Placement };
         let reason = if target.supports(needed) {
-            path_as_written(text, path).map(|_| format!("cluster.target.{TARGET} sets it too"))?
+            path_as_written(text, path)
+                .map(|_| format!("cluster.target.{BUNDLED_STORE_NAME} sets it too"))?
         } else {
             format!("it is an option of the bundled store, not of {}", target.info.name)
         };
@@ -146,7 +149,7 @@ pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
 pub(super) fn path_as_written(text: &str, path: &[PathSegment]) -> Option<Vec<PathSegment>> {
     let key = path.iter().position(|segment| *segment == "cluster".into())? + 1;
     FIELDS.iter().find(|field| path.get(key) == Some(&field.replace('_', "-").as_str().into()))?;
-    let nested = [&path[..key], steps!["target", TARGET], &path[key..]].concat();
+    let nested = [&path[..key], yaml_path!["target", BUNDLED_STORE_NAME], &path[key..]].concat();
     // If `target` is a scalar, `locate` returns its position for any path below it, so compare the two.
     let position = locate(text, nested.get(..key + 3)?)?;
     (Some(position) != locate(text, &nested[..=key])).then_some(nested)

@@ -88,7 +88,7 @@ impl Suite {
     /// Returns each replica set that elects no leader, so that the harness must promote its primary.
     pub fn failover_sets(&self) -> Vec<Vec<String>> {
         let main_set = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
-        let mut roles = self.groups();
+        let mut roles = self.tested_groups();
         roles.retain(|role| role.ready_made.is_some_and(|target| target.has_promote_command));
         main_set.into_iter().chain(roles.into_iter().map(|role| role.nodes)).collect()
     }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     DURATION_MAX, Suite, ValidationError, ValidationResult, bail_at, maybe_duration, one_second,
-    steps,
+    yaml_path,
 };
 use crate::fault::FaultTag;
 use crate::schema::values::DurationText;
@@ -69,8 +69,11 @@ impl Suite {
     pub(super) fn validate_election_deadline(&self) -> ValidationResult {
         let why = self.must_elect_within.and(self.why_elections_are_unobservable());
         let Some(why) = why else { return Ok(()) };
-        Err(ValidationError::at(steps!["must-elect-within"], format!("cannot be checked {why}"))
-            .help("change that, or remove this key"))
+        Err(ValidationError::at(
+            yaml_path!["must-elect-within"],
+            format!("cannot be checked {why}"),
+        )
+        .help("change that, or remove this key"))
     }
 
     fn why_elections_are_unobservable(&self) -> Option<&'static str> {
@@ -79,7 +82,8 @@ impl Suite {
         } else if self.cluster.nodes < 2 {
             Some("with one node")
         } else {
-            let blocks_checks = self.faults.iter().any(|fault| fault.has(FaultTag::BlocksClients));
+            let blocks_checks =
+                self.faults.iter().any(|fault| fault.has_tag(FaultTag::BlocksClients));
             blocks_checks.then_some("beside a fault that blocks clients, and so the `leader` check")
         }
     }
@@ -124,7 +128,7 @@ impl Timeouts {
 
     /// Merges two sets of timeouts. Where both set a timeout, the longer one wins.
     #[must_use]
-    pub fn longest(self, other: Timeouts) -> Timeouts {
+    pub fn merge_longest(self, other: Timeouts) -> Timeouts {
         Timeouts {
             startup: self.startup.max(other.startup),
             setup: self.setup.max(other.setup),
@@ -157,7 +161,7 @@ impl Timeouts {
         let timeouts = [startup, setup, command, connect, final_reads, warm_up, recovery];
         for (name, timeout) in names.into_iter().zip(timeouts) {
             if timeout.is_some_and(|time| time.is_zero() || time > DURATION_MAX) {
-                bail_at!(steps!["timeouts", name], "must be above zero and at most 7 days");
+                bail_at!(yaml_path!["timeouts", name], "must be above zero and at most 7 days");
             }
         }
         Ok(())

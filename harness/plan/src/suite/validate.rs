@@ -10,7 +10,7 @@ use workloads::WorkloadSpec;
 use super::{
     ArrivalProcess, NODES_MAX, OPEN_LOOP_RATE_MAX, PathSegment, Phases, Placement, Rate, Suite,
     ValidationError, ValidationResult, bail_at, datacentres, hosts, quorums, require_datacentre,
-    roles, steps,
+    roles, yaml_path,
 };
 use crate::suite_checkers;
 use crate::targets::{Capability, compile_fatal_patterns};
@@ -27,7 +27,7 @@ pub const DURATION_MAX: Duration = Duration::from_hours(7 * 24);
 pub fn validate(suite: &Suite) -> ValidationResult {
     if suite.workloads.is_empty() {
         validate_cluster(suite)?;
-        bail_at!(steps!["workloads"], "without a workload there is nothing to check");
+        bail_at!(yaml_path!["workloads"], "without a workload there is nothing to check");
     }
     validate_with_optional_workloads(suite)
 }
@@ -36,7 +36,7 @@ pub fn validate(suite: &Suite) -> ValidationResult {
 pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
     let clients = suite.workloads.iter().map(|entry| u64::from(entry.clients.min(CLIENTS_MAX)));
     if clients.sum::<u64>() > ALL_CLIENTS_MAX {
-        bail_at!(steps!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
+        bail_at!(yaml_path!["workloads"], "have more than {ALL_CLIENTS_MAX} clients in all");
     }
     validate_cluster(suite)?;
     validate_workloads(suite)?;
@@ -44,10 +44,10 @@ pub fn validate_with_optional_workloads(suite: &Suite) -> ValidationResult {
     validate_phases(suite)?;
     suite.timeouts.validate()?;
     if suite.must_elect_within.is_some_and(|time| time.is_zero() || time > DURATION_MAX) {
-        bail_at!(steps!["must-elect-within"], "must be above zero and at most 7 days");
+        bail_at!(yaml_path!["must-elect-within"], "must be above zero and at most 7 days");
     }
     if suite.background_work.is_some_and(|time| time > DURATION_MAX) {
-        bail_at!(steps!["background-work"], "must be at most 7 days");
+        bail_at!(yaml_path!["background-work"], "must be at most 7 days");
     }
     if suite.must_recover && !suite.expects_recovery() {
         let error = ValidationError::new("expect-recovery", "contradicts `must-recover: true`");
@@ -75,7 +75,7 @@ fn validate_explore_workloads(suite: &Suite) -> ValidationResult {
         let (workloads, explore_workloads) = (vec![entry.clone()], Vec::new());
         let result =
             validate(&Suite { workloads, explore_workloads, found_by: None, ..suite.clone() });
-        let path = steps!["explore-workloads", index].to_vec();
+        let path = yaml_path!["explore-workloads", index].to_vec();
         result.map_err(|error| ValidationError { path, ..error })
     })
 }
@@ -96,9 +96,9 @@ fn validate_target(suite: &Suite) -> ValidationResult {
     compile_fatal_patterns(&suite.cluster.target_overrides().fail_on_log)?;
     let name = &target.info.name;
     let keys: [(&[PathSegment], _, _); 3] = [
-        (steps!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
-        (steps!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Placement),
-        (steps!["bug"], suite.bug.is_some(), PLANTED_BUGS),
+        (yaml_path!["cluster", "spares"], suite.cluster.spares > 0, Capability::Membership),
+        (yaml_path!["cluster", "scale"], suite.cluster.scale.is_some(), Capability::Placement),
+        (yaml_path!["bug"], suite.bug.is_some(), PLANTED_BUGS),
     ];
     let unsupported = keys.iter().find(|(_, is_set, needed)| *is_set && !target.supports(*needed));
     if let Some((path, _, needed)) = unsupported {
@@ -107,7 +107,7 @@ fn validate_target(suite: &Suite) -> ValidationResult {
     for (index, entry) in suite.workloads.iter().enumerate() {
         let workload = entry.workload.build();
         if let Err(error) = workloads::connector(&*workload, &*target.info.driver, &[]) {
-            let path = steps!["workloads", index, "workload"];
+            let path = yaml_path!["workloads", index, "workload"];
             let error = ValidationError::at(path, format!("{name}: {error}"));
             return Err(error.help(if suite.cluster.target_overrides().operations.is_empty() {
                 "`schism targets --support` shows which workloads run on which target"
@@ -123,7 +123,7 @@ fn validate_nodes(suite: &Suite) -> ValidationResult {
     let cluster = &suite.cluster;
     if cluster.nodes == 0 || cluster.nodes > NODES_MAX {
         let message = format!("a cluster has 1 to {NODES_MAX} nodes, not {}", cluster.nodes);
-        return Err(ValidationError::at(steps!["cluster", "nodes"], message));
+        return Err(ValidationError::at(yaml_path!["cluster", "nodes"], message));
     }
     if cluster.nodes != suite.node_names().len() {
         let message = format!("the target has the nodes {}", suite.node_names().join(", "));
@@ -131,7 +131,7 @@ fn validate_nodes(suite: &Suite) -> ValidationResult {
     }
     if cluster.spares >= cluster.nodes {
         let message = format!("leaves no members: the cluster has {} nodes", cluster.nodes);
-        return Err(ValidationError::at(steps!["cluster", "spares"], message));
+        return Err(ValidationError::at(yaml_path!["cluster", "spares"], message));
     }
     roles::validate(suite)?;
     datacentres::validate(suite)?;
@@ -156,7 +156,7 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
         let spec = &entry.workload;
         let keyspace = spec.keyspace();
         let name = spec.build().describe().name;
-        let path = steps!["workloads", index, "workload", name];
+        let path = yaml_path!["workloads", index, "workload", name];
         let has_keyspace = !matches!(spec.without_command(), WorkloadSpec::TestTemplate(_));
         if has_keyspace && suite.cluster.supports(Capability::Placement) {
             require_keyspace(suite, keyspace, path)?;
@@ -176,19 +176,19 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
         }
         if entry.clients == 0 || entry.clients > CLIENTS_MAX {
             let message = format!("needs 1 to {CLIENTS_MAX} clients, not {}", entry.clients);
-            return Err(ValidationError::at(steps!["workloads", index, "clients"], message));
+            return Err(ValidationError::at(yaml_path!["workloads", index, "clients"], message));
         }
         if let Some(message) = entry.abandon.and_then(|share| abandon_error(spec, share)) {
-            return Err(ValidationError::at(steps!["workloads", index, "abandon"], message));
+            return Err(ValidationError::at(yaml_path!["workloads", index, "abandon"], message));
         }
         if entry.timeout.is_zero() {
-            bail_at!(steps!["workloads", index, "timeout"], "must be greater than zero");
+            bail_at!(yaml_path!["workloads", index, "timeout"], "must be greater than zero");
         }
-        if let Some(message) = entry.rate.as_ref().and_then(Rate::validation_message) {
-            return Err(ValidationError::at(steps!["workloads", index, "rate"], message));
+        if let Some(message) = entry.rate.as_ref().and_then(Rate::why_invalid) {
+            return Err(ValidationError::at(yaml_path!["workloads", index, "rate"], message));
         }
         if entry.arrival_process() != ArrivalProcess::ClosedLoop {
-            let path = steps!["workloads", index, "arrivals"];
+            let path = yaml_path!["workloads", index, "arrivals"];
             let Some(rate) = &entry.rate else {
                 bail_at!(path, "needs a `rate` to schedule operations");
             };
@@ -200,16 +200,20 @@ fn validate_workloads(suite: &Suite) -> ValidationResult {
             }
         }
         if let Placement::Nodes(nodes) = &entry.placement {
-            let path = steps!["workloads", index, "placement", "nodes"];
+            let path = yaml_path!["workloads", index, "placement", "nodes"];
             if nodes.is_empty() {
                 bail_at!(path, "names no node");
             }
             require_known_nodes(suite, nodes, path)?;
         }
         if let Placement::Datacentre(name) = &entry.placement {
-            require_datacentre(suite, name, steps!["workloads", index, "placement", "datacentre"])?;
+            require_datacentre(
+                suite,
+                name,
+                yaml_path!["workloads", index, "placement", "datacentre"],
+            )?;
         }
-        let path = steps!["workloads", index, "placement"];
+        let path = yaml_path!["workloads", index, "placement"];
         roles::validate_placement(suite, &entry.placement, path)?;
     }
     Ok(())
@@ -221,46 +225,46 @@ fn validate_phases(suite: &Suite) -> ValidationResult {
         [("warm-up", warm_up), ("faults", faults), ("recovery", recovery), ("quiesce", quiesce)];
     for (name, lasting) in phases {
         if lasting > DURATION_MAX {
-            bail_at!(steps!["phases", name], "is longer than any run ({DURATION_MAX:?})");
+            bail_at!(yaml_path!["phases", name], "is longer than any run ({DURATION_MAX:?})");
         }
     }
     if faults.is_zero() && !suite.faults.is_empty() {
-        bail_at!(steps!["phases", "faults"], "is empty, but there are faults");
+        bail_at!(yaml_path!["phases", "faults"], "is empty, but there are faults");
     }
     if (warm_up + faults + recovery).is_zero() {
-        bail_at!(steps!["phases"], "leaves no time for client operations");
+        bail_at!(yaml_path!["phases"], "leaves no time for client operations");
     }
     if quiesce.is_zero() {
         let message = "replicas need some time to converge before they are read";
-        return Err(ValidationError::at(steps!["phases", "quiesce"], message));
+        return Err(ValidationError::at(yaml_path!["phases", "quiesce"], message));
     }
     Ok(())
 }
 
 fn validate_scale(suite: &Suite) -> ValidationResult {
     let Some(policy) = &suite.cluster.scale else { return Ok(()) };
-    policy.validate().map_err(|error| error.below("scale").below("cluster"))?;
+    policy.validate().map_err(|error| error.prefixed_with("scale").prefixed_with("cluster"))?;
     let (nodes, members) = (suite.cluster.nodes, suite.member_names().len());
     if policy.max > nodes {
         let message = format!("the cluster has only {nodes} nodes, spares included");
-        return Err(ValidationError::at(steps!["cluster", "scale", "max"], message));
+        return Err(ValidationError::at(yaml_path!["cluster", "scale", "max"], message));
     }
     if !(policy.min..=policy.max).contains(&members) {
         let message = format!("the cluster begins with {members} members, outside min and max");
         return Err(ValidationError::new("cluster.scale", message).help("change cluster.spares"));
     }
     if suite.phases.faults.is_zero() {
-        bail_at!(steps!["phases", "faults"], "is empty, but members change only in this phase");
+        bail_at!(yaml_path!["phases", "faults"], "is empty, but members change only in this phase");
     }
     Ok(())
 }
 
 fn validate_fault_entries(suite: &Suite) -> ValidationResult {
     if suite.swarm && suite.faults.is_empty() {
-        bail_at!(steps!["swarm"], "a swarm needs faults to choose from");
+        bail_at!(yaml_path!["swarm"], "a swarm needs faults to choose from");
     }
     let mut faults = suite.faults.iter().enumerate();
-    faults.try_for_each(|(index, fault)| fault.validate(suite, steps!["faults", index]))
+    faults.try_for_each(|(index, fault)| fault.validate(suite, yaml_path!["faults", index]))
 }
 
 /// Checks that `found-by`, the checker that is expected to fail, is one of the suite's checkers.
@@ -271,7 +275,7 @@ fn validate_found_by(suite: &Suite) -> ValidationResult {
         Some(name) if !checkers.contains(name.as_str()) => {
             let message = format!("no checker of this suite is called `{name}`");
             let help = format!("there are: {}", Vec::from_iter(checkers).join(", "));
-            Err(ValidationError::at(steps!["found-by"], message).help(help))
+            Err(ValidationError::at(yaml_path!["found-by"], message).help(help))
         }
         _ => Ok(()),
     }

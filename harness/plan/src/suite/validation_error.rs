@@ -1,13 +1,13 @@
 //! The error for a well-formed suite or plan that asks for something invalid.
 
-use super::locate::{PathSegment, display};
+use super::locate::{PathSegment, format_path};
 
 /// The result of validating a part of a suite or plan.
 pub type ValidationResult<T = ()> = Result<T, ValidationError>;
 
 /// An invalid value in a suite or plan, with its YAML path.
 #[derive(Debug, thiserror::Error)]
-#[error("{}: {message}", display(.path))]
+#[error("{}: {message}", format_path(.path))]
 pub struct ValidationError {
     /// The location of the value in its document.
     pub path: Vec<PathSegment>,
@@ -30,7 +30,7 @@ impl ValidationError {
 
     /// Prepends `key` to the error's path.
     #[must_use]
-    pub fn below(self, key: &str) -> ValidationError {
+    pub fn prefixed_with(self, key: &str) -> ValidationError {
         self.within(&[key.into()])
     }
 
@@ -41,7 +41,7 @@ impl ValidationError {
 
     /// Truncates the error's path to the length of `path`, so that it points at an enclosing value.
     #[must_use]
-    pub fn up_to(mut self, path: &[PathSegment]) -> ValidationError {
+    pub fn truncated_to(mut self, path: &[PathSegment]) -> ValidationError {
         self.path.truncate(path.len());
         self
     }
@@ -56,7 +56,7 @@ impl ValidationError {
 
 /// Builds a path into a document from keys and indices: `yaml_path!["faults", 0, "kill"]`.
 #[macro_export]
-macro_rules! steps {
+macro_rules! yaml_path {
     ($($step:expr),*) => { &[$($crate::suite::PathSegment::from($step)),*] };
 }
 

@@ -14,7 +14,7 @@ use regex_lite::{Captures, Regex};
 use serde::Deserialize;
 
 use super::template_engine::{environment, is_limit_exceeded, render};
-use super::{SuiteError, ValidationError, ValidationResult, steps};
+use super::{SuiteError, ValidationError, ValidationResult, yaml_path};
 
 /// Values by the names of their variables.
 pub type VariableValues = BTreeMap<String, String>;
@@ -26,7 +26,7 @@ pub(crate) const TEMPLATE_NAMES: &[&str] = &[
 ];
 
 /// The sequences that a variable's value may not contain: template delimiters and NUL.
-const MARKUP: [&str; 4] = ["{{", "{%", "{#", "\0"];
+const FORBIDDEN_SEQUENCES: [&str; 4] = ["{{", "{%", "{#", "\0"];
 
 /// The size limit of a variable's value, which bounds the memory that expansion can take.
 const VALUE_BYTES_MAX: usize = 1024;
@@ -56,7 +56,7 @@ pub(super) fn expand(
     let mut values = defaults(file, text)?;
     values.extend(overrides.clone());
     for (name, value) in &values {
-        validate(name, value).map_err(|error| SuiteError::meaning(file, text, error))?;
+        validate(name, value).map_err(|error| SuiteError::semantic(file, text, error))?;
     }
     let reference = Regex::new(r"\{\{ *(\w+) *(\| *quote *)?\}\}").expect("the pattern is valid");
     let definition = Regex::new(r"\{%[-+]?\s*(?:for|set|with)\s+\(?(\w+(?:\s*,\s*\w+)*)")
@@ -77,7 +77,7 @@ pub(super) fn expand(
             added_bytes += value.len();
             if local_names.contains(&found[1]) {
                 let message = "a template defines this name too; rename one of the two";
-                failure = Some(ValidationError::at(steps!["variables", &found[1]], message));
+                failure = Some(ValidationError::at(yaml_path!["variables", &found[1]], message));
             }
             if is_setting {
                 unused.remove(&found[1]);
@@ -94,20 +94,20 @@ pub(super) fn expand(
                 unused.remove(*name);
             }
             let bound = template.bind(&values);
-            failure = bound.as_ref().err().map(|why| ValidationError::at(steps![section], why));
+            failure = bound.as_ref().err().map(|why| ValidationError::at(yaml_path![section], why));
             return bound.ok().as_deref().map(to_scalar);
         }
         (replaced != scalar).then(|| to_scalar(&replaced))
     });
     let expanded = expanded.map_err(syntax)?;
     if let Some(error) = failure {
-        return Err(SuiteError::meaning(file, text, error));
+        return Err(SuiteError::semantic(file, text, error));
     }
     let Some(&name) = unused.first() else { return Ok(expanded) };
-    let error = ValidationError::at(steps!["variables", name], "the suite does not use this variable").help(format!(
+    let error = ValidationError::at(yaml_path!["variables", name], "the suite does not use this variable").help(format!(
         "write \"{{{{{name}}}}}\", with the quotes, in a value; comments, keys, `suite`, `about` and templates with a syntax error do not count"
     ));
-    Err(SuiteError::meaning(file, text, error))
+    Err(SuiteError::semantic(file, text, error))
 }
 
 /// A YAML value whose template expressions use suite variables. `needs_node` is set if they also use other names.
@@ -127,7 +127,8 @@ impl<'a> Template<'a> {
         let compiled = engine.template_from_str(text).ok()?;
         let names = compiled.undeclared_variables(false);
         let used = names.iter().filter_map(|name| values.get_key_value(name));
-        let variables: BTreeMap<_, _> = used.map(|(name, text)| (&**name, typed(text))).collect();
+        let variables: BTreeMap<_, _> =
+            used.map(|(name, text)| (&**name, parse_scalar(text))).collect();
         let needs_node = names.len() > variables.len();
         (!variables.is_empty()).then_some(Template { compiled, variables, needs_node })
     }
@@ -147,7 +148,9 @@ impl<'a> Template<'a> {
             }
             result => result.ok(),
         };
-        let is_final = |text: &String| !self.needs_node && !MARKUP.iter().any(|m| text.contains(m));
+        let is_final = |text: &String| {
+            !self.needs_node && !FORBIDDEN_SEQUENCES.iter().any(|m| text.contains(m))
+        };
         Ok(rendered.filter(is_final).unwrap_or_else(|| {
             let set = |(name, value)| format!("{{% set {name} = {value} %}}");
             self.variables.iter().map(set).join("") + self.compiled.source()
@@ -158,11 +161,11 @@ impl<'a> Template<'a> {
 /// Whether `text` looks like a number or a Boolean, but has a spelling that stays text, such as `0.50` or `False`.
 fn is_ambiguous(text: &str) -> bool {
     let is_number = text.parse::<f64>().is_ok() && text.contains(|c: char| c.is_ascii_digit());
-    typed(text).is_string() && (is_number || text.to_lowercase().parse::<bool>().is_ok())
+    parse_scalar(text).is_string() && (is_number || text.to_lowercase().parse::<bool>().is_ok())
 }
 
 /// Returns `text` as a number or a Boolean if it is spelled like one. `1.10` and `007` stay text.
-fn typed(text: &str) -> serde_json::Value {
+fn parse_scalar(text: &str) -> serde_json::Value {
     let value = text.parse::<serde_json::Value>().ok();
     let value = value.filter(|value| value.is_number() || value.is_boolean());
     value.filter(|value| value.to_string().as_str() == text).unwrap_or_else(|| text.into())
@@ -175,19 +178,21 @@ fn validate(name: &str, value: &str) -> ValidationResult {
         "a name is a letter, followed by letters, digits or `_`".to_owned()
     } else if TEMPLATE_NAMES.contains(&name) || ["entrypoint", "subject"].contains(&name) {
         "the templates of targets define this name; choose another".to_owned()
-    } else if let Some(markup) = MARKUP.into_iter().find(|markup| value.contains(markup)) {
+    } else if let Some(markup) =
+        FORBIDDEN_SEQUENCES.into_iter().find(|markup| value.contains(markup))
+    {
         format!("a value is plain text, and cannot contain {markup:?}")
     } else if value.len() > VALUE_BYTES_MAX {
         format!("a value has at most {VALUE_BYTES_MAX} bytes")
     } else {
         return Ok(());
     };
-    Err(ValidationError::at(steps!["variables", name], message))
+    Err(ValidationError::at(yaml_path!["variables", name], message))
 }
 
 /// Returns `text` as a one-line YAML scalar. Numbers and Booleans stay unquoted, so that they keep their type.
 fn to_scalar(text: &str) -> String {
-    if !typed(text).is_string() {
+    if !parse_scalar(text).is_string() {
         return text.to_owned();
     }
     let escaped = text.chars().map(|c| match c {

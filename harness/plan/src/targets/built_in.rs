@@ -11,9 +11,9 @@ pub struct ReadyMadeTarget {
     /// The name in suites.
     pub name: &'static str,
     /// How to install its program.
-    pub install: &'static str,
+    pub install_hint: &'static str,
     /// The Python package that its client imports, if any.
-    pub driver: Option<&'static str>,
+    pub python_package: Option<&'static str>,
     /// The description as YAML.
     pub text: &'static str,
 }
@@ -21,8 +21,8 @@ pub struct ReadyMadeTarget {
 impl ReadyMadeTarget {
     /// Names the Python package that its client imports.
     #[must_use]
-    pub const fn with_driver(self, package: &'static str) -> ReadyMadeTarget {
-        ReadyMadeTarget { driver: Some(package), ..self }
+    pub const fn with_python_package(self, package: &'static str) -> ReadyMadeTarget {
+        ReadyMadeTarget { python_package: Some(package), ..self }
     }
 
     /// Returns the parsed YAML.

@@ -16,7 +16,7 @@ pub struct NodeGroup {
     /// Whether clients and final reads use these nodes.
     pub serves_clients: bool,
     /// Whether the target's membership commands apply to these nodes.
-    pub changes_members: bool,
+    pub has_membership_commands: bool,
     /// The size below which membership changes do not shrink the group.
     pub min_members: usize,
     /// The container image in which they run: a `docker save` archive, an OCI directory or a local Docker image.
@@ -24,7 +24,7 @@ pub struct NodeGroup {
     /// Where the data directory is mounted in the container. `None`: the image's volumes are stored in it.
     pub volume: Option<String>,
     /// Whether the suite's key `program`, or an upgrade, can replace the executable that these nodes run.
-    pub uses_program: bool,
+    pub can_replace_program: bool,
     /// The value of `{{program}}` in templates.
     pub program: Option<String>,
     /// Set if the role runs a built-in target (`like: etcd`) as a separate cluster with its own data.
@@ -35,7 +35,7 @@ pub struct NodeGroup {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadyMadeRole {
     /// Whether its built-in client can query a node's leadership and replication position.
-    pub has_standing: bool,
+    pub can_query_role: bool,
     /// Whether it has a `promote` command, with which the harness performs its failover.
     pub has_promote_command: bool,
 }
@@ -62,11 +62,11 @@ impl NodeGroup {
             kind: NodeKind::Tested,
             port: None,
             serves_clients: true,
-            changes_members: true,
+            has_membership_commands: true,
             min_members: 1,
             image: None,
             volume: None,
-            uses_program: true,
+            can_replace_program: true,
             program: None,
             ready_made: None,
         }

@@ -20,7 +20,7 @@ pub struct TargetInfo {
     /// The built-in client behind `driver`, if any. Benchmarks need one.
     pub protocol: Option<Protocol>,
     /// What the clients need besides an address.
-    pub environment: Option<Arc<dyn ClientEnvironment>>,
+    pub client_environment: Option<Arc<dyn ClientEnvironment>>,
     /// The ports on which a node listens, the client port first.
     pub ports: Vec<u16>,
     /// The client port in an interactive session (`schism up`), if the database's usual tools expect another one.
@@ -33,12 +33,12 @@ pub struct TargetInfo {
     /// words are templates, with variables such as `{{ip}}` and `{{port}}`.
     pub actions: BTreeMap<String, Vec<String>>,
     /// Coverage marks by name: the log patterns or metrics which show that the server ran a code path of interest.
-    pub marks: BTreeMap<String, MarkSource>,
+    pub coverage_marks: BTreeMap<String, MarkSource>,
     /// Whether the suite's `program` selects the server's build, as `bisect` and `compare` need. It
     /// replaces the first word of the command, unless [`Launch::program`](super::Launch::program) is set.
-    pub uses_program: bool,
+    pub can_replace_program: bool,
     /// Whether an upgrade calls `launch` again with [`NodeContext::program`]. Otherwise it replaces the executable.
-    pub relaunches: bool,
+    pub relaunches_on_upgrade: bool,
     /// Whether the server is unmodified, and runs in Linux namespaces where clock and disk faults are injected. If not,
     /// it must accept `--clock` and `--disk-faults`, and connect to its peers at [`Peer::link_address`](super::Peer).
     pub needs_sandbox: bool,
@@ -46,9 +46,9 @@ pub struct TargetInfo {
     /// and explorations then use shorter times and higher rates.
     pub is_lightweight: bool,
     /// Whether the server is a subcommand of `schism`, so that another build must be tested by its own harness.
-    pub is_own_program: bool,
+    pub is_schism_subcommand: bool,
     /// Whether a node exits with code 254 or 255 if it rejects its data directory, such as that of another node.
-    pub refuses_foreign_data: bool,
+    pub rejects_foreign_data_dir: bool,
     /// Whether nodes never report that they are catching up: [`Status::catching_up`](super::Status::catching_up) is 0.
     pub is_always_caught_up: bool,
     /// The number of replicas of each key, if the suite declares it.
@@ -60,7 +60,7 @@ pub struct TargetInfo {
     /// The network interfaces of the nodes. `None`: they get consecutive addresses.
     pub interfaces: Option<Vec<Interface>>,
     /// Limitations that every report on this target lists as "not checked".
-    pub not_checked: Vec<String>,
+    pub unchecked_limitations: Vec<String>,
     /// Set if the test waits for a node to report `setup_complete`. The text tells the user how to disable that.
     pub await_setup_hint: Option<&'static str>,
     /// Advice for the error about a node that exits at start-up: how to declare it as a one-off job.
@@ -74,25 +74,25 @@ impl TargetInfo {
             name: name.to_owned(),
             driver,
             protocol: None,
-            environment: None,
+            client_environment: None,
             ports: vec![DEFAULT_PORT],
             interactive_port: None,
             groups: Vec::new(),
             capabilities: vec![Capability::ReplicaReads],
             actions: BTreeMap::new(),
-            marks: BTreeMap::new(),
-            uses_program: true,
-            relaunches: false,
+            coverage_marks: BTreeMap::new(),
+            can_replace_program: true,
+            relaunches_on_upgrade: false,
             needs_sandbox: true,
             is_lightweight: false,
-            is_own_program: false,
-            refuses_foreign_data: false,
+            is_schism_subcommand: false,
+            rejects_foreign_data_dir: false,
             is_always_caught_up: false,
             declared_replicas: None,
             isolated_reads: None,
             quorums: Quorums::default(),
             interfaces: None,
-            not_checked: Vec::new(),
+            unchecked_limitations: Vec::new(),
             await_setup_hint: None,
             job_hint: "",
         }
@@ -103,7 +103,7 @@ impl TargetInfo {
 pub trait ClientEnvironment: Send + Sync {
     /// Returns connection strings for stock drivers, by the name of their environment variable. The commands of
     /// `schism up` and `schism exec` get them. The known leaders come first in `node.nodes`.
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>>;
+    fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>>;
 
     /// Returns the driver for a run in which `node` is the first node, if clients need its files.
     fn driver(&self, _node: &NodeContext) -> Option<Arc<dyn Driver>> {

@@ -72,7 +72,7 @@ pub enum SetupScope {
 #[async_trait]
 pub trait Leader: Send + Sync {
     /// Returns whether the node leads, and its position in the replicated log.
-    async fn role(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership>;
+    async fn leadership(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership>;
 
     /// Makes the node the primary. Called only if the target lists
     /// [`Capability::Failover`](super::Capability::Failover).

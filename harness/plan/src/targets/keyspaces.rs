@@ -8,7 +8,7 @@ use anyhow::Result;
 use workloads::BoxFuture;
 
 use super::NodeContext;
-use super::membership::View;
+use super::membership::MembershipView;
 use crate::Plan;
 use crate::configuration::Configuration;
 use crate::scale::LoadSurvey;
@@ -44,5 +44,5 @@ pub enum ConfigEdit<'a> {
     /// Makes the node join, possibly in place of a dead member.
     Join { replaces: Option<&'a str> },
     /// Writes the current members into the file, so that the node can find its cluster after it has lost its disk.
-    Members(&'a View, &'a Suite),
+    Members(&'a MembershipView, &'a Suite),
 }

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Description;
-use crate::suite::{ValidationError, ValidationResult, bail_at, steps};
+use crate::suite::{ValidationError, ValidationResult, bail_at, yaml_path};
 
 /// How a server shows that it has reached a mark.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -52,7 +52,7 @@ impl Description {
 /// Compiles the patterns of `fail-on-log`.
 pub fn compile_fatal_patterns(patterns: &[String]) -> ValidationResult<Vec<Regex>> {
     let compile = |(index, pattern): (usize, &String)| {
-        let path = steps!["cluster", "target", "fail-on-log", index];
+        let path = yaml_path!["cluster", "target", "fail-on-log", index];
         match Regex::new(pattern) {
             Ok(regex) if !regex.is_match("") => Ok(regex),
             Ok(_) => Err(ValidationError::at(path, "matches even an empty line")),

@@ -11,11 +11,11 @@ use super::NodeContext;
 /// The admin commands behind the faults `join`, `leave`, `remove` and `replace`.
 ///
 /// The harness starts a joining node with an empty directory, and restarts it whenever it exits with an error. It sends
-/// a request to one member after another until a [`View`] shows the change.
+/// a request to one member after another until a [`MembershipView`] shows the change.
 #[async_trait]
 pub trait MembershipApi: Send + Sync {
     /// Returns the members as `node` sees them.
-    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<View>;
+    async fn view(&self, node: &NodeContext, timeout: Duration) -> Result<MembershipView>;
 
     /// Asks the member `via` to begin `change`.
     async fn request(
@@ -33,7 +33,7 @@ pub trait MembershipApi: Send + Sync {
 
 /// The members of a cluster as one node sees them.
 #[derive(Clone, Debug, Default)]
-pub struct View {
+pub struct MembershipView {
     /// The version of the membership, which rises with each step of a change. The harness trusts the highest epoch.
     pub epoch: u64,
     /// All members by name, also those that are joining or leaving.
@@ -48,15 +48,15 @@ pub struct View {
     pub lacks_epoch: bool,
 }
 
-impl View {
+impl MembershipView {
     /// Returns a view of `members` without a change in progress.
-    pub fn new(epoch: u64, members: impl IntoIterator<Item = String>) -> View {
+    pub fn new(epoch: u64, members: impl IntoIterator<Item = String>) -> MembershipView {
         let members = members.into_iter().map(|name| (name, Member::default())).collect();
-        View { epoch, members, ..View::default() }
+        MembershipView { epoch, members, ..MembershipView::default() }
     }
 
     /// Whether both views list the same names, in whatever state.
-    pub fn has_same_members(&self, other: &View) -> bool {
+    pub fn has_same_members(&self, other: &MembershipView) -> bool {
         self.members.keys().eq(other.members.keys())
     }
 
@@ -66,7 +66,7 @@ impl View {
     }
 }
 
-/// One member in a [`View`].
+/// One member in a [`MembershipView`].
 #[derive(Clone, Debug, Default)]
 pub struct Member {
     /// Whether the change in progress removes it.
@@ -108,7 +108,7 @@ impl Change {
     }
 
     /// Whether this change has begun in `view`, or is complete.
-    pub fn is_in(&self, view: &View) -> bool {
+    pub fn has_begun_in(&self, view: &MembershipView) -> bool {
         let staying = |name: &String| view.members.get(name).filter(|member| !member.is_leaving);
         match self {
             Change::Join { node, replaces } => {

@@ -283,7 +283,7 @@ impl Description {
 
     /// Merges this description over `base`, from which it inherits the fields that it does not set.
     #[must_use]
-    pub fn over(&self, base: Description) -> Description {
+    pub fn merged_over(&self, base: Description) -> Description {
         let own = self.clone();
         // A client command that only appends arguments to the inherited one counts as the same client.
         let has_same_client = match (&own.client, &base.client) {

@@ -21,7 +21,7 @@ pub struct NodeContext {
     /// Where the node must listen for clients.
     pub address: SocketAddr,
     /// The directory with its log and the files of its [`Launch`].
-    pub home: PathBuf,
+    pub directory: PathBuf,
     /// The directory for its data. Disk faults affect only this one.
     pub data: PathBuf,
     /// All nodes that get faults, in the order of their numbers.
@@ -31,9 +31,9 @@ pub struct NodeContext {
     /// The build of the server that an upgrade starts in place of the usual one.
     pub program: Option<String>,
     /// The node's directory within the run's output directory. Unlike `directory`, it is always on this machine.
-    pub local_home: PathBuf,
+    pub local_directory: PathBuf,
     /// The `schism` program of this run.
-    pub schism: PathBuf,
+    pub schism_program: PathBuf,
     /// The groups of all nodes.
     pub groups: Arc<[NodeGroup]>,
     /// The nodes of each data centre.
@@ -41,7 +41,7 @@ pub struct NodeContext {
     /// The suite's `timeouts`.
     pub timeouts: Timeouts,
     /// Runs commands on the node's machine.
-    pub machine: Arc<dyn Shell>,
+    pub shell: Arc<dyn Shell>,
 }
 
 impl NodeContext {
@@ -53,12 +53,12 @@ impl NodeContext {
 
     /// Returns the absolute path of the run directory.
     pub fn run_directory(&self) -> &Path {
-        self.local_home.ancestors().nth(2).expect("a node's directory is RUN/nodes/NAME")
+        self.local_directory.ancestors().nth(2).expect("a node's directory is RUN/nodes/NAME")
     }
 
     /// Returns the command that runs `command` in the node's image.
     pub fn in_image(&self, command: &[String]) -> Vec<String> {
-        let launcher = self.home.join(sandbox::image::EXEC_SCRIPT).display().to_string();
+        let launcher = self.directory.join(sandbox::image::EXEC_SCRIPT).display().to_string();
         [&[launcher], command].concat()
     }
 
@@ -87,7 +87,7 @@ impl NodeContext {
 
     /// Runs `command` on the node's machine. Returns an error unless it exits with 0 within `timeout`.
     pub async fn run(&self, command: &[String], timeout: Duration) -> Result<()> {
-        self.machine.run(command, timeout).await.map(drop)
+        self.shell.run(command, timeout).await.map(drop)
     }
 }
 
@@ -106,7 +106,7 @@ pub struct Peer {
     /// Where it listens for clients. Its other ports are on the same IP address.
     pub address: SocketAddr,
     /// The address at which a server outside the sandbox must connect to this peer. It may be a fault-injecting relay.
-    pub link: SocketAddr,
+    pub link_address: SocketAddr,
     /// Whether it starts outside the cluster.
     pub is_spare: bool,
 }
@@ -126,11 +126,11 @@ pub struct Launch {
     /// A command that prints the server's version, for reports.
     pub version: Vec<String>,
     /// Installation advice, shown if the program is missing.
-    pub install: Option<String>,
+    pub install_hint: Option<String>,
     /// The URL of the node's Prometheus metrics.
     pub metrics: Option<String>,
     /// How long the first start may take, unless the suite sets `timeouts.startup`.
-    pub startup: Duration,
+    pub startup_timeout: Duration,
     /// The signal for a clean shutdown. `None`: SIGTERM.
     pub stop_signal: Option<StopSignal>,
     /// How long `restart` waits for a clean shutdown. `None`: 30 seconds.
@@ -192,7 +192,7 @@ impl Launch {
             files: BTreeMap::new(),
             program: None,
             version: Vec::new(),
-            install: None,
+            install_hint: None,
             metrics: None,
             stop_signal: None,
             stop_timeout: None,
@@ -210,7 +210,7 @@ impl Launch {
             is_workload: false,
             container: None,
             // PostgreSQL first creates and fsyncs a thousand files, which is slow on a busy disk.
-            startup: Duration::from_mins(2),
+            startup_timeout: Duration::from_mins(2),
         }
     }
 }

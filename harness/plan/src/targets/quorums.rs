@@ -36,7 +36,7 @@ pub struct Quorums {
 
 impl Quorums {
     /// Returns an error message if the consistency `level` is unsupported, or impossible with this many `replicas`.
-    pub fn refuse(&self, level: Level, replicas: usize) -> Option<String> {
+    pub fn unsupported_reason(&self, level: Level, replicas: usize) -> Option<String> {
         let is_known = match &self.levels[..] {
             [] => matches!(level, Level::Count(_)),
             levels => levels.contains(&level),

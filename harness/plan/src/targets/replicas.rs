@@ -22,7 +22,7 @@ pub trait Replicas: Target {
     }
 
     /// Returns the replication factor of `keyspace`, or 0 if the harness cannot know it.
-    fn count(&self, suite: &Suite, _keyspace: &str) -> usize {
+    fn replication_factor(&self, suite: &Suite, _keyspace: &str) -> usize {
         suite.cluster.nodes
     }
 

@@ -64,19 +64,23 @@ impl ResolvedTarget {
 
     /// Returns the replication factor of `keyspace`, or 0 if the harness cannot know it.
     pub fn replica_count(&self, suite: &Suite, keyspace: &str) -> usize {
-        self.replicas().map_or(suite.cluster.nodes, |replicas| replicas.count(suite, keyspace))
+        self.replicas()
+            .map_or(suite.cluster.nodes, |replicas| replicas.replication_factor(suite, keyspace))
     }
 
     /// Returns an error if this machine lacks something that a run needs.
     pub fn check_prerequisites(&self) -> Result<()> {
-        self.info.environment.as_ref().map_or(Ok(()), |clients| clients.check_prerequisites())
+        self.info
+            .client_environment
+            .as_ref()
+            .map_or(Ok(()), |clients| clients.check_prerequisites())
     }
 
     /// Checks that the fault `restart` can upgrade `nodes` to another executable.
     pub fn validate_upgrade(&self, nodes: &[String]) -> Result<(), &'static str> {
         let groups =
             self.info.groups.iter().filter(|group| nodes.iter().any(|node| group.contains(node)));
-        if !groups.clone().all(|group| group.uses_program) {
+        if !groups.clone().all(|group| group.can_replace_program) {
             return Err("needs a target that has a `program`, and starts it as `{{program}}`");
         }
         if !groups.map(|group| &group.program).all_equal() {

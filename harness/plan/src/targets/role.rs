@@ -149,7 +149,7 @@ impl NodeRole {
     }
 
     /// Merges this role's settings over `target`, which is the target that `like` names, or else the enclosing one.
-    pub fn over(&self, target: &Description) -> Description {
+    pub fn merged_over(&self, target: &Description) -> Description {
         let role = self.clone();
         let own = Description {
             program: role.program,
@@ -193,6 +193,6 @@ impl NodeRole {
                 ..base
             };
         }
-        Description { setup: role.setup, ..own.over(base) }
+        Description { setup: role.setup, ..own.merged_over(base) }
     }
 }

@@ -12,7 +12,9 @@ use serde::Serialize;
 
 use crate::suite::template_engine::{environment, is_limit_exceeded, render};
 use crate::suite::variables::TEMPLATE_NAMES;
-use crate::suite::{NODES_MAX, NodesByLocation, Suite, ValidationError, ValidationResult, steps};
+use crate::suite::{
+    NODES_MAX, NodesByLocation, Suite, ValidationError, ValidationResult, yaml_path,
+};
 use crate::targets::{DEFAULT_PORT, NodeContext, NodeGroup, Peer};
 
 /// The subdirectory of a node's directory that `{{clients}}` expands to.
@@ -82,7 +84,7 @@ impl From<&NodeContext> for TemplateVariables {
             number: all.position(|peer| peer.name == node.name).unwrap_or_default() + 1,
             ip: node.address.ip(),
             port: node.address.port(),
-            home: node.home.clone(),
+            home: node.directory.clone(),
             data: node.data.clone(),
             members: peers(false).collect(),
             spares: peers(true).collect(),
@@ -176,45 +178,51 @@ impl Templates {
     }
 
     /// Returns the templates of a node of a run.
-    pub fn of(node: &NodeContext) -> Templates {
+    pub fn for_node(node: &NodeContext) -> Templates {
         Templates::new(&node.groups, node.into())
     }
 
     /// Returns templates with made-up values, for validation.
     pub fn example(suite: &Suite, node: &str) -> Templates {
-        let groups = suite.groups();
+        let groups = suite.tested_groups();
         let variables = TemplateVariables::example(node, DEFAULT_PORT, None).with_nodes_of(&groups);
         Templates::new(&groups, variables)
     }
 
     /// Adds the variables in the map `more`, which take precedence.
     #[must_use]
-    pub fn with(self, more: Value) -> Self {
+    pub fn with_variables(self, more: Value) -> Self {
         Templates { variables: context! { ..more, ..self.variables }, ..self }
     }
 
     /// Renders each argument of a command. An error points at the key `field`.
-    pub fn command(&self, field: &str, arguments: &[String]) -> ValidationResult<Vec<String>> {
-        arguments.iter().map(|argument| self.text(field, argument)).collect()
+    pub fn render_command(
+        &self,
+        field: &str,
+        arguments: &[String],
+    ) -> ValidationResult<Vec<String>> {
+        arguments.iter().map(|argument| self.render_text(field, argument)).collect()
     }
 
     /// Renders `text`. An error points at `field`.
-    pub fn text(&self, field: &str, text: &str) -> ValidationResult<String> {
+    pub fn render_text(&self, field: &str, text: &str) -> ValidationResult<String> {
         let template = self.environment.template_from_str(text);
         template.and_then(|template| render(&template, self.variables.clone())).map_err(|error| {
-            ValidationError::at(steps!["target", field], describe_error(self, text, &error))
+            ValidationError::at(yaml_path!["target", field], describe_error(self, text, &error))
         })
     }
 
     /// Renders the values of the map `field`.
-    pub fn map(
+    pub fn render_map(
         &self,
         field: &str,
         map: &BTreeMap<String, String>,
     ) -> ValidationResult<BTreeMap<String, String>> {
-        let render = |(name, text): (&String, &String)| match self.text(field, text) {
+        let render = |(name, text): (&String, &String)| match self.render_text(field, text) {
             Ok(text) => Ok((name.clone(), text)),
-            Err(error) => Err(ValidationError::at(steps!["target", field, &**name], error.message)),
+            Err(error) => {
+                Err(ValidationError::at(yaml_path!["target", field, &**name], error.message))
+            }
         };
         map.iter().map(render).collect()
     }

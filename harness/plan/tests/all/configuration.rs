@@ -14,14 +14,14 @@ fn four_of_five() -> Configuration {
     let weights = (1..=5).map(|number| (format!("n{number}"), u32::from(number < 5)));
     let keyspaces = BTreeMap::from([("a".to_owned(), keyspace)]);
     let (sites, seeds) = Default::default();
-    Configuration { keyspaces, weights: weights.collect(), sites, seeds }
+    Configuration { keyspaces, weights: weights.collect(), sites, token_seeds: seeds }
 }
 
 #[test]
 fn a_replacement_is_a_replica_of_the_keys_of_the_member_before_it() {
     let (before, mut after) = (four_of_five(), four_of_five());
     after.weights.extend([("n4".to_owned(), 0), ("n5".to_owned(), 1)]);
-    after.seeds.insert("n5".to_owned(), "n4".to_owned());
+    after.token_seeds.insert("n5".to_owned(), "n4".to_owned());
     for key in (0..100).map(|number| format!("a:{number}")) {
         assert_eq!(
             BundledStore.primaries(&after, &key).concat(),

@@ -5,7 +5,7 @@ use std::time::Duration;
 use checker::History;
 use plan::Plan;
 use plan::configuration::Configuration;
-use plan::configuration::{at, at_end, sequence};
+use plan::configuration::{active_at, at_end, sequence};
 use plan::suite::smoke_suite_with;
 
 /// Returns a plan of the smoke suite, whose keyspaces have n = 3, with `faults` instead of its
@@ -30,7 +30,7 @@ fn quorum(configuration: &Configuration) -> (usize, usize) {
 #[test]
 fn changes_add_up_in_the_order_of_their_times() {
     let plan = grown_twice();
-    let seconds = |time| at(&plan.suite, &plan.faults, Duration::from_secs(time));
+    let seconds = |time| active_at(&plan.suite, &plan.faults, Duration::from_secs(time));
     // The phase of faults begins after 2 s.
     assert_eq!([4, 6, 12].map(|time| quorum(&seconds(time))), [(3, 2), (4, 2), (4, 3)]);
     let all = sequence(&plan.suite, &plan.faults).expect("possible");

@@ -2,11 +2,11 @@
 
 use plan::Plan;
 use plan::fault::catalogue::catalogue;
-use plan::suite::{EMBEDDED, EmbeddedSuite, Suite};
+use plan::suite::{EmbeddedSuite, STORE_SUITES, Suite};
 
 /// Returns the smoke suite with this fault instead of its own.
 fn suite_with(example: &str) -> Suite {
-    let smoke = EMBEDDED[0].text;
+    let smoke = STORE_SUITES[0].text;
     let (above, _) = smoke.split_once("faults:\n").expect("it has faults");
     let needs_spare = example.starts_with("join") || example.starts_with("replace");
     let spares = if needs_spare { "cluster:\n  spares: 1" } else { "cluster:" };

@@ -43,7 +43,9 @@ fn faults_of_client_links_name_only_their_nodes() {
             acts.iter().map(ToString::to_string).collect::<BTreeSet<_>>(),
             [expected.to_owned()].into()
         );
-        assert!(acts[0].has(FaultTag::BlocksClients) && acts[0].has(FaultTag::NeedsNamespaces));
+        assert!(
+            acts[0].has_tag(FaultTag::BlocksClients) && acts[0].has_tag(FaultTag::NeedsNamespaces)
+        );
         assert!(acts[0].nodes.iter().all(|node| node.starts_with('n')));
     }
 }

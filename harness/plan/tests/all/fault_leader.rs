@@ -39,7 +39,7 @@ fn whoever_leads_takes_the_place_of_the_node_that_stands_for_it() {
                     assert!(minority.contains(&leader.as_str()), "{act}");
                 }
             }
-            assert_eq!(aimed.act.swapped(placeholder, &leader), fault.act);
+            assert_eq!(aimed.act.with_nodes_swapped(placeholder, &leader), fault.act);
         }
     }
 }

@@ -31,7 +31,7 @@ fn now() -> MembershipSnapshot {
 }
 
 fn chosen(act: &Act, now: &MembershipSnapshot) -> String {
-    act.chosen(now).map_or_else(|why| why, |act| act.to_string())
+    act.narrow_to_eligible(now).map_or_else(|why| why, |act| act.to_string())
 }
 
 #[test]

@@ -12,7 +12,8 @@ fn each_fault_documents_exactly_the_keys_that_it_parses() {
         let schema = (fault.schema)(&mut SchemaGenerator::default()).to_value();
         let parsed = schema["properties"].as_object().unwrap().keys().map(String::as_str);
         let parsed: BTreeSet<_> = parsed.chain(["at-once", "nodes"]).collect();
-        let documented = fault.entry().parameters.iter().map(|it| it.name).chain(TRIGGER_KEYS);
+        let documented =
+            fault.catalogue_entry().parameters.iter().map(|it| it.name).chain(TRIGGER_KEYS);
         assert_eq!(
             parsed,
             documented.chain(["lasting", "at-once", "nodes"]).collect(),

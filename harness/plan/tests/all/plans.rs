@@ -2,7 +2,7 @@
 
 use plan::fault::FaultSpec;
 use plan::schedule::PlannedFault;
-use plan::suite::{EMBEDDED, EmbeddedSuite, Placement, Suite};
+use plan::suite::{EmbeddedSuite, Placement, STORE_SUITES, Suite};
 use plan::*;
 
 #[test]
@@ -15,7 +15,7 @@ fn clients_that_read_from_replicas_are_spread_over_all_nodes() {
 }
 
 fn smoke() -> Suite {
-    Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid")
+    Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid")
 }
 
 #[test]

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 
 use plan::schedule::*;
 use plan::seed::Seed;
-use plan::suite::{EMBEDDED, Suite};
+use plan::suite::{STORE_SUITES, Suite};
 
 #[test]
 fn a_swarm_has_another_part_of_its_faults_with_each_seed_and_never_none() {
-    let mut suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
+    let mut suite =
+        Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
     suite.swarm = true;
     let kinds = |seed| -> BTreeSet<usize> {
         draw(&suite, Seed(seed)).0.iter().map(|fault| fault.spec).collect()
@@ -19,7 +20,7 @@ fn a_swarm_has_another_part_of_its_faults_with_each_seed_and_never_none() {
 
 #[test]
 fn an_entry_without_free_nodes_is_reported() {
-    let smoke = EMBEDDED[0].text;
+    let smoke = STORE_SUITES[0].text;
     let (above, _) = smoke.split_once("faults:\n").expect("it has faults");
     let pauses = "  - pause: { nodes: [n1], at: 1s, lasting: 9s }\n";
     let with = |kill: &str| {

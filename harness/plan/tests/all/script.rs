@@ -1,7 +1,7 @@
 //! Tests how the lines of a script are divided among workers and copies.
 
 use plan::script::*;
-use plan::suite::{EMBEDDED, Suite};
+use plan::suite::{STORE_SUITES, Suite};
 use plan::{Plan, PlannedClient};
 use workloads::Generator;
 
@@ -11,7 +11,7 @@ fn each_worker_has_its_own_lines_in_their_order_and_each_copy_its_keys() {
 - { at: 10ms, client: 0, f: write, key: 'r:1', value: 5 }
 - { at: 20ms, after: 1, client: 1, f: read, key: 'r:1' }
 - { at: 30ms, client: 0, f: read, key: 'r:2' }";
-    let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
+    let suite = Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
     let client = |client| PlannedClient { client, workload: 0, nodes: vec!["n1".to_owned()] };
     let plan = Plan {
         script: serde_yaml::from_str(text).expect("three lines"),
@@ -19,7 +19,7 @@ fn each_worker_has_its_own_lines_in_their_order_and_each_copy_its_keys() {
         clients: vec![client(0), client(1)],
         ..Plan::resolve(suite, 1)
     };
-    let mut script = Script::of(&plan).expect("it has one");
+    let mut script = Script::from_plan(&plan).expect("it has one");
     let mut next = |worker| script.next(worker).map(|it| format!("{:?} {}", it.f, it.key));
     assert_eq!(
         [next(0), next(0), next(0)],

@@ -5,7 +5,7 @@ use std::time::Duration;
 use plan::suite::*;
 
 fn smoke() -> String {
-    EMBEDDED[0].text.to_owned()
+    STORE_SUITES[0].text.to_owned()
 }
 
 /// Returns the error for the smoke suite with `from` replaced by `to`.
@@ -17,7 +17,7 @@ fn complaint(from: &str, to: &str) -> String {
 
 #[test]
 fn every_embedded_suite_is_valid() {
-    for embedded in EMBEDDED.iter().chain(BUG_SUITES) {
+    for embedded in STORE_SUITES.iter().chain(BUG_SUITES) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let suite = suite.unwrap_or_else(|error| panic!("{}:\n{error}", embedded.name));
         assert_eq!(suite.suite, embedded.name);
@@ -30,7 +30,7 @@ fn every_bug_has_a_suite_that_plants_it() {
         let embedded = EmbeddedSuite::named(bug.name).unwrap_or_else(|| panic!("{bug} has none"));
         let suite = Suite::parse(embedded.name, embedded.text).expect("it is valid");
         assert_eq!(suite.bug, Some(bug));
-        assert_eq!(suite.clone().healthy().bug, None);
+        assert_eq!(suite.clone().without_planted_bug().bug, None);
     }
     assert_eq!(BUG_SUITES.len(), plan::registry::bugs().len());
 }

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use plan::Plan;
 use plan::fault::Act;
-use plan::suite::{EMBEDDED, Suite};
+use plan::suite::{STORE_SUITES, Suite};
 
 /// Returns why the plan of the smoke suite is refused after `edit`.
 fn complaint(edit: impl FnOnce(&mut Plan)) -> String {
-    let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
+    let suite = Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
     let mut plan = Plan::resolve(suite, 1);
     edit(&mut plan);
     let text = serde_yaml::to_string(&plan).expect("a plan is plain data");
@@ -92,7 +92,7 @@ fn a_suite_made_impossible_within_a_plan_is_refused() {
 
 #[test]
 fn faults_may_be_dropped_and_stand_in_any_order() {
-    let suite = Suite::parse("smoke", EMBEDDED[0].text).expect("the embedded suite is valid");
+    let suite = Suite::parse("smoke", STORE_SUITES[0].text).expect("the embedded suite is valid");
     let mut plan = Plan::resolve(suite, 1);
     plan.faults.remove(0);
     plan.faults.reverse();

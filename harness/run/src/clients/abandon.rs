@@ -23,7 +23,7 @@ use crate::clients::precise_timer::PreciseTimer;
 use crate::history::recorder::Recorder;
 
 /// The state that the workers of each workload share, indexed by workload.
-pub(crate) struct Abandonment(Vec<Arc<WorkloadState>>);
+pub(crate) struct AbandonState(Vec<Arc<WorkloadState>>);
 
 #[derive(Default)]
 struct WorkloadState {
@@ -47,9 +47,9 @@ enum AbandonPolicy {
     Scripted(VecDeque<bool>),
 }
 
-impl Abandonment {
-    pub(crate) fn new(plan: &Plan) -> Abandonment {
-        Abandonment(plan.suite.workloads.iter().map(|_| Arc::default()).collect())
+impl AbandonState {
+    pub(crate) fn new(plan: &Plan) -> AbandonState {
+        AbandonState(plan.suite.workloads.iter().map(|_| Arc::default()).collect())
     }
 
     /// Returns `None` if the client's workload abandons nothing.
@@ -85,7 +85,7 @@ impl Abandonment {
             {
                 let keyspace = spec.workload.keyspace();
                 let detail = format!("no update of {keyspace} was abandoned");
-                recorder.gap(Reason::NotExercised.because(detail))?;
+                recorder.record_gap(Reason::NotExercised.because(detail))?;
             }
         }
         Ok(())
@@ -102,7 +102,7 @@ impl Abandoner {
     }
 
     /// Returns after what fraction of the latency to abandon the next operation, if at all.
-    fn choose(&mut self, is_update: bool) -> Option<f64> {
+    fn choose_delay_fraction(&mut self, is_update: bool) -> Option<f64> {
         let is_chosen = match &mut self.policy {
             AbandonPolicy::Random { probability, abandons_next } => {
                 is_update
@@ -124,11 +124,12 @@ impl Abandoner {
         let is_update = OperationKind::of(f, value) != Some(OperationKind::Read);
         let latency = Duration::from_nanos(self.workload.latency_nanos.load(Relaxed));
         let start = Instant::now();
-        let Some(fraction) = self.choose(is_update).filter(|_| !latency.is_zero()) else {
+        let Some(fraction) = self.choose_delay_fraction(is_update).filter(|_| !latency.is_zero())
+        else {
             let completion = client.invoke(invocation).await;
             if let Completion::Ok(reply, _) = &completion
                 && is_update
-                && OperationKind::Update.is_shown_by(f, reply)
+                && OperationKind::Update.is_confirmed_by(f, reply)
             {
                 self.workload.latency_nanos.store(start.elapsed().as_nanos() as u64, Relaxed);
             }
@@ -147,19 +148,20 @@ impl Abandoner {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::{EMBEDDED, Suite};
+    use plan::suite::{STORE_SUITES, Suite};
 
     use super::*;
 
     #[test]
     fn the_seed_chooses_a_share_of_the_updates_while_faults_are_active() {
         let choices = |seed, is_active, is_update| {
-            let mut plan = Plan::resolve(Suite::parse("smoke", EMBEDDED[0].text).unwrap(), seed);
+            let mut plan =
+                Plan::resolve(Suite::parse("smoke", STORE_SUITES[0].text).unwrap(), seed);
             plan.suite.workloads[0].abandon = Some(0.25);
-            let abandonment = Abandonment::new(&plan);
+            let abandonment = AbandonState::new(&plan);
             abandonment.set_active(is_active);
             let mut abandoner = abandonment.for_worker(&plan, &plan.clients[0], 0).unwrap();
-            (0..1000).filter_map(|_| abandoner.choose(is_update)).collect::<Vec<_>>()
+            (0..1000).filter_map(|_| abandoner.choose_delay_fraction(is_update)).collect::<Vec<_>>()
         };
         let chosen = choices(1, true, true);
         assert!((200..300).contains(&chosen.len()), "{}", chosen.len());

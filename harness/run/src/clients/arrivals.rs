@@ -45,7 +45,7 @@ struct Schedule {
     shed_after: Duration,
     times: ArrivalTimes,
     /// When the next operation is due, relative to `start`.
-    next: Duration,
+    next_offset: Duration,
     timer: PreciseTimer,
     counts: notes::Arrivals,
 }
@@ -55,18 +55,18 @@ pub struct ArrivalTimes {
     /// The operations per second of the whole workload.
     pub rate: Rate,
     /// The fraction of `rate` that this schedule issues.
-    pub part: f64,
+    pub rate_fraction: f64,
     /// The source of random intervals (a Poisson process), or `None` for constant intervals.
-    pub random: Option<ChaCha8Rng>,
+    pub rng: Option<ChaCha8Rng>,
 }
 
 impl ArrivalTimes {
     /// Returns when the next operation is due after one that was due at `last`.
-    pub fn after(&mut self, last: Duration) -> Duration {
+    pub fn next_after(&mut self, last: Duration) -> Duration {
         // The intervals of a Poisson process are distributed exponentially, with a mean of one operation.
         let operations =
-            self.random.as_mut().map_or(1.0, |random| -(1.0 - random.random::<f64>()).ln());
-        self.rate.after(last, operations / self.part)
+            self.rng.as_mut().map_or(1.0, |random| -(1.0 - random.random::<f64>()).ln());
+        self.rate.time_after_operations(last, operations / self.rate_fraction)
     }
 }
 
@@ -82,10 +82,10 @@ impl Arrivals {
     ) -> io::Result<Arrivals> {
         let schedule = Schedule {
             start,
-            run_start: clock.beginning(),
+            run_start: clock.started_at(),
             shed_after,
             times,
-            next: offset,
+            next_offset: offset,
             timer: PreciseTimer::new()?,
             counts: notes::Arrivals::default(),
         };
@@ -93,11 +93,11 @@ impl Arrivals {
     }
 
     /// Waits for the next due operation, claims it, and returns when it was due. Cancelling the call claims nothing.
-    pub async fn next(&self) -> io::Result<Instant> {
+    pub async fn claim_next(&self) -> io::Result<Instant> {
         let free_since = Instant::now();
         let mut schedule = self.schedule.lock().await;
         schedule.shed(Instant::now());
-        let due = schedule.due();
+        let due = schedule.next_due_at();
         schedule.timer.wait_until(due).await?;
         schedule.advance();
         schedule.counts.late += u64::from(free_since.max(due).elapsed() > LATENESS_MAX);
@@ -108,7 +108,7 @@ impl Arrivals {
     pub(crate) async fn close(&self, now: Instant) -> notes::Arrivals {
         let mut schedule = self.schedule.lock().await;
         schedule.shed(now);
-        while schedule.due() < now {
+        while schedule.next_due_at() < now {
             schedule.counts.waiting += 1;
             schedule.advance();
         }
@@ -117,19 +117,19 @@ impl Arrivals {
 }
 
 impl Schedule {
-    fn due(&self) -> Instant {
-        self.start + self.next
+    fn next_due_at(&self) -> Instant {
+        self.start + self.next_offset
     }
 
     fn advance(&mut self) {
         self.counts.due += 1;
-        self.next = self.times.after(self.next);
+        self.next_offset = self.times.next_after(self.next_offset);
     }
 
     /// Sheds every operation that has been due for longer than `shed_after`.
     fn shed(&mut self, now: Instant) {
-        while now.saturating_duration_since(self.due()) > self.shed_after {
-            let since = (self.due() - self.run_start).as_millis();
+        while now.saturating_duration_since(self.next_due_at()) > self.shed_after {
+            let since = (self.next_due_at() - self.run_start).as_millis();
             let middle = since - since % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
             *self.counts.shed.entry(middle as u64).or_default() += 1;
             self.advance();
@@ -148,7 +148,7 @@ mod tests {
     const PATIENCE: Duration = Duration::from_millis(200);
 
     fn times(rate: f64, random: Option<ChaCha8Rng>) -> ArrivalTimes {
-        ArrivalTimes { rate: Rate::Constant(rate), part: 0.5, random }
+        ArrivalTimes { rate: Rate::Constant(rate), rate_fraction: 0.5, rng: random }
     }
 
     #[test]
@@ -156,7 +156,7 @@ mod tests {
         let mut times = times(200.0, Some(ChaCha8Rng::seed_from_u64(7)));
         let (mut last, mut gaps) = (Duration::ZERO, Vec::new());
         for _ in 0..20_000 {
-            let next = times.after(last);
+            let next = times.next_after(last);
             gaps.push((next.as_secs_f64() - last.as_secs_f64()) * 100.0);
             last = next;
         }
@@ -173,10 +173,10 @@ mod tests {
         // Due every 10 ms for two seconds, and nobody was free.
         let arrivals =
             Arrivals::new(times(200.0, None), Duration::ZERO, start, clock, PATIENCE).unwrap();
-        let due = arrivals.next().await.unwrap();
+        let due = arrivals.claim_next().await.unwrap();
         let waited = now.saturating_duration_since(due);
         assert!(waited <= PATIENCE, "an operation was sent {waited:?} after it was due");
-        let second = arrivals.next().await.unwrap();
+        let second = arrivals.claim_next().await.unwrap();
         assert!(second > due);
 
         let note = arrivals.close(start + Duration::from_millis(2405)).await.to_fields();
@@ -195,9 +195,9 @@ mod tests {
         tokio::select! {
             biased;
             () = tokio::task::yield_now() => {}
-            _ = arrivals.next() => panic!("it would have taken the first one"),
+            _ = arrivals.claim_next() => panic!("it would have taken the first one"),
         }
-        let (one, other) = tokio::join!(arrivals.next(), arrivals.next());
+        let (one, other) = tokio::join!(arrivals.claim_next(), arrivals.claim_next());
         let since = [one, other].map(|due| (due.unwrap() - start).as_millis());
         assert_eq!(since, [40, 45]);
     }

@@ -52,16 +52,16 @@ impl Client for BoundedClient {
         !self.was_cancelled && self.inner.is_usable()
     }
 
-    fn is_elsewhere(&self) -> bool {
-        self.inner.is_elsewhere()
+    fn should_switch_node(&self) -> bool {
+        self.inner.should_switch_node()
     }
 
     fn is_read_only(&self) -> bool {
         self.inner.is_read_only()
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
-        self.inner.broken()
+    fn fatal_error(&self) -> Option<&BrokenClient> {
+        self.inner.fatal_error()
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use workloads::client::BoxFuture;
 use workloads::{Client, Completion, Connector, Generator, Invocation};
 
-use crate::clients::slot::Node;
+use crate::clients::slot::NodeEndpoint;
 use crate::history::clock::RunClock;
 use crate::history::recorder::Recorder;
 
@@ -142,7 +142,7 @@ impl Generator for Counting {
 }
 
 /// Returns the fake node with this port. Nothing listens there.
-pub(crate) fn node(port: u16) -> Node {
+pub(crate) fn node(port: u16) -> NodeEndpoint {
     (format!("n{port}"), SocketAddr::from(([127, 0, 0, 1], port)))
 }
 

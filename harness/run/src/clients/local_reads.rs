@@ -13,7 +13,7 @@ pub(crate) const NOT_SUPPORTED: &str = "error 10:";
 /// The prefix of the error of a node that is not a replica of the key.
 pub(crate) const NOT_A_REPLICA: &str = "NOTREPLICA";
 /// The `version` in the history that marks an ordinary read which was sent in place of a local read.
-pub(crate) const INFERRED: &str = "INFERRED from an ordinary read";
+pub(crate) const INFERRED_VERSION: &str = "INFERRED from an ordinary read";
 
 /// The `version` that marks an ordinary read which a partitioned node could only answer from its own copy.
 pub(crate) const ISOLATED_READ_VERSION: &str = "isolated read";
@@ -39,7 +39,7 @@ pub(crate) fn unknown_replicas_note(
 }
 
 /// Returns a history note that `keyspace` has no local reads. `is_required`: the suite names a checker that needs them.
-pub(crate) fn unsupported(keyspace: &str, is_required: bool) -> Limits {
+pub(crate) fn unsupported_note(keyspace: &str, is_required: bool) -> Limits {
     let gap = if is_required {
         Reason::NoLocalReads.because(NOT_COMPARED).into()
     } else {

@@ -71,7 +71,7 @@ impl Clients {
 
     /// Returns the connector for the clients of a workload.
     pub fn connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        self.bounded(workloads::connector(workload, &*self.driver, &self.addresses()))
+        self.with_hard_timeout(workloads::connector(workload, &*self.driver, &self.addresses()))
     }
 
     /// Returns a connector that keeps a multiplexing client's process alive until it is dropped. Returns `None` unless
@@ -84,10 +84,17 @@ impl Clients {
 
     /// Returns the connector for the final reads of a workload.
     pub(crate) fn final_connector(&self, workload: &dyn Workload) -> Arc<dyn Connector> {
-        self.bounded(workloads::final_connector(workload, &*self.driver, &self.addresses()))
+        self.with_hard_timeout(workloads::final_connector(
+            workload,
+            &*self.driver,
+            &self.addresses(),
+        ))
     }
 
-    fn bounded(&self, connector: Result<Arc<dyn Connector>, Unsupported>) -> Arc<dyn Connector> {
+    fn with_hard_timeout(
+        &self,
+        connector: Result<Arc<dyn Connector>, Unsupported>,
+    ) -> Arc<dyn Connector> {
         let connector = connector.expect("the suite was checked for what its target cannot do");
         if self.are_built_in { connector } else { Arc::new(BoundedConnector(connector)) }
     }
@@ -104,7 +111,7 @@ impl Clients {
                     longest = longest.max(start.elapsed());
                     break;
                 };
-                BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?;
+                BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
                 ensure!(
                     Instant::now() < deadline,
                     "no client of `{}` could connect to {node} at {address}: {error} (`timeouts.connect` \
@@ -137,6 +144,9 @@ pub(crate) fn final_transactions(workload: &dyn Workload, history: &History) -> 
 }
 
 /// Returns the operations that start the final drain of `workload`.
-pub(crate) fn start_drain(workload: &dyn Workload, history: &History) -> Vec<Invocation> {
+pub(crate) fn first_drain_operations(
+    workload: &dyn Workload,
+    history: &History,
+) -> Vec<Invocation> {
     workload.final_reads().map_or_default(|reads| reads.start_drain(history))
 }

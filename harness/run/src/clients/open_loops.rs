@@ -27,7 +27,7 @@ impl OpenLoopSchedules {
         let mut clients = BTreeMap::<_, u32>::new();
         // A scripted run needs no schedules, because its script gives the time of each operation.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
-            *clients.entry(group(client)).or_default() += plan.copies;
+            *clients.entry(schedule_key(client)).or_default() += plan.copies;
         }
         let mut schedules = BTreeMap::new();
         let group_count = clients.len() as f64;
@@ -41,8 +41,9 @@ impl OpenLoopSchedules {
                 (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream));
             let part = f64::from(clients) / f64::from(spec.clients);
             // Stagger the groups, so that those with the same rate do not send at the same moments.
-            let offset = rate.after(Duration::ZERO, index as f64 / group_count / part);
-            let times = ArrivalTimes { rate, part, random };
+            let offset =
+                rate.time_after_operations(Duration::ZERO, index as f64 / group_count / part);
+            let times = ArrivalTimes { rate, rate_fraction: part, rng: random };
             let arrivals = Arrivals::new(times, offset, start, clock, spec.timeout);
             let arrivals = arrivals.context("create a timer for the clients")?;
             schedules.insert((workload, nodes), Arc::new(arrivals));
@@ -51,8 +52,8 @@ impl OpenLoopSchedules {
     }
 
     /// Returns the schedule of `client`, or `None` if it works in a closed loop.
-    pub(crate) fn of(&self, client: &PlannedClient) -> Option<Arc<Arrivals>> {
-        self.0.get(&group(client)).cloned()
+    pub(crate) fn for_client(&self, client: &PlannedClient) -> Option<Arc<Arrivals>> {
+        self.0.get(&schedule_key(client)).cloned()
     }
 
     /// Ends all schedules at `now`. Returns how many operations of each were due, late, never sent or still waiting.
@@ -68,7 +69,7 @@ impl OpenLoopSchedules {
 }
 
 /// Returns the key of the schedule of `client`: its workload's index and its sorted nodes.
-fn group(client: &PlannedClient) -> (usize, Vec<String>) {
+fn schedule_key(client: &PlannedClient) -> (usize, Vec<String>) {
     let mut nodes = client.nodes.clone();
     nodes.sort_unstable();
     (client.workload, nodes)

@@ -21,9 +21,9 @@ const TIMER_LATENESS_MAX: Duration = Duration::from_millis(5);
 /// When a worker begins its next operation.
 pub enum Pacing {
     /// As soon as the previous one has ended.
-    AtOnce,
+    BackToBack,
     /// When it claims the next arrival from a schedule that it shares with other workers (an open loop).
-    Open(Arc<Arrivals>),
+    OpenLoop(Arc<Arrivals>),
     /// At a given rate, or later if the previous one has not ended.
     RateLimited(RateSchedule),
     /// At the times of a script.
@@ -54,9 +54,10 @@ impl Pacing {
         start: Instant,
         (number, workers): (u32, u32),
     ) -> Pacing {
-        let Some(rate) = rate.cloned() else { return Pacing::AtOnce };
+        let Some(rate) = rate.cloned() else { return Pacing::BackToBack };
         let offset = f64::from(number) / f64::from(workers.max(1));
-        let next = start + rate.after(Duration::ZERO, rate_fraction.recip()).mul_f64(offset);
+        let next = start
+            + rate.time_after_operations(Duration::ZERO, rate_fraction.recip()).mul_f64(offset);
         Pacing::RateLimited(RateSchedule { start, rate, rate_fraction, next })
     }
 
@@ -76,8 +77,8 @@ impl Pacing {
     /// Waits until the next operation may begin. In an open loop, returns when it was due.
     pub async fn wait(&mut self) -> io::Result<Option<Instant>> {
         match self {
-            Pacing::AtOnce => {}
-            Pacing::Open(arrivals) => return arrivals.next().await.map(Some),
+            Pacing::BackToBack => {}
+            Pacing::OpenLoop(arrivals) => return arrivals.claim_next().await.map(Some),
             Pacing::RateLimited(schedule) => {
                 sleep_until(schedule.next).await;
                 schedule.begin(Instant::now());
@@ -104,7 +105,8 @@ impl RateSchedule {
         // suite did not ask for.
         let begun = if now > self.next + TIMER_LATENESS_MAX { now } else { self.next };
         let elapsed = begun.saturating_duration_since(self.start);
-        self.next = self.start + self.rate.after(elapsed, self.rate_fraction.recip());
+        self.next =
+            self.start + self.rate.time_after_operations(elapsed, self.rate_fraction.recip());
     }
 }
 

@@ -21,34 +21,34 @@ use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
 use crate::clients::abandon::Abandoner;
 
-const PAUSE_MIN: Duration = Duration::from_millis(5);
-const PAUSE_MAX: Duration = Duration::from_millis(200);
+const BACKOFF_MIN: Duration = Duration::from_millis(5);
+const BACKOFF_MAX: Duration = Duration::from_millis(200);
 /// How long a worker uses another node before it tries its home again, at least.
 const AWAY_MIN: Duration = Duration::from_secs(1);
 /// If connecting is slow, a worker stays on the other node for this multiple of the time that connecting took.
 const AWAY_FACTOR: u32 = 4;
 
 /// Name and client address of a node.
-pub type Node = (String, SocketAddr);
+pub type NodeEndpoint = (String, SocketAddr);
 
 /// The connection of a worker to one of its nodes.
 pub struct ClientSlot {
-    nodes: Vec<Node>,
-    home: usize,
-    current: usize,
+    nodes: Vec<NodeEndpoint>,
+    home_index: usize,
+    current_index: usize,
     /// When to try the home node again, while connected to another.
     return_at: Option<Instant>,
     /// Why the last connection attempt failed, if it did.
     pub(crate) connect_error: Option<String>,
     /// How long to wait before the next connection attempt. Reset when an operation leaves its connection usable.
-    pause: Duration,
+    backoff: Duration,
     connector: Arc<dyn Connector>,
     timeout: Duration,
     client: Option<Box<dyn Client>>,
     /// Set if the client program itself has failed, so that no other node would help.
-    pub(crate) broken: Option<BrokenClient>,
+    pub(crate) fatal_error: Option<BrokenClient>,
     /// The nodes whose clients a scenario has paused.
-    pub(crate) paused: Option<watch::Receiver<BTreeSet<String>>>,
+    pub(crate) paused_nodes: Option<watch::Receiver<BTreeSet<String>>>,
     pub(crate) abandoner: Option<Abandoner>,
     /// Whether the client comes from [`Connector::for_abandoning`].
     is_for_abandoning: bool,
@@ -59,7 +59,7 @@ impl ClientSlot {
     ///
     /// *Panics* if `nodes` is empty.
     pub fn new(
-        nodes: Vec<Node>,
+        nodes: Vec<NodeEndpoint>,
         home: usize,
         connector: Arc<dyn Connector>,
         timeout: Duration,
@@ -68,16 +68,16 @@ impl ClientSlot {
         let home = home % nodes.len();
         ClientSlot {
             nodes,
-            home,
-            current: home,
+            home_index: home,
+            current_index: home,
             return_at: None,
             connect_error: None,
-            pause: Duration::ZERO,
+            backoff: Duration::ZERO,
             connector,
             timeout,
             client: None,
-            broken: None,
-            paused: None,
+            fatal_error: None,
+            paused_nodes: None,
             abandoner: None,
             is_for_abandoning: false,
         }
@@ -85,9 +85,10 @@ impl ClientSlot {
 
     /// Waits while the clients of the current node are paused.
     pub(crate) async fn await_resumed(&mut self) {
-        if let Some(paused) = &mut self.paused {
+        if let Some(paused) = &mut self.paused_nodes {
             // An error means that the run has ended.
-            let _ = paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.current].0)).await;
+            let _ =
+                paused.wait_for(|nodes| !nodes.contains(&self.nodes[self.current_index].0)).await;
         }
     }
 
@@ -98,22 +99,22 @@ impl ClientSlot {
         stop: &mut watch::Receiver<bool>,
     ) -> Option<(&str, &mut dyn Client)> {
         self.return_home_if_needed();
-        while self.client.is_none() && self.broken.is_none() {
+        while self.client.is_none() && self.fatal_error.is_none() {
             tokio::select! {
                 biased;
-                () = stopped(stop) => return None,
+                () = wait_for_stop(stop) => return None,
                 () = self.try_connect() => {}
             }
         }
-        self.client.is_some().then(|| self.connected())
+        self.client.is_some().then(|| self.connection())
     }
 
     /// Returns the connection that [`ClientSlot::client`] returned last, and the name of its node.
     ///
     /// *Panics* if there is none.
-    pub(crate) fn connected(&mut self) -> (&str, &mut dyn Client) {
+    pub(crate) fn connection(&mut self) -> (&str, &mut dyn Client) {
         let client = self.client.as_deref_mut().expect("a client was returned before");
-        (&self.nodes[self.current].0, client)
+        (&self.nodes[self.current_index].0, client)
     }
 
     /// Carries out `invocation` on the connection that [`ClientSlot::client`] returned last, or abandons it.
@@ -123,10 +124,10 @@ impl ClientSlot {
             Some(abandoner) => abandoner.invoke(client, invocation).await?,
             None => Some(client.invoke(invocation).await),
         };
-        self.broken = client.broken().cloned();
+        self.fatal_error = client.fatal_error().cloned();
         Ok(completion.unwrap_or_else(|| {
             self.client = None;
-            self.current = self.home;
+            self.current_index = self.home_index;
             Completion::Info(Operation::ABANDONED.to_owned())
         }))
     }
@@ -148,24 +149,24 @@ impl ClientSlot {
     /// Drops the connection if it is lost, or if the worker has been away from its home node for too long.
     fn return_home_if_needed(&mut self) {
         let Some(client) = &self.client else { return };
-        if client.is_elsewhere() {
+        if client.should_switch_node() {
             // The node refuses writes, so the next node becomes the home.
-            self.home = (self.current + 1) % self.nodes.len();
+            self.home_index = (self.current_index + 1) % self.nodes.len();
         }
         let is_lost = !client.is_usable();
-        self.pause = if is_lost { double_pause(self.pause) } else { Duration::ZERO };
+        self.backoff = if is_lost { double_backoff(self.backoff) } else { Duration::ZERO };
         if is_lost || self.return_at.is_some_and(|time| Instant::now() >= time) {
             self.client = None;
-            self.current = self.home;
+            self.current_index = self.home_index;
         }
     }
 
     /// Connects to the current node, or selects the next one if that fails.
     pub(crate) async fn try_connect(&mut self) {
-        if !self.pause.is_zero() {
-            tokio::time::sleep(self.pause).await;
+        if !self.backoff.is_zero() {
+            tokio::time::sleep(self.backoff).await;
         }
-        let (_, address) = self.nodes[self.current];
+        let (_, address) = self.nodes[self.current_index];
         let start = Instant::now();
         let abandonable = self.connector_for_abandoning();
         self.is_for_abandoning = abandonable.is_some();
@@ -175,20 +176,21 @@ impl ClientSlot {
                 self.client = Some(client);
                 self.connect_error = None;
                 let time_away = AWAY_MIN.max(start.elapsed() * AWAY_FACTOR);
-                self.return_at = (self.current != self.home).then(|| Instant::now() + time_away);
+                self.return_at =
+                    (self.current_index != self.home_index).then(|| Instant::now() + time_away);
             }
             Err(error) => {
-                self.broken = BrokenClient::of(&error).cloned();
-                self.pause = double_pause(self.pause);
+                self.fatal_error = BrokenClient::from_connect_error(&error).cloned();
+                self.backoff = double_backoff(self.backoff);
                 self.connect_error = Some(error.to_string());
-                self.current = (self.current + 1) % self.nodes.len();
+                self.current_index = (self.current_index + 1) % self.nodes.len();
             }
         }
     }
 }
 
-fn double_pause(pause: Duration) -> Duration {
-    (pause * 2).clamp(PAUSE_MIN, PAUSE_MAX)
+fn double_backoff(pause: Duration) -> Duration {
+    (pause * 2).clamp(BACKOFF_MIN, BACKOFF_MAX)
 }
 
 /// Returns whether `stop` is true, or its sender was dropped.
@@ -197,7 +199,7 @@ pub(crate) fn is_stopped(stop: &watch::Receiver<bool>) -> bool {
 }
 
 /// Waits until `stop` is true, or its sender is dropped.
-pub(crate) async fn stopped(stop: &mut watch::Receiver<bool>) {
+pub(crate) async fn wait_for_stop(stop: &mut watch::Receiver<bool>) {
     // An error means that the sender was dropped, because the run has ended.
     let _ = stop.wait_for(|stop| *stop).await;
 }

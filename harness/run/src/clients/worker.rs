@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use workloads::{Completion, Generator, Invocation};
 
 use crate::clients::pacing::Pacing;
-use crate::clients::slot::{ClientSlot, is_stopped, stopped};
+use crate::clients::slot::{ClientSlot, is_stopped, wait_for_stop};
 use crate::history::recorder::{Recorder, RecorderError};
 use crate::lock;
 
@@ -60,24 +60,24 @@ impl Worker {
             }
             // Connect first, so that a disconnected worker does not claim an operation that another could send.
             if slot.client(&mut stop).await.is_none() {
-                slot.broken.clone().map_or(Ok(()), Err)?;
+                slot.fatal_error.clone().map_or(Ok(()), Err)?;
                 break;
             }
             let due = tokio::select! {
                 biased;
                 due = pacing.wait() => due?,
-                () = stopped(&mut stop) => break,
+                () = wait_for_stop(&mut stop) => break,
             };
             slot.await_resumed().await;
-            let (node, client) = slot.connected();
+            let (node, client) = slot.connection();
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
             let Some(invocation) = next(&mut **lock(&generator), number) else { break };
-            let mut event = invoked(process, node, &invocation);
+            let mut event = invoke_event(process, node, &invocation);
             event.waited = due.map_or(0, |due| due.elapsed().as_nanos() as u64);
             record(&recorder, &generator, &mut event)?;
-            complete(&mut event, slot.invoke(&invocation).await?);
+            apply_completion(&mut event, slot.invoke(&invocation).await?);
             record(&recorder, &generator, &mut event)?;
-            slot.broken.clone().map_or(Ok(()), Err)?;
+            slot.fatal_error.clone().map_or(Ok(()), Err)?;
             if event.kind == Kind::Info {
                 process += workers;
             }
@@ -99,7 +99,7 @@ fn record(
 }
 
 /// Returns the event of `invocation`. Its time is set when it is recorded.
-pub fn invoked(process: u32, node: &str, invocation: &Invocation) -> Event {
+pub fn invoke_event(process: u32, node: &str, invocation: &Invocation) -> Event {
     Event {
         time: 0,
         process: Process::Client(process),
@@ -116,7 +116,7 @@ pub fn invoked(process: u32, node: &str, invocation: &Invocation) -> Event {
 
 /// Turns the event of an invocation into that of its completion. Without a successful reply, the
 /// event keeps the argument, so that the line shows what may have happened.
-pub fn complete(event: &mut Event, completion: Completion) {
+pub fn apply_completion(event: &mut Event, completion: Completion) {
     event.waited = 0;
     match completion {
         Completion::Ok(value, version) => {
@@ -168,13 +168,13 @@ mod tests {
                 slot: ClientSlot::new(nodes, number as usize, connector, PATIENCE),
                 generator: self.generator.clone(),
                 recorder: self.tape.recorder.clone(),
-                pacing: Pacing::AtOnce,
+                pacing: Pacing::BackToBack,
                 stop: self.stop.subscribe(),
             }
         }
 
         fn invoked(&self) -> u64 {
-            self.tape.recorder.tally().invoked
+            self.tape.recorder.counts().invoked
         }
     }
 
@@ -225,7 +225,7 @@ mod tests {
         let tape = Tape::new();
         let recorder = tape.recorder.clone();
         let fake = Fake::new(move |_, asked| {
-            let tally = recorder.tally();
+            let tally = recorder.counts();
             assert_eq!(asked.value, Value::Int(tally.invoked.cast_signed()));
             assert_eq!(tally.ok, tally.invoked - 1);
             ok(asked)
@@ -233,7 +233,7 @@ mod tests {
         let mut stage = Stage::new(5, fake);
         stage.tape = tape;
         stage.worker(0, &[1]).run().await.unwrap();
-        assert_eq!(stage.tape.recorder.tally().ok, 5);
+        assert_eq!(stage.tape.recorder.counts().ok, 5);
     }
 
     #[tokio::test]
@@ -306,7 +306,7 @@ mod tests {
         };
         let first = tokio::spawn(Worker { pacing: hourly(0), ..stage.worker(0, &[1]) }.run());
         let second = tokio::spawn(Worker { pacing: hourly(1), ..stage.worker(1, &[1]) }.run());
-        until(|| stage.tape.recorder.tally().ok, |ok| *ok == 1).await;
+        until(|| stage.tape.recorder.counts().ok, |ok| *ok == 1).await;
         stage.stop.send_replace(true);
         first.await.unwrap().unwrap();
         second.await.unwrap().unwrap();
@@ -321,14 +321,14 @@ mod tests {
             worker.await.unwrap().unwrap();
         }
         assert_eq!(stage.tape.events(), *stage.seen.lock().unwrap());
-        assert_eq!(stage.tape.recorder.tally().ok, 2000);
+        assert_eq!(stage.tape.recorder.counts().ok, 2000);
     }
 
     #[tokio::test]
     async fn a_history_that_cannot_be_written_stops_the_worker() {
         let path = Path::new("/dev/full");
         let file = std::fs::File::options().write(true).open(path).unwrap();
-        let recorder = Recorder::over(file, path, RunClock::start());
+        let recorder = Recorder::from_file(file, path, RunClock::start());
         let stage = Stage::new(i64::MAX, Fake::new(|_, asked| ok(asked)));
         let worker = Worker { recorder, ..stage.worker(0, &[1]) };
         let error = worker.run().await.unwrap_err();

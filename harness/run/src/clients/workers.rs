@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout_at};
 use workloads::{Generator, Invocation, Workload};
 
 use crate::clients::Clients;
-use crate::clients::abandon::Abandonment;
+use crate::clients::abandon::AbandonState;
 use crate::clients::open_loops::OpenLoopSchedules;
 use crate::clients::pacing::Pacing;
 use crate::clients::slot::ClientSlot;
@@ -35,7 +35,7 @@ pub struct Workers {
 impl Workers {
     /// Starts workers that each wait for a reply before their next operation is due.
     pub async fn start_closed_loop(plan: &Plan, clients: &Clients, recorder: &Recorder) -> Workers {
-        let slots = create_slots(plan, clients, &Abandonment::new(plan)).await;
+        let slots = create_slots(plan, clients, &AbandonState::new(plan)).await;
         let no_schedules = OpenLoopSchedules::default();
         Workers::start(plan, clients, recorder, slots, Instant::now(), &no_schedules)
     }
@@ -49,16 +49,16 @@ impl Workers {
         start: Instant,
         open_loops: &OpenLoopSchedules,
     ) -> Workers {
-        let script = Script::of(plan);
+        let script = Script::from_plan(plan);
         let workers = slots.len() as u32;
         let pacings = (0..workers).zip(plan.clients.iter().cycle()).map(|(number, client)| {
             let spec = &plan.suite.workloads[client.workload];
             let share = f64::from(spec.clients).recip();
-            let pacing = match (&script, open_loops.of(client)) {
+            let pacing = match (&script, open_loops.for_client(client)) {
                 (Some(script), _) => {
                     Pacing::scripted(&plan.script, client.client, start, script.ended(number))
                 }
-                (None, Some(arrivals)) => Pacing::Open(arrivals),
+                (None, Some(arrivals)) => Pacing::OpenLoop(arrivals),
                 (None, None) => {
                     Pacing::closed_loop(spec.rate.as_ref(), share, start, (number, workers))
                 }
@@ -85,7 +85,7 @@ impl Workers {
     }
 
     /// Reaps the workers that have ended, and returns the error of the first that has failed.
-    pub(crate) fn poll(&mut self) -> Result<()> {
+    pub(crate) fn reap_finished(&mut self) -> Result<()> {
         while let Some(result) = self.running.try_join_next() {
             result.context("a worker panicked")??;
         }
@@ -130,7 +130,7 @@ impl Workers {
 pub(crate) async fn create_slots(
     plan: &Plan,
     clients: &Clients,
-    abandonment: &Abandonment,
+    abandonment: &AbandonState,
 ) -> Vec<ClientSlot> {
     let numbered =
         plan.clients.iter().cycle().take(plan.clients.len() * plan.copies as usize).enumerate();

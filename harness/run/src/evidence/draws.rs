@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use plan::Plan;
 use workloads::{Completion, Datatype, Invocation, OperationKind, Workload};
 
-use crate::clients::worker::{SharedGenerator, complete, invoked};
+use crate::clients::worker::{SharedGenerator, apply_completion, invoke_event};
 use crate::clients::workers::new_generator;
 use crate::evidence::workload_history::can_substitute;
 use crate::lock;
@@ -71,11 +71,11 @@ impl OperationSampler {
     }
 
     /// Tells the generator the outcome of the last operation.
-    pub(crate) fn report(&self, invocation: &Invocation, completion: Completion) {
+    pub(crate) fn report_outcome(&self, invocation: &Invocation, completion: Completion) {
         let mut generator = lock(&self.generator);
-        let mut event = invoked(self.workers[0], "", invocation);
+        let mut event = invoke_event(self.workers[0], "", invocation);
         generator.observe(&event);
-        complete(&mut event, completion);
+        apply_completion(&mut event, completion);
         generator.observe(&event);
     }
 
@@ -90,7 +90,7 @@ impl OperationSampler {
             if is_wanted(self.workload.classify(&next.f, &next.key, &next.value).as_ref(), &next) {
                 return Some(next);
             }
-            self.report(&next, Completion::Fail("not sent".to_owned()));
+            self.report_outcome(&next, Completion::Fail("not sent".to_owned()));
         }
         None
     }

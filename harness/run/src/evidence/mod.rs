@@ -30,7 +30,7 @@ use self::workload_history::{Attempt, WorkloadHistory, is_test_command, required
 use crate::clients::local_reads;
 
 /// Returns the findings on whether the run was a meaningful test. None of them is a violation.
-pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
+pub(crate) fn check_evidence(plan: &Plan, history: &History) -> Vec<Finding> {
     if history.has_note::<CrashState>() {
         return crash_state::missing_reads(history).into_iter().collect();
     }
@@ -46,9 +46,9 @@ pub(crate) fn assess(plan: &Plan, history: &History) -> Vec<Finding> {
     findings.extend(recorded);
     findings.extend(local_reads::unchecked_convergence(plan, history));
     let gaps = [
-        stray_key(plan, history).map(|detail| Reason::StrayKey.because(detail)),
-        unreached_node(plan, history).map(|detail| Reason::UnreachedNode.because(detail)),
-        missed_clients(plan, history).map(|detail| Reason::FaultWithoutEffect.because(detail)),
+        find_stray_key(plan, history).map(|detail| Reason::StrayKey.because(detail)),
+        find_unreached_node(plan, history).map(|detail| Reason::UnreachedNode.because(detail)),
+        find_missed_clients(plan, history).map(|detail| Reason::FaultWithoutEffect.because(detail)),
     ];
     findings.extend(gaps.iter().flatten().map(|gap| Finding::unknown("activity", gap)));
     findings
@@ -68,7 +68,7 @@ fn assess_without_workload(history: &History) -> Option<Finding> {
 
 /// Returns the checker that requires each fault of `plan` to take effect.
 pub fn fault_checker(plan: &Plan) -> checker::Faults {
-    checker::Faults::new().at_least(plan.faults.len()).left_out(plan.left_out())
+    checker::Faults::new().at_least(plan.faults.len()).left_out(plan.unscheduled_faults())
 }
 
 fn checkers(plan: &Plan) -> Vec<Box<dyn Checker>> {
@@ -127,7 +127,7 @@ fn check_updates_before_faults(
     workload: &WorkloadHistory<'_>,
 ) -> Result<String, String> {
     let required = required_before_faults(&workload.kinds());
-    if !plan.awaits_updates() || !workload.has_faults() || required.is_empty() {
+    if !plan.faults_await_first_writes() || !workload.has_faults() || required.is_empty() {
         return Ok("needs no update before the faults".to_owned());
     }
     let (acknowledged, missing): (Vec<_>, Vec<_>) = required
@@ -139,7 +139,7 @@ fn check_updates_before_faults(
     else {
         return Ok(format!("{} succeeded before the faults", acknowledged.iter().join(" and ")));
     };
-    let cause = workload.attempts_before_faults(kind).next_back().map(Attempt::describe);
+    let cause = workload.attempts_before_faults(kind).next_back().map(Attempt::describe_failure);
     Err(format!(
         "no {kind} succeeded before the first fault, so there was nothing to lose ({}). Give the \
          target a `ready` check, or raise `timeouts.warm-up` or the workload's `timeout`; to test \
@@ -153,7 +153,7 @@ fn check_availability_after_faults(
     plan: &Plan,
     workload: &WorkloadHistory<'_>,
 ) -> Result<String, String> {
-    if !plan.suite.expects_recovery() && workload.is_complete() {
+    if !plan.suite.expects_recovery() && workload.reached_final_reads() {
         return Ok("the suite expects no recovery".to_owned());
     }
     let when = if workload.has_faults() { "after the last fault" } else { "at the end" };
@@ -179,7 +179,7 @@ fn check_availability_after_faults(
             kinds => format!("{kinds} succeeded {when}"),
         });
     };
-    let cause = workload.after_faults(kind).next_back().map(Attempt::describe);
+    let cause = workload.attempts_after_faults(kind).next_back().map(Attempt::describe_failure);
     let remedy = match cause {
         None if is_test_command(kind) => "Add an `eventually_` command",
         Some(_) => wait_longer,
@@ -189,7 +189,7 @@ fn check_availability_after_faults(
 }
 
 /// Reports a key that no checker has seen, because a third-party workload generated it outside its keyspace.
-fn stray_key(plan: &Plan, history: &History) -> Option<String> {
+fn find_stray_key(plan: &Plan, history: &History) -> Option<String> {
     let specs = || plan.suite.workloads.iter().map(|it| &it.workload);
     specs().find(|it| matches!(it.without_command(), WorkloadSpec::Registered(_)))?;
     let mut keys = history.operations().iter().filter_map(|it| it.key.as_deref());
@@ -200,7 +200,7 @@ fn stray_key(plan: &Plan, history: &History) -> Option<String> {
 }
 
 /// Reports a node that has clients pinned to it, but to which the user's client program never connected.
-fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
+fn find_unreached_node(plan: &Plan, history: &History) -> Option<String> {
     let is_subprocess =
         matches!(plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
     // In a short run, a client may have had no turn.
@@ -219,7 +219,7 @@ fn unreached_node(plan: &Plan, history: &History) -> Option<String> {
 }
 
 /// Reports a fault of client connections that hit only nodes without clients, and so only the harness's health checks.
-fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
+fn find_missed_clients(plan: &Plan, history: &History) -> Option<String> {
     // Such clients may send to other nodes than the history names.
     let may_route = matches!(
         plan.suite.cluster.target().info.protocol,
@@ -231,7 +231,8 @@ fn missed_clients(plan: &Plan, history: &History) -> Option<String> {
         return None;
     }
     let windows = history.faults();
-    let blocks_clients = |act: &Act| act.has(FaultTag::BlocksClients) && act.scenario().is_none();
+    let blocks_clients =
+        |act: &Act| act.has_tag(FaultTag::BlocksClients) && act.scenario().is_none();
     let client_faults = plan.faults.iter().filter(|it| blocks_clients(&it.act));
     client_faults.map(|it| it.spec as u64).unique().find_map(|entry| {
         let faults = || windows.iter().filter(move |it| it.entry == Some(entry) && it.took_effect);

@@ -15,7 +15,7 @@ use crate::history::recorder::{Observer, Recorder};
 use crate::lock;
 
 /// A node with fewer successes per error is not a peer, because it may serve only the keys that it leads.
-const SUCCESSES_PER_REFUSAL_MIN: u64 = 8;
+const SUCCESSES_PER_ERROR_MIN: u64 = 8;
 /// This many consecutive errors after a recovery are a relapse, on a node that had no errors before the faults.
 const RELAPSE_ERRORS: u64 = 3;
 /// Further relapses of a node are ignored, so that they do not prolong the run for ever.
@@ -39,7 +39,7 @@ pub(crate) struct WorkloadStats {
     /// The kinds of the operations in flight, except those that began before the last fault ended.
     in_flight: BTreeMap<Process, Option<OperationKind>>,
     /// The processes that still wait for the reply to a request from before the last fault ended.
-    pub(crate) blocked: BTreeSet<Process>,
+    pub(crate) blocked_processes: BTreeSet<Process>,
 }
 
 /// The outcomes of one kind of operation, for the whole cluster and for each node.
@@ -57,8 +57,8 @@ struct NodeStats {
     /// How often a success on this node followed one on another node. Successive leaders have one turn each.
     turns: u64,
     /// The number of errors after the node's first success.
-    refusals: u64,
-    has_refused_last: bool,
+    errors: u64,
+    has_failed_last: bool,
     after_faults: OperationsAfterFaults,
 }
 
@@ -83,12 +83,12 @@ impl AvailabilityTracker {
     }
 
     /// Observes all further events.
-    pub(crate) fn follow(&self, recorder: &Recorder) {
-        recorder.observe(Arc::<Mutex<Vec<WorkloadStats>>>::downgrade(&self.0));
+    pub(crate) fn subscribe_to(&self, recorder: &Recorder) {
+        recorder.add_observer(Arc::<Mutex<Vec<WorkloadStats>>>::downgrade(&self.0));
     }
 
     /// Returns a snapshot of the availability of `workload`. *Panics* if it is not a workload of this run.
-    pub(crate) fn of(&self, workload: &dyn Workload) -> WorkloadStats {
+    pub(crate) fn stats_of(&self, workload: &dyn Workload) -> WorkloadStats {
         let all = lock(&self.0);
         let stats = all.iter().find(|stats| stats.keyspace == workload.describe().keyspace);
         stats.expect("every workload is observed").clone()
@@ -113,14 +113,14 @@ impl WorkloadStats {
             all: OperationSeries::default(),
             by_kind: BTreeMap::new(),
             in_flight: BTreeMap::new(),
-            blocked: BTreeSet::new(),
+            blocked_processes: BTreeSet::new(),
         }
     }
 
     pub(crate) fn observe(&mut self, event: &Event) {
         match (event.process, event.f.name(), &event.key) {
             (Process::Nemesis, FaultBegin::NAME, _) => self.has_faults = true,
-            (Process::Nemesis, FaultEnd::NAME, _) => self.restart_at(event.time),
+            (Process::Nemesis, FaultEnd::NAME, _) => self.reset_at_heal(event.time),
             (_, _, Some(key))
                 if is_in_keyspace(&self.keyspace, key) && event.f != Function::ReadReplica =>
             {
@@ -131,9 +131,9 @@ impl WorkloadStats {
     }
 
     /// Forgets the operations since the previous fault, because another fault has ended.
-    fn restart_at(&mut self, healed_at: u64) {
+    fn reset_at_heal(&mut self, healed_at: u64) {
         self.healed_at = healed_at;
-        self.blocked.extend(std::mem::take(&mut self.in_flight).into_keys());
+        self.blocked_processes.extend(std::mem::take(&mut self.in_flight).into_keys());
         for series in self.by_kind.values_mut().chain([&mut self.all]) {
             series.cluster = OperationsAfterFaults::default();
             for node in series.nodes.values_mut() {
@@ -152,7 +152,7 @@ impl WorkloadStats {
             self.in_flight.insert(event.process, kind.clone());
             kind
         } else {
-            self.blocked.remove(&event.process);
+            self.blocked_processes.remove(&event.process);
             let Some(kind) = self.in_flight.remove(&event.process) else { return };
             kind
         };
@@ -170,7 +170,9 @@ impl WorkloadStats {
     }
 
     /// Returns the kinds and functions that worked before the faults, and so must work after them.
-    pub(crate) fn required(&self) -> impl Iterator<Item = (&OperationKind, &OperationSeries)> {
+    pub(crate) fn required_kinds(
+        &self,
+    ) -> impl Iterator<Item = (&OperationKind, &OperationSeries)> {
         self.by_kind.iter().filter(|(kind, series)| {
             series.nodes.values().any(|it| it.successes > 0) && !self.has_expected_errors(kind)
         })
@@ -198,7 +200,7 @@ impl OperationSeries {
         let node = self.nodes.entry(name.clone()).or_default();
         self.cluster.observe(event);
         node.after_faults.observe(event);
-        if has_faults && node.refusals == 0 && node.after_faults.has_relapsed() {
+        if has_faults && node.errors == 0 && node.after_faults.has_relapsed() {
             node.after_faults.first_success = None;
             node.after_faults.relapses += 1;
             let successes = self.nodes.values().filter_map(|it| it.after_faults.first_success);
@@ -208,9 +210,9 @@ impl OperationSeries {
         if has_faults || event.kind == Kind::Invoke {
             return;
         }
-        node.has_refused_last = event.kind != Kind::Ok;
-        if node.has_refused_last {
-            node.refusals += u64::from(node.successes > 0);
+        node.has_failed_last = event.kind != Kind::Ok;
+        if node.has_failed_last {
+            node.errors += u64::from(node.successes > 0);
         } else {
             node.successes += 1;
             node.turns += u64::from(self.last_serving_node != *name);
@@ -222,8 +224,7 @@ impl OperationSeries {
     pub(crate) fn peers(&self, refusal_series: Option<&OperationSeries>) -> BTreeSet<&str> {
         let seldom_fails = |name: &str| {
             refusal_series.and_then(|it| it.nodes.get(name)).is_none_or(|node| {
-                !node.has_refused_last
-                    && node.successes >= node.refusals * SUCCESSES_PER_REFUSAL_MIN
+                !node.has_failed_last && node.successes >= node.errors * SUCCESSES_PER_ERROR_MIN
             })
         };
         let peers = self.nodes.iter().filter(|(name, node)| node.turns > 1 && seldom_fails(name));
@@ -233,7 +234,7 @@ impl OperationSeries {
 
     /// Whether a node refused an operation before the faults, after it had served one.
     pub(crate) fn had_errors_before_faults(&self) -> bool {
-        self.nodes.values().any(|it| it.refusals > 0)
+        self.nodes.values().any(|it| it.errors > 0)
     }
 
     pub(crate) fn was_sent_to(&self, node: &str) -> bool {

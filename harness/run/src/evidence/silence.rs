@@ -15,11 +15,11 @@ use crate::history::notes::gap_event;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RequestFailure {
     /// The node replied with an error.
-    Refused,
+    ErrorReply,
     /// Nothing came within the timeout.
     TimedOut,
     /// There was no connection, or it ended without a definite error.
-    Lost,
+    ConnectionLost,
 }
 
 /// How the nodes responded to a workload earlier in the run.
@@ -44,7 +44,11 @@ pub(crate) struct Silence {
 
 impl ResponseBaseline {
     /// Derives the baseline for `keyspace` from `history`. `timeout` is the request timeout of its clients.
-    pub(crate) fn of(history: &History, keyspace: &str, timeout: Duration) -> ResponseBaseline {
+    pub(crate) fn from_history(
+        history: &History,
+        keyspace: &str,
+        timeout: Duration,
+    ) -> ResponseBaseline {
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
         let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
         let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
@@ -79,12 +83,16 @@ impl ResponseBaseline {
     }
 
     /// Returns `None` if the `failure` of `request` is an answer, or no worse than what its node did before.
-    pub(crate) fn silence(&self, request: Unserved, failure: RequestFailure) -> Option<Silence> {
+    pub(crate) fn detect_silence(
+        &self,
+        request: Unserved,
+        failure: RequestFailure,
+    ) -> Option<Silence> {
         let has_answered = self.answering.contains(&request.node);
         let is_silent = match failure {
-            RequestFailure::Refused => false,
+            RequestFailure::ErrorReply => false,
             RequestFailure::TimedOut => true,
-            RequestFailure::Lost => {
+            RequestFailure::ConnectionLost => {
                 (has_answered || self.peers.contains(&request.node))
                     && !self.usual_errors.contains(&without_numbers(&request.error))
             }
@@ -96,7 +104,7 @@ impl ResponseBaseline {
 
 impl Silence {
     /// Returns the note that makes the run Unknown, or Invalid if this is an outage and the suite sets `must-recover`.
-    pub(crate) fn note(&self, must_recover: bool) -> Event {
+    pub(crate) fn to_event(&self, must_recover: bool) -> Event {
         if self.is_outage && must_recover {
             return self.request.to_event(0);
         }
@@ -135,11 +143,11 @@ mod tests {
         let history = History::parse(lines.as_bytes()).unwrap();
         let request = Unserved { node: node.into(), error: error.into(), ..Unserved::default() };
         let placed = ["n1", "n2", "n4"].map(str::to_owned).into();
-        let responses =
-            ResponseBaseline::of(&history, "k", Duration::from_secs(1)).with_placement(&placed);
-        let silence = responses.silence(request, failure)?;
-        assert_eq!(silence.note(false).f.name(), Limits::NAME);
-        Some(silence.note(true).f.name().to_owned())
+        let responses = ResponseBaseline::from_history(&history, "k", Duration::from_secs(1))
+            .with_placement(&placed);
+        let silence = responses.detect_silence(request, failure)?;
+        assert_eq!(silence.to_event(false).f.name(), Limits::NAME);
+        Some(silence.to_event(true).f.name().to_owned())
     }
 
     #[test]
@@ -147,15 +155,15 @@ mod tests {
         let (outage, gap) = (Some(Unserved::NAME), Some(Limits::NAME));
         let (follower, standby) = (("leader is n1", 5), ("timeout", 1_001));
         for (before, node, error, failure, expected) in [
-            (follower, "n1", "read-only", RequestFailure::Refused, None),
-            (follower, "n1", "leader is n2", RequestFailure::Lost, None),
-            (follower, "n2", "end of file", RequestFailure::Lost, gap),
+            (follower, "n1", "read-only", RequestFailure::ErrorReply, None),
+            (follower, "n1", "leader is n2", RequestFailure::ConnectionLost, None),
+            (follower, "n2", "end of file", RequestFailure::ConnectionLost, gap),
             (follower, "n2", "timeout", RequestFailure::TimedOut, outage),
             (follower, "n3", "timeout", RequestFailure::TimedOut, gap),
-            (follower, "n3", "connection refused", RequestFailure::Lost, None),
-            (follower, "n4", "connection refused", RequestFailure::Lost, gap),
-            (follower, "n4", "leader is n2", RequestFailure::Lost, None),
-            (standby, "n4", "connection refused", RequestFailure::Lost, None),
+            (follower, "n3", "connection refused", RequestFailure::ConnectionLost, None),
+            (follower, "n4", "connection refused", RequestFailure::ConnectionLost, gap),
+            (follower, "n4", "leader is n2", RequestFailure::ConnectionLost, None),
+            (standby, "n4", "connection refused", RequestFailure::ConnectionLost, None),
             (standby, "n1", "timeout", RequestFailure::TimedOut, gap),
         ] {
             assert_eq!(note(before, node, error, failure).as_deref(), expected, "{node}: {error}");

@@ -45,7 +45,7 @@ pub(crate) fn history_of(steps: &str) -> History {
 fn assess_steps(suite: &str, steps: &str) -> Finding {
     let history = history_of(steps);
     let plan = Plan::resolve(Suite::parse("suite.yaml", suite).unwrap(), 1);
-    assess(&plan, &history).into_iter().find(|it| it.checker == "evidence").unwrap()
+    check_evidence(&plan, &history).into_iter().find(|it| it.checker == "evidence").unwrap()
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_recorded_gap_keeps_its_reason_and_one_of_an_earlier_release_is_unnamed() {
         let note = json!({"process": "nemesis", "type": "info", "f": "limits", "value": value});
         let history = History::parse(note.to_string().as_bytes()).unwrap();
         let expected = Finding::unknown("activity", &reason.because("why"));
-        assert!(assess(&plan, &history).contains(&expected), "{reason}");
+        assert!(check_evidence(&plan, &history).contains(&expected), "{reason}");
     }
 }
 
@@ -126,7 +126,7 @@ fn a_fault_of_client_links_must_be_at_a_node_that_a_workload_uses() {
             json!({"time": 1, "process": 0, "type": "invoke", "f": "read", "key": "register:0", "node": "n1"}),
             json!({"time": 2, "process": "nemesis", "type": "info", "f": "end", "value": fault}),
         ];
-        missed_clients(&plan, &History::parse(events.iter().join("\n").as_bytes()).unwrap())
+        find_missed_clients(&plan, &History::parse(events.iter().join("\n").as_bytes()).unwrap())
             .is_some()
     };
     assert_eq!(["n1", "n2"].map(is_missed), [false, true]);

@@ -18,7 +18,7 @@ pub(crate) struct WorkloadHistory<'h> {
     history: &'h History,
     attempts: Vec<Attempt<'h>>,
     /// From the start of the first fault to the end of the last, in nanoseconds.
-    faults: Option<Range<u64>>,
+    fault_period: Option<Range<u64>>,
 }
 
 /// An operation of the history, with the kind that its workload assigns to it.
@@ -29,7 +29,9 @@ pub(crate) struct Attempt<'h> {
 
 impl Attempt<'_> {
     pub(crate) fn succeeded(&self) -> bool {
-        self.operation.reply().is_some_and(|reply| self.kind.is_shown_by(&self.operation.f, reply))
+        self.operation
+            .reply()
+            .is_some_and(|reply| self.kind.is_confirmed_by(&self.operation.f, reply))
     }
 
     fn node(&self) -> &str {
@@ -37,7 +39,7 @@ impl Attempt<'_> {
     }
 
     /// Returns the node and the error with which the operation failed.
-    pub(crate) fn describe(&self) -> String {
+    pub(crate) fn describe_failure(&self) -> String {
         let fallback = if self.operation.is_ok() { "it changed nothing" } else { "no reply" };
         format!("{}: {}", self.node(), self.operation.error.as_deref().unwrap_or(fallback))
     }
@@ -57,15 +59,15 @@ impl<'h> WorkloadHistory<'h> {
             Some(fault.asked.unwrap_or(fault.begin?)..fault.end.unwrap_or(u64::MAX))
         });
         let faults = injected.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
-        WorkloadHistory { keyspace, probes, history, attempts, faults }
+        WorkloadHistory { keyspace, probes, history, attempts, fault_period: faults }
     }
 
     pub(crate) fn has_faults(&self) -> bool {
-        self.faults.is_some()
+        self.fault_period.is_some()
     }
 
     /// Whether the run got as far as its final reads.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub(crate) fn reached_final_reads(&self) -> bool {
         self.history.has_note::<Quiesce>()
     }
 
@@ -91,7 +93,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     /// Returns the attempts of one kind that followed the last fault.
-    pub(crate) fn after_faults(
+    pub(crate) fn attempts_after_faults(
         &self,
         kind: &OperationKind,
     ) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
@@ -106,7 +108,7 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     fn is_before_faults(&self, attempt: &Attempt<'_>) -> bool {
-        let first = self.faults.as_ref().map_or(u64::MAX, |faults| faults.start);
+        let first = self.fault_period.as_ref().map_or(u64::MAX, |faults| faults.start);
         attempt.operation.ended.is_some_and(|ended| ended <= first)
     }
 
@@ -114,7 +116,7 @@ impl<'h> WorkloadHistory<'h> {
         // A singleton driver is a test command that spans all faults, so its end counts instead of its start.
         let is_singleton = *kind == OperationKind::SingleCommand;
         let time = operation.ended.filter(|_| is_singleton).unwrap_or(operation.began);
-        self.faults.as_ref().is_none_or(|faults| time >= faults.end)
+        self.fault_period.as_ref().is_none_or(|faults| time >= faults.end)
     }
 
     fn was_probed(&self, kind: &OperationKind) -> bool {
@@ -133,7 +135,7 @@ impl<'h> WorkloadHistory<'h> {
 
     /// Whether `kind` has succeeded since the last fault. *Requires* that no probe has failed.
     pub(crate) fn succeeded_after_faults(&self, kind: &OperationKind) -> bool {
-        self.was_probed(kind) || self.after_faults(kind).any(Attempt::succeeded)
+        self.was_probed(kind) || self.attempts_after_faults(kind).any(Attempt::succeeded)
     }
 
     /// Returns the nodes whose latest operation followed the last fault, and was answered without an error.
@@ -163,9 +165,12 @@ impl<'h> WorkloadHistory<'h> {
     /// succeeded on the same nodes. Returns a description and the first failed operation.
     pub(crate) fn partial_outage(&self) -> Option<(String, &'h Operation)> {
         let update = OperationKind::Update;
-        let updates = self.after_faults(&update).skip_while(|it| !it.succeeded());
-        let serving: BTreeSet<_> =
-            self.after_faults(&update).filter(|it| it.succeeded()).map(Attempt::node).collect();
+        let updates = self.attempts_after_faults(&update).skip_while(|it| !it.succeeded());
+        let serving: BTreeSet<_> = self
+            .attempts_after_faults(&update)
+            .filter(|it| it.succeeded())
+            .map(Attempt::node)
+            .collect();
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for it in updates.filter(|it| self.has_faults() && serving.contains(it.node())) {
             for keys in [self.keyspace.as_str(), it.operation.key.as_deref()?] {
@@ -175,7 +180,7 @@ impl<'h> WorkloadHistory<'h> {
         let ((f, key), failures) = groups.into_iter().find(|(_, attempts)| {
             attempts.len() >= PARTIAL_OUTAGE_MIN && !attempts.iter().any(|it| it.operation.is_ok())
         })?;
-        let cause = failures[0].describe();
+        let cause = failures[0].describe_failure();
         let outage = format!("every `{f}` of {key} failed after the last fault ({cause})");
         Some((outage, failures[0].operation))
     }

@@ -39,13 +39,13 @@ pub(super) struct ClusterReader<'a, 'r> {
     supervisor: &'a mut Supervisor<'r>,
     workloads: &'a [CheckedWorkload],
     /// The state of the cluster when the final reads began.
-    facts: &'a FinalReadsBegin,
+    cluster_state: &'a FinalReadsBegin,
     /// The history before the final reads.
-    before: &'a History,
+    earlier_history: &'a History,
     /// The longest latency of a node's first successful reply after the faults.
     slowest_answer: Duration,
     start: Instant,
-    stalls: StallTimer,
+    stall_timer: StallTimer,
     announced: Vec<String>,
     pub(super) has_isolated: bool,
     /// The reads that the latest round left unanswered, by workload index and kind of round.
@@ -61,11 +61,11 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         slowest_answer: Duration,
     ) -> Self {
         ClusterReader {
-            stalls: StallTimer::start(&supervisor.cluster),
+            stall_timer: StallTimer::start(&supervisor.cluster),
             supervisor,
             workloads,
-            facts,
-            before,
+            cluster_state: facts,
+            earlier_history: before,
             slowest_answer,
             start: Instant::now(),
             announced: Vec::new(),
@@ -77,12 +77,13 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     fn final_reads(&self, request: &RoundRequest) -> FinalReads {
         let run = self.supervisor.run;
         let suite = &run.plan.suite;
-        let timeout = suite.workloads[request.load].timeout;
+        let timeout = suite.workloads[request.workload_index].timeout;
         // If the clients have used up `timeouts.recovery`, wait only briefly for silent nodes: the rule repeats a
         // failed round anyway, and workloads that are read in turn would each wait for the same nodes.
         let has_not_recovered = request.round.reads == RoundKind::Ordinary
             && !self.has_isolated
-            && Duration::from_millis(self.facts.recovery_ms) <= suite.recovery_timeout() / 10;
+            && Duration::from_millis(self.cluster_state.recovery_ms)
+                <= suite.recovery_timeout() / 10;
         let silence_limit = if has_not_recovered { timeout } else { suite.final_reads_timeout() };
         // Several clients of each node start at once, and share the CPUs.
         let default = silence_limit.max(timeout) + run.clients.connect_time() * 8;
@@ -90,7 +91,7 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
         let slow_timeout = self.slowest_answer * 8;
         FinalReads {
             recorder: run.recorder.clone(),
-            connector: run.clients.final_connector(&*run.clients.workloads[request.load]),
+            connector: run.clients.final_connector(&*run.clients.workloads[request.workload_index]),
             nodes: request.nodes.iter().map(|it| (it.clone(), run.clients.nodes[it])).collect(),
             invocations: request.invocations.clone(),
             timeout: suite.timeouts.connect.unwrap_or(timeout).max(slow_timeout),
@@ -100,41 +101,41 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 
     /// Returns the nodes that seem to refuse reads because they do not lead. Their refusals are retried only briefly.
     fn followers(&mut self, request: &RoundRequest) -> Result<Vec<String>> {
-        let workload = &self.workloads[request.load];
+        let workload = &self.workloads[request.workload_index];
         let is_in_process = self.supervisor.run.clients.driver.is_direct();
         Ok(match request.round.reads {
-            RoundKind::Drain => workload.followers(self.facts, &self.history()?),
+            RoundKind::Drain => workload.followers(self.cluster_state, &self.history()?),
             RoundKind::Ordinary => {
-                let peers = workload.peers(self.facts);
+                let peers = workload.peers(self.cluster_state);
                 request.nodes.iter().filter(|node| !peers.contains(node)).cloned().collect()
             }
             RoundKind::Local if self.has_isolated => Vec::new(),
             _ if workload.needs_all_replicas || is_in_process => Vec::new(),
-            _ => workload.followers(self.facts, self.before),
+            _ => workload.followers(self.cluster_state, self.earlier_history),
         })
     }
 
     /// Returns how many connections to open to each node, or 0 for the default. Ordinary reads wait for other nodes, so
     /// they get up to one connection per client of the workload, unless each connection costs a process.
-    fn lanes(&self, request: &RoundRequest) -> u32 {
+    fn lane_count(&self, request: &RoundRequest) -> u32 {
         let run = self.supervisor.run;
         if request.round.reads != RoundKind::Ordinary || !run.clients.driver.is_direct() {
             return 0;
         }
-        let clients = run.plan.suite.workloads[request.load].clients;
+        let clients = run.plan.suite.workloads[request.workload_index].clients;
         clients.min(request.invocations.len() as u32 / READS_PER_LANE_MIN)
     }
 
-    fn options(&mut self, request: &RoundRequest) -> Result<BTreeMap<String, NodeOptions>> {
+    fn node_options(&mut self, request: &RoundRequest) -> Result<BTreeMap<String, NodeOptions>> {
         let followers = self.followers(request)?;
-        let lanes = self.lanes(request);
+        let lanes = self.lane_count(request);
         let options = |node: &String| {
             let is_down = !self.supervisor.cluster.is_running_or_restarting(node);
-            let abandoned = request.abandoned.get(node).cloned();
+            let abandoned = request.skipped_nodes.get(node).cloned();
             let options = NodeOptions {
                 is_follower: followers.contains(node),
                 lanes,
-                abandoned: abandoned.or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
+                skip_reason: abandoned.or_else(|| is_down.then(|| NODE_IS_DOWN.to_owned())),
                 replica_read_marker: request.replica_read_markers.get(node).copied(),
             };
             (node.clone(), options)
@@ -143,16 +144,16 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
     }
 
     /// Returns a future that executes one round, and yields the reads that were never answered.
-    fn round<'q>(
+    fn send_round<'q>(
         &mut self,
         request: &'q RoundRequest,
     ) -> Result<impl Future<Output = Result<Vec<UnansweredRead>>> + use<'q, 'a, 'r>> {
-        let options = self.options(request)?;
+        let options = self.node_options(request)?;
         let mut reads = self.final_reads(request);
-        let workload = &*self.workloads[request.load].workload;
+        let workload = &*self.workloads[request.workload_index].inner;
         let run = self.supervisor.run;
-        let before = self.before;
-        let members = self.facts.members.len();
+        let before = self.earlier_history;
+        let members = self.cluster_state.members.len();
         Ok(async move {
             let kind = request.round.reads;
             if kind != RoundKind::Comparison {
@@ -162,12 +163,12 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
                     |last: &_, result: &_| pass(last, result).filter(|_| kind == RoundKind::Drain);
                 return reads.run_with(&follow_up, &options).await;
             }
-            reads.nodes.retain(|(name, _)| !request.abandoned.contains_key(name));
+            reads.nodes.retain(|(name, _)| !request.skipped_nodes.contains_key(name));
             reads.timeout = reads.timeout.max(run.clients.timeout);
             let mut replies = comparison::collect_replies(&reads).await?;
-            replies.extend(request.abandoned.keys().map(|it| (it.clone(), Vec::new())));
+            replies.extend(request.skipped_nodes.keys().map(|it| (it.clone(), Vec::new())));
             let comparison = comparison::compare(workload, before, &reads.invocations, &replies);
-            run.recorder.note(&comparison)?;
+            run.recorder.record_note(&comparison)?;
             Ok(Vec::new())
         })
     }
@@ -181,12 +182,12 @@ impl<'a, 'r> ClusterReader<'a, 'r> {
 
 impl FinalReader for ClusterReader<'_, '_> {
     fn history(&mut self) -> Result<History> {
-        self.supervisor.run.recorder.history()
+        self.supervisor.run.recorder.read_history()
     }
 
     fn now(&mut self) -> CurrentTime {
-        let lost = self.stalls.total(&self.supervisor.cluster);
-        CurrentTime { time: self.supervisor.run.recorder.clock().now(), lost }
+        let lost = self.stall_timer.total(&self.supervisor.cluster);
+        CurrentTime { time: self.supervisor.run.recorder.clock().now(), stall_time: lost }
     }
 
     fn record(&mut self, mut note: Event) -> Result<()> {
@@ -195,14 +196,14 @@ impl FinalReader for ClusterReader<'_, '_> {
 
     async fn wait(&mut self, WaitRequest { until, cause }: WaitRequest) -> Result<()> {
         let run = self.supervisor.run;
-        let instant = |time| run.recorder.clock().beginning() + Duration::from_nanos(time);
+        let instant = |time| run.recorder.clock().started_at() + Duration::from_nanos(time);
         let until = instant(until);
         if let Some((awaited, latest)) = cause
             && until > self.start + SILENT_WAIT_MAX
             && !self.announced.contains(&awaited)
         {
             let left = instant(latest).saturating_duration_since(Instant::now());
-            run.progress.note(&format!("waiting up to {left:.0?} for {awaited}"));
+            run.progress.print_note(&format!("waiting up to {left:.0?} for {awaited}"));
             self.announced.push(awaited);
         }
         while Instant::now() < until {
@@ -216,14 +217,18 @@ impl FinalReader for ClusterReader<'_, '_> {
         let run = self.supervisor.run;
         if is_active {
             self.has_isolated = true;
-            run.progress.note("isolating the nodes, to read their own copies (`isolated-reads`)");
+            run.progress
+                .print_note("isolating the nodes, to read their own copies (`isolated-reads`)");
         }
         let nodes = if is_active { run.plan.suite.node_names() } else { Vec::new() };
         self.supervisor.cluster.links().isolate_for_reads(&nodes)
     }
 
     async fn repair(&mut self) -> Result<()> {
-        self.supervisor.run.progress.note("repairing again, because copies differ (`repair`)");
+        self.supervisor
+            .run
+            .progress
+            .print_note("repairing again, because copies differ (`repair`)");
         ensure!(repair_members(self.supervisor).await?, RepairFailed);
         Ok(())
     }
@@ -234,9 +239,11 @@ impl FinalReader for ClusterReader<'_, '_> {
     }
 
     async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
-        let rounds = requests.iter().map(|it| self.round(it)).collect::<Result<_>>()?;
-        let unanswered = self.supervisor.cluster.supervising(try_join_all(rounds)).await??;
-        for (RoundRequest { load, round, .. }, reads) in requests.iter().zip(unanswered) {
+        let rounds = requests.iter().map(|it| self.send_round(it)).collect::<Result<_>>()?;
+        let unanswered = self.supervisor.cluster.supervise_during(try_join_all(rounds)).await??;
+        for (RoundRequest { workload_index: load, round, .. }, reads) in
+            requests.iter().zip(unanswered)
+        {
             // For other kinds of rounds, the rule or the checkers report the unanswered reads that matter.
             if matches!(round.reads, RoundKind::Local | RoundKind::Transactions) {
                 self.unanswered.insert((*load, round.reads), reads);

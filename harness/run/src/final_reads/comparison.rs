@@ -8,8 +8,8 @@ use cluster::tasks::try_join_all;
 use workloads::{BrokenClient, Completion, Invocation, Workload};
 
 use super::lanes::FinalReads;
-use super::rule::differences;
-use crate::clients::slot::Node;
+use super::rule::compare_replies;
+use crate::clients::slot::NodeEndpoint;
 
 /// One node's reply to each read (`None` if it failed). The list ends early if the connection was lost.
 pub(super) type Replies = Vec<Option<Value>>;
@@ -17,10 +17,10 @@ pub(super) type Replies = Vec<Option<Value>>;
 /// Sends the reads of `round` to its nodes, over one connection each, and returns their replies.
 pub(super) async fn collect_replies(round: &FinalReads) -> Result<Vec<(String, Replies)>> {
     let FinalReads { connector, nodes, invocations: reads, timeout, .. } = round;
-    let ask_node = async |(name, address): &Node| -> Result<_> {
+    let ask_node = async |(name, address): &NodeEndpoint| -> Result<_> {
         let mut replies = Vec::new();
         match connector.connect(*address, *timeout).await {
-            Err(error) => BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?,
+            Err(error) => BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?,
             Ok(mut client) => {
                 while let Some(read) = reads.get(replies.len()).filter(|_| client.is_usable()) {
                     replies.push(match client.invoke(read).await {
@@ -28,7 +28,7 @@ pub(super) async fn collect_replies(round: &FinalReads) -> Result<Vec<(String, R
                         Completion::Fail(_) | Completion::Info(_) => None,
                     });
                 }
-                client.broken().cloned().map_or(Ok(()), Err)?;
+                client.fatal_error().cloned().map_or(Ok(()), Err)?;
             }
         }
         Ok((name.clone(), replies))
@@ -47,7 +47,8 @@ pub(super) fn compare(
         let replies = nodes.iter().filter_map(|(_, replies)| replies.get(index)?.as_ref());
         (read.clone(), replies.collect())
     };
-    let mut comparison = differences(workload, history, reads.iter().enumerate().map(replies_to));
+    let mut comparison =
+        compare_replies(workload, history, reads.iter().enumerate().map(replies_to));
     let silent = nodes.iter().filter(|(_, replies)| replies.iter().all(Option::is_none));
     comparison.silent = silent.map(|(name, _)| name.clone()).collect();
     comparison

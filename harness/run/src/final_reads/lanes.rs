@@ -19,8 +19,8 @@ use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use workloads::{Completion, Connector, Invocation};
 
-use crate::clients::slot::{ClientSlot, Node};
-use crate::clients::worker::{complete, invoked};
+use crate::clients::slot::{ClientSlot, NodeEndpoint};
+use crate::clients::worker::{apply_completion, invoke_event};
 use crate::history::recorder::Recorder;
 use crate::lock;
 
@@ -32,7 +32,7 @@ const FOLLOWER_TIMEOUT: Duration = Duration::from_millis(300);
 /// The parameters of final reads, which [`FinalReads::run`] executes.
 pub struct FinalReads {
     /// The nodes to read. Each is asked for every key.
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<NodeEndpoint>,
     /// The reads to send to each node.
     pub invocations: Vec<Invocation>,
     /// Opens the connections.
@@ -63,7 +63,7 @@ pub(crate) struct NodeOptions {
     /// The number of connections, if more than [`LANES`].
     pub(crate) lanes: u32,
     /// If set, no read is sent, and each is recorded with this error.
-    pub(crate) abandoned: Option<String>,
+    pub(crate) skip_reason: Option<String>,
     /// If set, the node's ordinary reads are recorded as replica reads, marked with this `version`.
     pub(crate) replica_read_marker: Option<&'static str>,
 }
@@ -92,7 +92,7 @@ impl FinalReads {
             let queue: Queue = Arc::new(Mutex::new(self.invocations.iter().cloned().collect()));
             let options = options.get(&node.0).cloned().unwrap_or_default();
             for _ in 0..options.lanes.max(LANES) {
-                lanes.push(self.lane(node.clone(), queue.clone(), follow_up, options.clone()));
+                lanes.push(self.run_lane(node.clone(), queue.clone(), follow_up, options.clone()));
             }
         }
         let mut unanswered: Vec<_> = try_join_all(lanes).await?.into_iter().flatten().collect();
@@ -101,9 +101,9 @@ impl FinalReads {
     }
 
     /// Sends reads from `queue` over one connection until the queue is empty. Returns the reads that got no answer.
-    async fn lane(
+    async fn run_lane(
         &self,
-        node: Node,
+        node: NodeEndpoint,
         queue: Queue,
         follow_up: FollowUp<'_>,
         options: NodeOptions,
@@ -115,7 +115,7 @@ impl FinalReads {
             |timeout| ClientSlot::new(vec![node.clone()], 0, self.connector.clone(), timeout);
         let (mut slot, mut timeout) = (slot_with_timeout(self.timeout), self.timeout);
         let limit =
-            if options.abandoned.is_some() { Duration::ZERO } else { self.response_timeout };
+            if options.skip_reason.is_some() { Duration::ZERO } else { self.response_timeout };
         let (mut unanswered, mut deadline) = (Vec::new(), Instant::now() + limit);
         let mut process = None;
         let next_read = || lock(&queue).pop_front();
@@ -128,29 +128,30 @@ impl FinalReads {
             }
             // Recording the event reserves the process number, and there is no `await` before that, so it is unique.
             let number = *process.get_or_insert_with(|| self.recorder.next_process_id());
-            let mut event = invoked(number, &name, &invocation);
+            let mut event = invoke_event(number, &name, &invocation);
             if options.replica_read_marker.is_some() {
                 event.f = Function::ReadReplica;
             }
             self.recorder.record(&mut event)?;
             let Some(client) = client else {
-                let cause = self.cause(slot.connect_error.as_deref().or(last_error.as_deref()));
-                let (error, cause) = match &options.abandoned {
+                let cause =
+                    self.give_up_reason(slot.connect_error.as_deref().or(last_error.as_deref()));
+                let (error, cause) = match &options.skip_reason {
                     Some(error) => (error.clone(), error.clone()),
                     None => (format!("not sent, because {cause}"), cause),
                 };
-                complete(&mut event, Completion::Fail(error));
+                apply_completion(&mut event, Completion::Fail(error));
                 self.recorder.record(&mut event)?;
                 unanswered.push(UnansweredRead { node: name.clone(), key: invocation.key, cause });
                 continue;
             };
             let start = Instant::now();
-            complete(&mut event, client.invoke(&invocation).await);
+            apply_completion(&mut event, client.invoke(&invocation).await);
             if let Some(version) = options.replica_read_marker.filter(|_| event.kind == Kind::Ok) {
                 event.version = Some(version.to_owned());
             }
             self.recorder.record(&mut event)?;
-            client.broken().cloned().map_or(Ok(()), Err)?;
+            client.fatal_error().cloned().map_or(Ok(()), Err)?;
             if event.kind == Kind::Info {
                 process = None;
             }
@@ -176,7 +177,7 @@ impl FinalReads {
     }
 
     /// Explains why the reads of a node were abandoned.
-    fn cause(&self, last_error: Option<&str>) -> String {
+    fn give_up_reason(&self, last_error: Option<&str>) -> String {
         match last_error {
             Some(error) => format!("the node kept failing (`timeouts.final-reads`): {error}"),
             None => format!(
@@ -245,7 +246,7 @@ mod tests {
     async fn processes_are_fresh() {
         let (tape, fake) = (Tape::new(), Fake::new(|_, _| ok()));
         let invocation = reads(fake.clone(), &tape, 1, &[1]).invocations.remove(0);
-        tape.recorder.record(&mut invoked(7, "n1", &invocation)).unwrap();
+        tape.recorder.record(&mut invoke_event(7, "n1", &invocation)).unwrap();
         reads(fake, &tape, 1, &[1]).run().await.unwrap();
         assert_eq!(tape.events()[1].process, Process::Client(8));
     }

@@ -44,10 +44,10 @@ pub(crate) async fn read_final_state(
     target: TargetState,
 ) -> Result<Option<bool>> {
     let run = supervisor.run;
-    run.phase(Phase::FINAL_READS)?;
-    let before = run.recorder.history()?;
+    run.begin_phase(Phase::FINAL_READS)?;
+    let before = run.recorder.read_history()?;
     let rule = FinalReadRule::new(run.plan, &before);
-    let facts = gather_facts(supervisor, timer, target);
+    let facts = describe_cluster_state(supervisor, timer, target);
     let mut reader =
         ClusterReader::new(supervisor, &rule.workloads, &facts, &before, timer.slowest_answer);
     let result = shell::execute(&rule, &facts, &mut reader).await;
@@ -61,10 +61,10 @@ pub(crate) async fn read_final_state(
         result => result?,
     };
     reader.unanswered.values().try_for_each(|reads| record_unanswered(run, reads))?;
-    let history = run.recorder.history()?;
+    let history = run.recorder.read_history()?;
     for workload in &run.clients.workloads {
         record_early_faults(run, &**workload, &history)?;
-        workload.gaps(&history).into_iter().try_for_each(|gap| run.recorder.gap(gap))?;
+        workload.gaps(&history).into_iter().try_for_each(|gap| run.recorder.record_gap(gap))?;
     }
     advise_on_local_reads(run, &history);
     record_failed_reads(run, &history, before.ledger().entries().len())?;
@@ -72,7 +72,7 @@ pub(crate) async fn read_final_state(
 }
 
 /// Collects what the rule needs to know about the cluster. "Peers" served reads concurrently before the faults.
-fn gather_facts(
+fn describe_cluster_state(
     supervisor: &Supervisor<'_>,
     timer: &RecoveryTimer,
     target: TargetState,
@@ -84,7 +84,7 @@ fn gather_facts(
     facts.backoff_ms = tcp_backoff(run).as_millis() as u64;
     facts.members = supervisor.members().into_iter().map(|(name, _)| name).collect();
     for workload in &run.clients.workloads {
-        let stats = run.service.of(&**workload);
+        let stats = run.availability.stats_of(&**workload);
         let peers = stats.peers(&OperationKind::Read);
         let peers = facts.members.iter().filter(|node| peers.contains(node.as_str())).cloned();
         facts.peers.insert(workload.describe().keyspace.to_owned(), peers.collect());
@@ -95,7 +95,8 @@ fn gather_facts(
 /// Returns how long a server may need to notice that partitioned clients are gone. It withholds their unacknowledged
 /// messages until TCP retransmits, and that backoff can be as long as the partition was.
 fn tcp_backoff(run: RunContext<'_>) -> Duration {
-    let partitions = run.plan.faults.iter().filter(|fault| fault.act.has(FaultTag::BlocksClients));
+    let partitions =
+        run.plan.faults.iter().filter(|fault| fault.act.has_tag(FaultTag::BlocksClients));
     let is_unplanned = run.session.is_some_and(|it| it.has_injected(FaultTag::BlocksClients));
     let blocked = if is_unplanned { Duration::MAX } else { partitions.map(|it| it.lasting).sum() };
     TCP_BACKOFF_MAX.min(blocked)
@@ -105,7 +106,7 @@ fn record_unanswered(run: RunContext<'_>, reads: &[UnansweredRead]) -> Result<()
     for (count, first) in reads.iter().dedup_by_with_count(|a, b| a.node == b.node) {
         let UnansweredRead { node, key, cause } = first;
         let subject = format!("{count} final reads of {node}, such as {key}: {cause}");
-        run.recorder.not_checked(subject)?;
+        run.recorder.record_unchecked(subject)?;
     }
     Ok(())
 }
@@ -123,7 +124,7 @@ fn advise_on_local_reads(run: RunContext<'_>, history: &History) {
         && !history.has_note::<ReadIsolation>()
         && reads.any(|read| read.error.is_some_and(|error| !is_refusal(&error)))
     {
-        run.progress.note(
+        run.progress.print_note(
             "some replica reads failed. If the server has no local reads, let the client answer \
              `read_replica` with error 10 (not supported)",
         );
@@ -140,14 +141,14 @@ fn record_failed_reads(run: RunContext<'_>, history: &History, start: usize) -> 
     unread.retain(|read| read.f == Function::ReadReplica);
     if let Some(error) = unread.iter().find_map(|read| read.error.as_ref()) {
         let keys = unread.len();
-        run.recorder.not_checked(format!("the final state of {keys} keys: {error}"))?;
+        run.recorder.record_unchecked(format!("the final state of {keys} keys: {error}"))?;
     }
     let reads = history.operations()[start..].iter().filter(|op| op.f != Function::ReadReplica);
     let last = reads.rev().unique_by(|&read| (&read.node, &read.key, read.argument.to_string()));
     for read in last.filter(|read| !read.is_ok()).unique_by(|&read| (&read.node, &read.key)) {
         let [node, key, error] =
             [&read.node, &read.key, &read.error].map(|field| field.as_deref().unwrap_or_default());
-        run.recorder.not_checked(format!("the final state of {key} on {node}: {error}"))?;
+        run.recorder.record_unchecked(format!("the final state of {key} on {node}: {error}"))?;
     }
     Ok(())
 }

@@ -47,7 +47,7 @@ pub async fn execute(
     let mut history = reader.history()?;
     loop {
         let decided_at = reader.now();
-        match rule.next(&history, decided_at) {
+        match rule.next_action(&history, decided_at) {
             FinalReadAction::Wait(wait) => {
                 reader.wait(wait).await?;
                 continue;
@@ -56,7 +56,7 @@ pub async fn execute(
                 let batch_size = if reader.reads_concurrently() { requests.len() } else { 1 };
                 for rounds in requests.chunks(batch_size) {
                     for request in rounds {
-                        let note = request.note(decided_at, reader.now());
+                        let note = request.start_event(decided_at, reader.now());
                         reader.record(note)?;
                     }
                     reader.read(rounds).await?;

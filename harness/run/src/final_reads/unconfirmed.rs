@@ -15,8 +15,10 @@ pub(crate) fn downgrade_unconfirmed_losses(
     let rounds = Rounds::of(history);
     let last_rounds = rounds.all().iter().rev().unique_by(|round| &round.note.keyspace);
     // A history without rounds lists the keyspaces that still await data in a `Limits` note.
-    let mut unconfirmed =
-        last_rounds.filter(|it| !it.is_due()).map(|it| it.note.keyspace.clone()).collect_vec();
+    let mut unconfirmed = last_rounds
+        .filter(|it| !it.is_past_deadline())
+        .map(|it| it.note.keyspace.clone())
+        .collect_vec();
     unconfirmed.extend(history.notes_of::<Limits>().rev().find_map(|it| it.awaits_data).flatten());
     for (checker, finding) in checkers.iter().zip(findings) {
         let needs = checker.needs();

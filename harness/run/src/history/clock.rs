@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 pub struct RunClock {
     start: Instant,
     /// The wall-clock time at zero.
-    pub origin: jiff::Timestamp,
+    pub wall_start: jiff::Timestamp,
 }
 
 impl RunClock {
     /// Starts a clock at zero.
     pub fn start() -> RunClock {
-        RunClock { start: Instant::now(), origin: jiff::Timestamp::now() }
+        RunClock { start: Instant::now(), wall_start: jiff::Timestamp::now() }
     }
 
     /// Returns the nanoseconds since the start, never less than an earlier call.
@@ -25,7 +25,7 @@ impl RunClock {
     }
 
     /// Returns when the clock was started.
-    pub fn beginning(&self) -> tokio::time::Instant {
+    pub fn started_at(&self) -> tokio::time::Instant {
         self.start.into()
     }
 

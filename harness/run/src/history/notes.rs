@@ -11,23 +11,23 @@ use checker::{Event, Gap, History};
 use crate::history::recorder::Recorder;
 
 impl Recorder {
-    pub(crate) fn note(&self, note: &impl RunNote) -> Result<()> {
+    pub(crate) fn record_note(&self, note: &impl RunNote) -> Result<()> {
         Ok(self.record(&mut note.to_event(0))?)
     }
 
     /// Records a *gap*: something that the run could not establish. An unexplained symptom, or a check that the suite
     /// asked for and did not get, makes the verdict Unknown unless the suite waives it.
-    pub(crate) fn gap(&self, gap: impl Into<Gap>) -> Result<()> {
+    pub(crate) fn record_gap(&self, gap: impl Into<Gap>) -> Result<()> {
         Ok(self.record(&mut gap_event(gap))?)
     }
 
     /// Lists `subject` in the report as not checked. This does not affect the verdict.
-    pub(crate) fn not_checked(&self, subject: impl Into<String>) -> Result<()> {
-        self.gap(Gap::scope(subject))
+    pub(crate) fn record_unchecked(&self, subject: impl Into<String>) -> Result<()> {
+        self.record_gap(Gap::scope(subject))
     }
 
     /// Returns the history so far. *Requires* that no worker runs.
-    pub fn history(&self) -> Result<History> {
+    pub fn read_history(&self) -> Result<History> {
         self.flush()?;
         read_history(self.path())
     }

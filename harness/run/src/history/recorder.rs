@@ -59,14 +59,14 @@ struct HistoryWriter {
     /// The highest client process recorded so far, plus one.
     next_process: u32,
     /// Why no more events can be recorded.
-    closed: Option<Closed>,
+    closed: Option<CloseReason>,
     observers: Vec<Weak<Mutex<dyn Observer>>>,
 }
 
 #[derive(Clone, Copy)]
-enum Closed {
+enum CloseReason {
     Finished,
-    Broken(std::io::ErrorKind),
+    WriteFailed(std::io::ErrorKind),
 }
 
 /// How many events of each kind were recorded so far.
@@ -110,11 +110,11 @@ impl Recorder {
     pub fn create(path: &Path, clock: RunClock) -> Result<Recorder, RecorderError> {
         let error = |source| RecorderError::File { operation: "create", path: path.into(), source };
         let file = File::create_new(path).map_err(error)?;
-        Ok(Recorder::over(file, path, clock))
+        Ok(Recorder::from_file(file, path, clock))
     }
 
     /// Records to the open `file`. `path` is only used in errors.
-    pub(crate) fn over(file: File, path: &Path, clock: RunClock) -> Recorder {
+    pub(crate) fn from_file(file: File, path: &Path, clock: RunClock) -> Recorder {
         let buffer = Vec::with_capacity(BUFFER_BYTES + 4096);
         let writer = Mutex::new(HistoryWriter {
             file,
@@ -139,7 +139,7 @@ impl Recorder {
     }
 
     /// Shows all further events to `observer`, until it is dropped.
-    pub fn observe(&self, observer: Weak<Mutex<dyn Observer>>) {
+    pub fn add_observer(&self, observer: Weak<Mutex<dyn Observer>>) {
         let mut writer = lock(&self.shared.writer);
         writer.observers.retain(|observer| observer.strong_count() > 0);
         writer.observers.push(observer);
@@ -157,12 +157,12 @@ impl Recorder {
         let path = self.shared.path.clone();
         let error = |source| RecorderError::File { operation: "sync", path, source };
         writer.file.sync_all().map_err(error)?;
-        writer.closed = Some(Closed::Finished);
-        Ok(self.tally())
+        writer.closed = Some(CloseReason::Finished);
+        Ok(self.counts())
     }
 
     /// Returns the counts so far. The counters are read one by one, so they are not an atomic snapshot.
-    pub fn tally(&self) -> EventCounts {
+    pub fn counts(&self) -> EventCounts {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let EventCounts { invoked, ok, fail, info, faults } = &self.shared.counters;
         EventCounts {
@@ -188,11 +188,11 @@ impl Recorder {
         &self.shared.path
     }
 
-    fn write_error(&self, closed: Closed) -> RecorderError {
+    fn write_error(&self, closed: CloseReason) -> RecorderError {
         let path = self.shared.path.clone();
         match closed {
-            Closed::Finished => RecorderError::Finished { path },
-            Closed::Broken(kind) => {
+            CloseReason::Finished => RecorderError::Finished { path },
+            CloseReason::WriteFailed(kind) => {
                 RecorderError::File { operation: "write", path, source: kind.into() }
             }
         }
@@ -200,7 +200,7 @@ impl Recorder {
 }
 
 impl HistoryWriter {
-    fn append(&mut self, event: &Event) -> Result<(), Closed> {
+    fn append(&mut self, event: &Event) -> Result<(), CloseReason> {
         self.closed.map_or(Ok(()), Err)?;
         for observer in self.observers.iter().filter_map(Weak::upgrade) {
             lock(&observer).observe(event);
@@ -219,10 +219,10 @@ impl HistoryWriter {
         if is_old || self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
     }
 
-    fn flush(&mut self) -> Result<(), Closed> {
+    fn flush(&mut self) -> Result<(), CloseReason> {
         self.closed.map_or(Ok(()), Err)?;
         let written = self.file.write_all(&self.buffer);
-        written.map_err(|error| *self.closed.insert(Closed::Broken(error.kind())))?;
+        written.map_err(|error| *self.closed.insert(CloseReason::WriteFailed(error.kind())))?;
         self.buffer.clear();
         self.oldest_event_time = None;
         Ok(())
@@ -333,7 +333,7 @@ mod tests {
             recorder.record(&mut act(kind, f)).unwrap();
         }
         assert_eq!(read(&path).len(), 4);
-        assert_eq!(recorder.tally(), EventCounts { faults: 1, ..EventCounts::default() });
+        assert_eq!(recorder.counts(), EventCounts { faults: 1, ..EventCounts::default() });
     }
 
     #[test]
@@ -359,11 +359,11 @@ mod tests {
     fn a_full_disk_stops_the_run_and_stays_an_error() {
         let path = Path::new("/dev/full");
         let file = File::options().write(true).open(path).unwrap();
-        let recorder = Recorder::over(file, path, RunClock::start());
+        let recorder = Recorder::from_file(file, path, RunClock::start());
         let first = recorder.record(&mut act(Kind::Info, "begin")).unwrap_err();
         assert!(first.to_string().starts_with("write the history /dev/full"), "{first}");
         assert!(recorder.record(&mut event(0, Kind::Invoke)).is_err());
         assert!(recorder.finish().is_err());
-        assert_eq!(recorder.tally(), EventCounts::default());
+        assert_eq!(recorder.counts(), EventCounts::default());
     }
 }

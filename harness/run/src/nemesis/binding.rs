@@ -18,7 +18,7 @@ use plan::targets::NodeGroup;
 use plan::{Plan, shuffled};
 
 use super::FaultScheduler;
-use super::recording::describe;
+use super::recording::fault_record;
 
 /// How long to wait for the first reply to a leader query, before the fault is put off until the next poll.
 const FIRST_ANSWER_WAIT: Duration = Duration::from_millis(10);
@@ -34,7 +34,7 @@ pub(super) struct LeaderBinding {
 
 impl FaultScheduler {
     /// Returns the acts of `fault` with their final nodes (several if nodes have joined), or why the fault must wait.
-    pub(super) async fn bind(
+    pub(super) async fn bind_to_nodes(
         &mut self,
         cluster: &mut Cluster,
         fault: &PlannedFault,
@@ -48,18 +48,20 @@ impl FaultScheduler {
             };
         }
         let bound = acts.first().context("the cluster has fewer members than planned")?;
-        if !bound.changes_members() || bound.has(FaultTag::IsScenario) {
+        if !bound.changes_members() || bound.has_tag(FaultTag::IsScenario) {
             return Ok(acts);
         }
         // Forget the leader: if the membership change has to wait, another node may lead by then.
-        self.leaders.remove(&(fault.spec, fault.at));
+        self.leader_bindings.remove(&(fault.spec, fault.at));
         let mut groups = cluster.groups.to_vec();
         let rank = |group: &NodeGroup| bound.subjects.iter().position(|node| group.contains(node));
-        groups.retain(|group| group.changes_members && rank(group).is_some());
+        groups.retain(|group| group.has_membership_commands && rank(group).is_some());
         groups.sort_by_key(rank);
         let mut refusal = "the role of its nodes has no `membership`".to_owned();
         for group in groups {
-            match bound.chosen(&cluster.members().snapshot(&group, self.held_nodes())?) {
+            match bound
+                .narrow_to_eligible(&cluster.members().snapshot(&group, self.reserved_nodes())?)
+            {
                 Ok(act) => {
                     self.changed_groups.insert(group.name);
                     return Ok(vec![act]);
@@ -83,13 +85,13 @@ impl FaultScheduler {
         let Some(entry) = entry.filter(|entry| !entry.targets_leader_and_others()) else {
             return Ok(None);
         };
-        let binding = self.leaders.entry((fault.spec, fault.at)).or_default();
+        let binding = self.leader_bindings.entry((fault.spec, fault.at)).or_default();
         let mut members = suite.node_names();
         members.retain(|node| !cluster.is_spare(node));
         if binding.acts.is_none() && members != suite.member_names() {
             let mut rng = Seed(*seed).stream(&format!("redraw/{}", fault.fault));
             let mut bindings =
-                NodeBindings::new(shuffled(&members, &mut rng), &entry.selector_words(), suite);
+                NodeBindings::new(shuffled(&members, &mut rng), &entry.all_selectors(), suite);
             bindings.order.sort_by_key(|node| node != leader);
             let spec = bindings.bind(entry, suite, &[]);
             let spec = spec.and_then(|spec| spec.validate(suite, &[]).map(|()| spec));
@@ -120,7 +122,7 @@ impl FaultScheduler {
             if index > 0 {
                 bound.fault = self.next_fault_number(cluster);
                 self.extra_faults.entry(fault.fault).or_default().push(bound.fault);
-                self.record_begin(Kind::Invoke, describe(&bound))?;
+                self.record_begin(Kind::Invoke, fault_record(&bound))?;
             }
             self.inject(cluster, &bound).await?;
         }
@@ -139,8 +141,8 @@ impl FaultScheduler {
         let mut nodes = fault.leader_candidates(&cluster.plan.suite, &[])?;
         // If several roles have a leader, prefer the role of the node that stands for the leader in the plan.
         nodes.sort_by_key(|node| fault.leader.as_ref() != Some(node));
-        let is_first_attempt = !self.leaders.contains_key(&key);
-        let LeaderBinding { query, leader, .. } = self.leaders.entry(key).or_default();
+        let is_first_attempt = !self.leader_bindings.contains_key(&key);
+        let LeaderBinding { query, leader, .. } = self.leader_bindings.entry(key).or_default();
         let mut result = leader.clone().map_or_else(|| query.poll(cluster, &nodes), Ok);
         if result.is_err() && is_first_attempt {
             tokio::time::sleep(FIRST_ANSWER_WAIT).await;
@@ -167,7 +169,7 @@ impl FaultScheduler {
             fault.leader.as_ref().map_or_else(|| it.clone(), |leader| it.with_leader(leader))
         });
         let begun =
-            self.active.values().map(|it| it.fault.clone()).filter(|it| it.spec == fault.spec);
+            self.active.values().map(|it| it.planned.clone()).filter(|it| it.spec == fault.spec);
         let mut busy = self.reserved_or_pending_nodes();
         busy.extend(pending.chain(begun).flat_map(|it| it.act.subjects.clone()));
         for group in cluster.groups.clone().iter() {

@@ -21,7 +21,7 @@ impl FaultScheduler {
             state.runs_to_completion() && state.nemesis.is_over()
         };
         let complete: Vec<_> = self.recovering.extract_if(.., is_complete).collect();
-        complete.iter().try_for_each(|(_, state)| self.finish(state))
+        complete.iter().try_for_each(|(_, state)| self.finish_fault(state))
     }
 
     /// Whether a membership change or command is still running after its planned end.
@@ -36,7 +36,7 @@ impl FaultScheduler {
         for (_, mut state) in late {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.measure(context).await?;
-            self.finish(&state)?;
+            self.finish_fault(&state)?;
         }
         Ok(())
     }

@@ -119,7 +119,7 @@ pub enum CallError {
 
 /// What a user's command needs to connect to the nodes.
 #[derive(Serialize, Deserialize)]
-pub struct Attachment {
+pub struct ConnectionInfo {
     /// The names and client addresses of all nodes, in order.
     pub nodes: Vec<(String, SocketAddr)>,
     /// The members that serve clients.

@@ -12,16 +12,16 @@ impl FaultScheduler {
     /// one-node cluster gets its intact files back instead, if no operation has succeeded since the corruption. Returns
     /// whether any node was restarted.
     pub(crate) async fn replace_corrupted_disks(&mut self, cluster: &mut Cluster) -> Result<bool> {
-        let (faulted, mut has_replaced) = (self.held_nodes(), false);
+        let (faulted, mut has_replaced) = (self.reserved_nodes(), false);
         let nodes = cluster.nodes().iter();
         let corrupted =
             nodes.filter(|(name, node)| node.runs_on_corrupt_data && !faulted.contains(*name));
         for node in corrupted.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            let Some(exit) = cluster.disk(&node)?.exit_on_old_copy()? else { continue };
+            let Some(exit) = cluster.disk(&node)?.exit_on_bad_data()? else { continue };
             let (is_restarted, outcome) = if cluster.tested_nodes().count() > 1 {
                 cluster.disk(&node)?.erase()?;
                 (true, format!("{exit}; restarted with an empty directory"))
-            } else if self.recorder.tally().ok == self.successes_at_corruption
+            } else if self.recorder.counts().ok == self.successes_at_corruption
                 && cluster.disk(&node)?.restore_backup()?
             {
                 (true, format!("{exit}; restarted with its intact files"))
@@ -30,10 +30,11 @@ impl FaultScheduler {
                 (false, format!("{exit}; it has the only copy of its data, and stays down"))
             };
             match self.recovering.values_mut().find(|state| {
-                state.fault.act.has(FaultTag::KeepsCorruption) && state.started.contains(&node)
+                state.planned.act.has_tag(FaultTag::KeepsCorruption)
+                    && state.restarted_nodes.contains(&node)
             }) {
                 Some(state) => state.evidence.note(Evidence::ON_CORRUPTED_DISK, outcome),
-                None => self.recorder.not_checked(format!(
+                None => self.recorder.record_unchecked(format!(
                     "whether an earlier file corruption is why {node} {outcome}"
                 ))?,
             }

@@ -24,20 +24,20 @@ impl FaultScheduler {
         fault: &PlannedFault,
     ) -> Option<String> {
         // A scenario as a whole never waits. Each fault that its steps start is checked here separately.
-        if !fault.act.moves_keys() || fault.act.has(FaultTag::IsScenario) {
+        if !fault.act.moves_keys() || fault.act.has_tag(FaultTag::IsScenario) {
             return None;
         }
         if self.is_failing_over {
             return Some("not all nodes follow the new primary yet".to_owned());
         }
-        let wiped = self.acts().filter_map(Act::wiped_node);
-        if let Some(reason) = reason_to_wait(wiped, &CatchUpBacklog::new()) {
+        let wiped = self.current_acts().filter_map(Act::wiped_node);
+        if let Some(reason) = catch_up_blocker(wiped, &CatchUpBacklog::new()) {
             return Some(reason);
         }
-        if self.acts().any(Act::changes_members) {
+        if self.current_acts().any(Act::changes_members) {
             return Some("a membership change is in progress".to_owned());
         }
-        if self.acts().any(Act::moves_keys) {
+        if self.current_acts().any(Act::moves_keys) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
         // Do not ask nodes that never lag: their health checks could outlast the fault, which would cancel it.
@@ -45,19 +45,19 @@ impl FaultScheduler {
             return None;
         }
         let nodes = cluster.probes();
-        let ask = || spawn(async move { catch_up::ask(&nodes).await });
+        let ask = || spawn(async move { catch_up::query_backlogs(&nodes).await });
         let answers = timeout(STATUS_TIMEOUT, self.backlog_query.get_or_insert_with(ask)).await;
         let Ok(answers) = answers else {
             return Some("not every node has reported whether it has caught up".to_owned());
         };
         self.backlog_query = None;
-        reason_to_wait([], &answers.expect("the task that asks the nodes does not panic"))
+        catch_up_blocker([], &answers.expect("the task that asks the nodes does not panic"))
     }
 }
 
 /// Returns why no disk may be lost now, if so. `not_caught_up` are the wiped nodes that are still refetching their
 /// data, and `backlogs` holds the number of replicas that each node has yet to catch up with.
-fn reason_to_wait<'n>(
+fn catch_up_blocker<'n>(
     not_caught_up: impl IntoIterator<Item = &'n str>,
     backlogs: &CatchUpBacklog,
 ) -> Option<String> {
@@ -66,7 +66,7 @@ fn reason_to_wait<'n>(
     lost.or_else(|| {
         backlogs.iter().find_map(|(node, backlog)| match backlog {
             Ok(0) | Err(_) => None,
-            Ok(replicas) => Some(catch_up::behind(node, *replicas)),
+            Ok(replicas) => Some(catch_up::describe_backlog(node, *replicas)),
         })
     })
 }
@@ -81,22 +81,22 @@ mod tests {
 
     #[test]
     fn a_disk_may_be_lost_where_all_others_are_whole() {
-        assert_eq!(reason_to_wait([], &backlogs(Ok(0))), None);
+        assert_eq!(catch_up_blocker([], &backlogs(Ok(0))), None);
     }
 
     #[test]
     fn no_second_disk_is_lost_before_the_first_is_made_good() {
-        let why = reason_to_wait(["n2"], &backlogs(Ok(0))).expect("n2 has not caught up");
+        let why = catch_up_blocker(["n2"], &backlogs(Ok(0))).expect("n2 has not caught up");
         assert_eq!(why, "n2 has not caught up since its own disk was lost");
         let why =
-            reason_to_wait([], &backlogs(Ok(1))).expect("n2 has to catch up for another reason");
+            catch_up_blocker([], &backlogs(Ok(1))).expect("n2 has to catch up for another reason");
         assert_eq!(why, "n2 has yet to sync with 1 replicas");
     }
 
     #[test]
     fn a_silent_node_that_kept_its_disk_holds_up_nothing() {
-        assert_eq!(reason_to_wait([], &backlogs(Err("killed".to_owned()))), None);
-        let lost = reason_to_wait(["n2"], &backlogs(Err("killed".to_owned())));
+        assert_eq!(catch_up_blocker([], &backlogs(Err("killed".to_owned()))), None);
+        let lost = catch_up_blocker(["n2"], &backlogs(Err("killed".to_owned())));
         assert!(lost.is_some(), "a node that lost its disk must hold up others");
     }
 }

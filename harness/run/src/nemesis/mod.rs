@@ -32,7 +32,7 @@ use plan::fault::{Act, FaultTag};
 use plan::schedule::PlannedFault;
 use tokio::time::{Instant, sleep};
 
-use self::recording::{describe, describe_request, describe_unrecovered};
+use self::recording::{describe_unrecovered, fault_record, request_record};
 pub(crate) use self::scenario::live::LiveScenario;
 use crate::POLL_INTERVAL;
 use crate::history::recorder::Recorder;
@@ -44,14 +44,14 @@ pub(crate) struct FaultScheduler {
     /// The active faults, by number.
     active: BTreeMap<u64, ActiveFault>,
     /// The delayed faults, by number, with the reason for the delay.
-    waiting: BTreeMap<u64, (PlannedFault, String)>,
+    delayed: BTreeMap<u64, (PlannedFault, String)>,
     /// Healed faults whose nodes are not back yet, or whose work is still running, by number.
     recovering: BTreeMap<u64, ActiveFault>,
-    watch: RestartWatch,
+    restart_watch: RestartWatch,
     /// A pending query that asks all nodes whether they have caught up. A paused node delays the answer.
     backlog_query: Option<JoinHandle<CatchUpBacklog>>,
     /// The leader that faults target, keyed by their index in the suite's `faults` and their planned time.
-    leaders: BTreeMap<(usize, Duration), binding::LeaderBinding>,
+    leader_bindings: BTreeMap<(usize, Duration), binding::LeaderBinding>,
     scenarios: scenario::Scenarios,
     /// For a planned fault, the faults that were added to cover newly joined nodes. They are healed with it.
     extra_faults: BTreeMap<u64, Vec<u64>>,
@@ -72,24 +72,24 @@ pub(crate) struct FaultScheduler {
 
 /// An active fault, with its evidence so far.
 struct ActiveFault {
-    fault: PlannedFault,
+    planned: PlannedFault,
     nemesis: Box<dyn Nemesis>,
     evidence: Evidence,
     /// The nodes that were restarted when the fault was healed.
-    started: Vec<String>,
+    restarted_nodes: Vec<String>,
 }
 
 impl ActiveFault {
     /// Whether this fault ends when its nemesis is done, and not when restarted nodes are back.
     fn runs_to_completion(&self) -> bool {
-        self.fault.act.changes_members() || self.fault.act.has(FaultTag::RunsInBackground)
+        self.planned.act.changes_members() || self.planned.act.has_tag(FaultTag::RunsInBackground)
     }
 
     fn with_context<'a>(
         &'a mut self,
         cluster: &'a mut Cluster,
     ) -> (&'a mut dyn Nemesis, FaultContext<'a>) {
-        let ActiveFault { fault, nemesis, evidence, .. } = self;
+        let ActiveFault { planned: fault, nemesis, evidence, .. } = self;
         (&mut **nemesis, FaultContext { fault: fault.fault, cluster, evidence })
     }
 }
@@ -99,11 +99,11 @@ impl FaultScheduler {
         FaultScheduler {
             recorder,
             active: BTreeMap::new(),
-            waiting: BTreeMap::new(),
+            delayed: BTreeMap::new(),
             recovering: BTreeMap::new(),
-            watch: RestartWatch::default(),
+            restart_watch: RestartWatch::default(),
             backlog_query: None,
-            leaders: BTreeMap::new(),
+            leader_bindings: BTreeMap::new(),
             scenarios: scenario::Scenarios::default(),
             changed_groups: BTreeSet::new(),
             extra_faults: BTreeMap::new(),
@@ -117,31 +117,31 @@ impl FaultScheduler {
     }
 
     /// Returns the nodes whose process an active fault controls, as in a kill or a pause.
-    pub(crate) fn held_nodes(&self) -> BTreeSet<String> {
-        let faults = self.active.values().flat_map(|state| state.fault.act.reserved_nodes());
+    pub(crate) fn reserved_nodes(&self) -> BTreeSet<String> {
+        let faults = self.active.values().flat_map(|state| state.planned.act.reserved_nodes());
         faults.cloned().collect()
     }
 
     /// Returns the acts (planned injections) of the faults that are active, or whose nodes are not back yet.
-    pub(crate) fn acts(&self) -> impl Iterator<Item = &Act> {
-        self.active.values().chain(self.recovering.values()).map(|state| &state.fault.act)
+    pub(crate) fn current_acts(&self) -> impl Iterator<Item = &Act> {
+        self.active.values().chain(self.recovering.values()).map(|state| &state.planned.act)
     }
 
     /// Returns the nodes that were restarted after a fault and are not back yet.
     pub(crate) fn restarting_nodes(&self) -> impl Iterator<Item = String> {
-        self.recovering.values().flat_map(|state| state.started.iter().cloned())
+        self.recovering.values().flat_map(|state| state.restarted_nodes.iter().cloned())
     }
 
     /// Returns the nodes whose process an active fault controls, or a delayed fault will control.
     pub(crate) fn reserved_or_pending_nodes(&self) -> BTreeSet<String> {
-        let waiting = self.waiting.values().flat_map(|(fault, _)| fault.act.reserved_nodes());
-        waiting.cloned().chain(self.held_nodes()).collect()
+        let waiting = self.delayed.values().flat_map(|(fault, _)| fault.act.reserved_nodes());
+        waiting.cloned().chain(self.reserved_nodes()).collect()
     }
 
     /// Whether a fault is delayed, or is active and its nemesis still has work to do.
     pub(crate) fn is_in_progress(&self, fault: u64) -> bool {
         let state = self.active.get(&fault);
-        self.waiting.contains_key(&fault) || state.is_some_and(|state| !state.nemesis.is_over())
+        self.delayed.contains_key(&fault) || state.is_some_and(|state| !state.nemesis.is_over())
     }
 
     /// Whether a crash was recorded, which makes the run invalid.
@@ -152,17 +152,17 @@ impl FaultScheduler {
     /// Records a node's unexpected exit, and ends any fault that was waiting for the node to come back. A fault that
     /// wiped the node stays open, because the data is still missing.
     pub(crate) fn record_crash(&mut self, crash: &Crash) -> Result<()> {
-        self.recorder.note(crash)?;
+        self.recorder.record_note(crash)?;
         self.crashed_nodes.insert(crash.node.clone());
         let awaits_node = |_: &u64, state: &mut ActiveFault| {
-            state.fault.act.wiped_node().is_none() && state.started.contains(&crash.node)
+            state.planned.act.wiped_node().is_none() && state.restarted_nodes.contains(&crash.node)
         };
         let ended_faults: Vec<_> = self.recovering.extract_if(.., awaits_node).collect();
         ended_faults.into_iter().try_for_each(|(_, mut state)| {
             let description =
                 format!("{} {}; last log output: {}", crash.node, crash.status, crash.last_output);
             state.evidence.note("after its restart", description);
-            self.finish(&state)
+            self.finish_fault(&state)
         })
     }
 
@@ -172,19 +172,19 @@ impl FaultScheduler {
         cluster: &mut Cluster,
         fault: &PlannedFault,
     ) -> Result<()> {
-        self.record_begin(Kind::Invoke, describe_request(fault))?;
+        self.record_begin(Kind::Invoke, request_record(fault))?;
         self.begin_or_wait(cluster, fault.clone()).await
     }
 
     async fn begin_or_wait(&mut self, cluster: &mut Cluster, fault: PlannedFault) -> Result<()> {
         let acts = match self.reason_to_wait(cluster, &fault).await {
-            None => self.bind(cluster, &fault).await.map_err(|why| format!("{why:#}")),
+            None => self.bind_to_nodes(cluster, &fault).await.map_err(|why| format!("{why:#}")),
             Some(why) => Err(why),
         };
         match acts {
             Ok(acts) => self.inject_all(cluster, &fault, acts).await,
             Err(why) => {
-                self.waiting.insert(fault.fault, (fault, why));
+                self.delayed.insert(fault.fault, (fault, why));
                 Ok(())
             }
         }
@@ -197,7 +197,7 @@ impl FaultScheduler {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.poll(context).await?;
         }
-        while let Some(recovered) = self.watch.seen() {
+        while let Some(recovered) = self.restart_watch.try_next() {
             self.end_recovered(cluster, &recovered).await?;
         }
         self.poll_overdue_faults(cluster).await?;
@@ -206,7 +206,7 @@ impl FaultScheduler {
         let should_retry = |_: &u64, (fault, _): &mut (PlannedFault, String)| {
             !fault.act.moves_keys() || std::mem::take(&mut is_first)
         };
-        for (_, (fault, _)) in self.waiting.extract_if(.., should_retry).collect::<Vec<_>>() {
+        for (_, (fault, _)) in self.delayed.extract_if(.., should_retry).collect::<Vec<_>>() {
             self.begin_or_wait(cluster, fault).await?;
         }
         self.advance_scenario(cluster).await
@@ -222,25 +222,25 @@ impl FaultScheduler {
     }
 
     async fn end_fault(&mut self, cluster: &mut Cluster, fault: u64) -> Result<()> {
-        if let Some((fault, why)) = self.waiting.remove(&fault) {
-            return self.cancel(&fault, &why);
+        if let Some((fault, why)) = self.delayed.remove(&fault) {
+            return self.record_cancelled(&fault, &why);
         }
         let Some(mut state) = self.active.remove(&fault) else { return Ok(()) };
-        self.record_end_request(&state.fault)?;
-        if state.fault.act.has(FaultTag::KeepsCorruption) {
-            self.successes_at_corruption = self.recorder.tally().ok;
+        self.record_end_request(&state.planned)?;
+        if state.planned.act.has_tag(FaultTag::KeepsCorruption) {
+            self.successes_at_corruption = self.recorder.counts().ok;
         }
         let (nemesis, context) = state.with_context(cluster);
         match nemesis.heal(context).await? {
-            Healed::Over => return self.finish(&state),
+            Healed::Over => return self.finish_fault(&state),
             Healed::Started(nodes) => {
-                let recovery = match &state.fault.act {
-                    act if act.has(FaultTag::RestoresOldData) => RecoveryCondition::Reconnected,
+                let recovery = match &state.planned.act {
+                    act if act.has_tag(FaultTag::RestoresOldData) => RecoveryCondition::Reconnected,
                     act if act.moves_keys() => RecoveryCondition::CaughtUp,
                     _ => RecoveryCondition::Answers,
                 };
-                self.watch.follow(fault, nodes.clone(), cluster.probes(), recovery);
-                state.started = nodes;
+                self.restart_watch.watch_recovery(fault, nodes.clone(), cluster.probes(), recovery);
+                state.restarted_nodes = nodes;
             }
             Healed::StillRunning => {}
         }
@@ -250,10 +250,10 @@ impl FaultScheduler {
 
     /// Heals every active fault, in the order in which they began, and waits until all nodes are back, up to a
     /// deadline. If one fault cannot be healed, the others still are. A membership change that takes longer goes on.
-    pub(crate) async fn heal(&mut self, cluster: &mut Cluster) -> Result<()> {
+    pub(crate) async fn heal_all(&mut self, cluster: &mut Cluster) -> Result<()> {
         let mut result = Ok(());
         let scenarios = self.scenarios.active.keys();
-        let faults = scenarios.chain(self.waiting.keys()).chain(self.active.keys());
+        let faults = scenarios.chain(self.delayed.keys()).chain(self.active.keys());
         for fault in faults.copied().collect::<Vec<_>>() {
             result = result.and(self.end(cluster, fault).await);
         }
@@ -269,7 +269,7 @@ impl FaultScheduler {
         while Instant::now() < deadline
             && self.recovering.values().any(|it| may_still_recover(cluster, it))
         {
-            match self.watch.next(POLL_INTERVAL).await {
+            match self.restart_watch.next(POLL_INTERVAL).await {
                 Some(recovered) => self.end_recovered(cluster, &recovered).await?,
                 None => sleep(POLL_INTERVAL).await,
             }
@@ -279,16 +279,17 @@ impl FaultScheduler {
         }
         // The exit status of a node that ended during this wait belongs in the evidence of its fault.
         cluster.take_crashes()?.iter().try_for_each(|crash| self.record_crash(crash))?;
-        let backlogs = catch_up::ask(&cluster.probes()).await;
+        let backlogs = catch_up::query_backlogs(&cluster.probes()).await;
         let unrecovered: Vec<_> =
             self.recovering.extract_if(.., |_, state| !state.runs_to_completion()).collect();
         unrecovered.into_iter().try_for_each(|(_, mut state)| {
             let (nemesis, context) = state.with_context(cluster);
             nemesis.give_up(context)?;
-            let backlog = state.started.first().and_then(|node| backlogs.get(node));
-            let name = if state.fault.act.moves_keys() { "caught up" } else { "after its restart" };
+            let backlog = state.restarted_nodes.first().and_then(|node| backlogs.get(node));
+            let name =
+                if state.planned.act.moves_keys() { "caught up" } else { "after its restart" };
             state.evidence.note(name, describe_unrecovered(backlog));
-            self.finish(&state)
+            self.finish_fault(&state)
         })
     }
 
@@ -299,10 +300,10 @@ impl FaultScheduler {
         let nemesis = fault::nemesis_of(&fault.act);
         let evidence = Evidence::default();
         let mut state =
-            ActiveFault { fault: fault.clone(), nemesis, evidence, started: Vec::new() };
+            ActiveFault { planned: fault.clone(), nemesis, evidence, restarted_nodes: Vec::new() };
         let (nemesis, context) = state.with_context(cluster);
         let result = nemesis.inject(context).await;
-        let note = Fault { evidence: Some(state.evidence.notes().clone()), ..describe(fault) };
+        let note = Fault { evidence: Some(state.evidence.notes().clone()), ..fault_record(fault) };
         // Inserted even after an error, because a fault that was injected in part must be healed as well.
         self.active.insert(fault.fault, state);
         result?;
@@ -321,15 +322,15 @@ impl FaultScheduler {
         if let Some(took) = recovered.caught_up {
             state.evidence.note("ms until it had caught up", millis(took));
         }
-        self.finish(&state)
+        self.finish_fault(&state)
     }
 
     /// Records the end of a fault with all its evidence.
-    fn finish(&mut self, state: &ActiveFault) -> Result<()> {
+    fn finish_fault(&mut self, state: &ActiveFault) -> Result<()> {
         if !state.evidence.shows_effect() {
-            self.ineffective.insert(state.fault.fault, state.evidence.notes().clone());
+            self.ineffective.insert(state.planned.fault, state.evidence.notes().clone());
         }
-        self.record_end(&state.fault, &state.evidence)
+        self.record_end(&state.planned, &state.evidence)
     }
 }
 
@@ -347,5 +348,5 @@ pub(crate) fn unplanned_fault(
 /// Whether a healed fault is worth waiting for: its work is still running, or one of its restarted nodes is up.
 fn may_still_recover(cluster: &mut Cluster, state: &ActiveFault) -> bool {
     !state.nemesis.is_over()
-        || state.started.iter().any(|node| cluster.is_running_or_restarting(node))
+        || state.restarted_nodes.iter().any(|node| cluster.is_running_or_restarting(node))
 }

@@ -20,7 +20,7 @@ impl FaultScheduler {
     }
 
     pub(super) fn record_end_request(&self, fault: &PlannedFault) -> Result<()> {
-        let event = FaultEnd(describe(fault)).to_event(0);
+        let event = FaultEnd(fault_record(fault)).to_event(0);
         Ok(self.recorder.record(&mut Event { kind: Kind::Invoke, ..event })?)
     }
 
@@ -28,19 +28,19 @@ impl FaultScheduler {
         let mut measured = evidence.notes().clone();
         measured.extend(self.step_evidence.get(&fault.fault).cloned().unwrap_or_default());
         let (evidence, took_effect) = (Some(measured), Some(evidence.shows_effect()));
-        self.recorder.note(&FaultEnd(Fault { evidence, took_effect, ..describe(fault) }))
+        self.recorder.record_note(&FaultEnd(Fault { evidence, took_effect, ..fault_record(fault) }))
     }
 
     /// Records that a requested fault never began, and why.
-    pub(super) fn cancel(&self, fault: &PlannedFault, why: &str) -> Result<()> {
+    pub(super) fn record_cancelled(&self, fault: &PlannedFault, why: &str) -> Result<()> {
         self.record_end_request(fault)?;
         self.record_end(fault, &Evidence::default().with(FaultWindow::CANCELLED, why))
     }
 
     /// Records a planned fault that is not injected at all, as requested and at once cancelled.
-    pub(crate) fn skip(&self, fault: &PlannedFault, why: &str) -> Result<()> {
-        self.record_begin(Kind::Invoke, describe(fault))?;
-        self.cancel(fault, why)
+    pub(crate) fn record_skipped(&self, fault: &PlannedFault, why: &str) -> Result<()> {
+        self.record_begin(Kind::Invoke, fault_record(fault))?;
+        self.record_cancelled(fault, why)
     }
 }
 
@@ -59,7 +59,7 @@ pub(super) fn describe_unrecovered(backlog: Option<&Result<u64, String>>) -> Str
 }
 
 /// Returns the fields that every event of a fault has.
-pub(super) fn describe(fault: &PlannedFault) -> Fault {
+pub(super) fn fault_record(fault: &PlannedFault) -> Fault {
     let owned = |side: &Vec<&str>| side.iter().map(ToString::to_string).collect();
     Fault {
         number: fault.fault,
@@ -74,8 +74,8 @@ pub(super) fn describe(fault: &PlannedFault) -> Fault {
 }
 
 /// Describes a fault before its injection. If it targets the leader, its planned nodes are omitted as placeholders.
-pub(super) fn describe_request(fault: &PlannedFault) -> Fault {
-    let mut note = describe(fault);
+pub(super) fn request_record(fault: &PlannedFault) -> Fault {
+    let mut note = fault_record(fault);
     if fault.leader.is_some() {
         note.sides = None;
         note.nodes.clear();

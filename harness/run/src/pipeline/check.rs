@@ -8,7 +8,7 @@ use checker::{Finding, History, Verdict};
 use cluster::tasks::spawn_blocking;
 use plan::Plan;
 use results::{RunDirectory, RunInfo, Summary};
-use vm::Ending;
+use vm::RunEnd;
 
 use super::{MaskSecretsOnDrop, Pipeline, TimeBudget, run_until_signal};
 use crate::checking;
@@ -19,7 +19,7 @@ impl Pipeline<'_> {
     /// Checks the history and writes the reports. A run that did not complete is an error, unless it has a violation.
     pub fn check(
         &self,
-        run_outcome: &Ending,
+        run_outcome: &RunEnd,
         progress: Option<Arc<ProgressDisplay>>,
     ) -> Result<Verdict> {
         let _mask_secrets_on_drop = MaskSecretsOnDrop(self.directory.path(), self.observer);
@@ -29,7 +29,7 @@ impl Pipeline<'_> {
             (run_outcome.command_findings.clone(), self.time_budget);
         let check = move || {
             match progress {
-                Some(progress) => progress.phase("checking"),
+                Some(progress) => progress.set_phase("checking"),
                 None => status_line::update(Duration::ZERO, || "checking".to_owned()),
             }
             let (history, findings) =
@@ -43,7 +43,7 @@ impl Pipeline<'_> {
         } else {
             run_until_signal(async { spawn_blocking(check).await.context("a checker panicked") })
         };
-        let (summary, findings) = checked.map_err(|error| self.incomplete(error))??;
+        let (summary, findings) = checked.map_err(|error| self.incomplete_run_error(error))??;
         (self.on_checked)(&summary, &findings)?;
         match &run_outcome.error {
             // A violation in an interrupted run counts, but a valid prefix says nothing about the whole run.
@@ -59,7 +59,7 @@ impl Pipeline<'_> {
     }
 
     /// Describes the run for its reports. Fails if it has no history that should be checked.
-    fn run_info(&self, run_outcome: &Ending) -> Result<RunInfo> {
+    fn run_info(&self, run_outcome: &RunEnd) -> Result<RunInfo> {
         // `origin` is the wall-clock start of the history, if there is a complete history file.
         let started = match (run_outcome.origin, &run_outcome.error) {
             // After a signal, the history recorded so far is checked.
@@ -71,7 +71,7 @@ impl Pipeline<'_> {
             }
             (_, error) => {
                 let text = error.as_deref().unwrap_or("it has no history");
-                return Err(self.incomplete(stop_error(run_outcome, text.to_owned())));
+                return Err(self.incomplete_run_error(stop_error(run_outcome, text.to_owned())));
             }
         };
         let plan = self.plan;
@@ -80,7 +80,7 @@ impl Pipeline<'_> {
             seed: plan.seed,
             network_mode: run_outcome.network_mode.clone(),
             started,
-            repeat: self.repeat.to_owned(),
+            repeat: self.reproduce_command.to_owned(),
             nodes: plan.suite.node_names(),
             interrupted: run_outcome.error.is_some(),
             configuration: plan.settings(),
@@ -88,13 +88,13 @@ impl Pipeline<'_> {
     }
 
     /// Whether the history can be read and has a violation.
-    fn has_violation(&self, run_outcome: &Ending) -> bool {
+    fn has_violation(&self, run_outcome: &RunEnd) -> bool {
         let command_findings = run_outcome.command_findings.as_deref();
         check_history(self.directory, self.plan, command_findings, self.time_budget)
             .is_ok_and(|(_, findings)| findings.iter().any(|it| it.verdict() == Verdict::Invalid))
     }
 
-    fn incomplete(&self, error: anyhow::Error) -> anyhow::Error {
+    fn incomplete_run_error(&self, error: anyhow::Error) -> anyhow::Error {
         status_line::clear();
         let path = self.directory.path().display();
         error.context(format!("the run did not complete; its files are in {path}"))
@@ -102,7 +102,7 @@ impl Pipeline<'_> {
 }
 
 /// Returns `text` as an error. Callers tell an interruption from a failure by the type [`Interrupted`].
-fn stop_error(run_outcome: &Ending, text: String) -> anyhow::Error {
+fn stop_error(run_outcome: &RunEnd, text: String) -> anyhow::Error {
     match (run_outcome.is_interrupted, text.starts_with("terminated")) {
         (true, true) => anyhow::Error::new(Interrupted("terminated")).context(text),
         (true, false) => anyhow::Error::new(Interrupted("interrupted")).context(text),

@@ -24,7 +24,7 @@ use cluster::space::DiskFull;
 use cluster::tasks::spawn;
 use plan::Plan;
 use results::{RunDirectory, Summary};
-use vm::Ending;
+use vm::RunEnd;
 
 pub use self::check::write_reports;
 pub use self::error_chain::format_error_chain;
@@ -48,7 +48,7 @@ pub struct Pipeline<'a> {
     /// Where the history, the logs and the reports go.
     pub directory: &'a RunDirectory,
     /// The shell command that reproduces the run, for its reports.
-    pub repeat: &'a str,
+    pub reproduce_command: &'a str,
     /// The time limit of the checkers.
     pub time_budget: Duration,
     /// Whether this process is one run of a batch, whose parent process enforces the time limit.
@@ -78,21 +78,22 @@ pub fn run_cluster(
     network_mode: String,
     progress: &Arc<ProgressDisplay>,
     session: Option<&LiveSession>,
-) -> Ending {
+) -> RunEnd {
     let error = run_until_signal(async {
-        let display = spawn(Arc::clone(progress).show());
+        let display = spawn(Arc::clone(progress).keep_updating());
         let result = crate::execute(plan, directory, progress, session).await;
-        let result = result
-            .map_err(|error| DiskFull::behind(&error, directory.path()).map_or(error, Into::into));
+        let result = result.map_err(|error| {
+            DiskFull::from_error(&error, directory.path()).map_or(error, Into::into)
+        });
         display.abort();
         result
     })
     .err();
     let recorder = progress.recorder().filter(|_| progress.finish_history());
-    Ending {
+    RunEnd {
         network_mode,
         command_findings: None,
-        origin: recorder.map(|recorder| recorder.clock().origin),
+        origin: recorder.map(|recorder| recorder.clock().wall_start),
         is_interrupted: error.as_ref().is_some_and(anyhow::Error::is::<Interrupted>),
         error: error.as_ref().map(format_error_chain),
     }

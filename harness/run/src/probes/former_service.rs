@@ -9,8 +9,8 @@ use cluster::tasks::try_join_all;
 use plan::targets::Capability;
 use workloads::{Completion, Datatype, Invocation, OperationKind};
 
-use super::{Outcome, Prober, Refusal, Request};
-use crate::clients::slot::Node;
+use super::{FailedProbe, Outcome, ProbeRequest, Prober};
+use crate::clients::slot::NodeEndpoint;
 use crate::evidence::draws::is_call_of;
 use crate::evidence::service_log::OperationSeries;
 use crate::supervisor::ProbeClient;
@@ -44,15 +44,15 @@ impl Prober<'_, '_> {
     /// Probes each function, and then each node, until a probe fails. Some node has already served each of `requests`.
     pub(super) async fn probe_functions_and_nodes(
         &mut self,
-        requests: &[Request<'_>],
+        requests: &[ProbeRequest<'_>],
     ) -> Result<()> {
         self.set_recording(false);
         let stats = self.stats.clone();
         let mut requests = requests.to_vec();
-        for (kind, series) in stats.required() {
+        for (kind, series) in stats.required_kinds() {
             // These kinds of operations worked before the faults. A `Named` kind is a single function.
             if matches!(kind, OperationKind::Named(_)) && self.workload_history.has_faults() {
-                let request = Request::Function(kind);
+                let request = ProbeRequest::Function(kind);
                 if !series.cluster.is_serving && !self.probe(request).await? {
                     return Ok(());
                 }
@@ -70,7 +70,7 @@ impl Prober<'_, '_> {
             self.probe_each_node(&requests).await
         } else if suite.must_recover {
             let subject = "whether every node serves clients again: only the primary does";
-            self.run.recorder.not_checked(subject)
+            self.run.recorder.record_unchecked(subject)
         } else {
             Ok(())
         }
@@ -84,7 +84,7 @@ impl Prober<'_, '_> {
         if series.is_some_and(OperationSeries::had_errors_before_faults) {
             let subject =
                 format!("whether all of the cluster recovered: {outage}, as some did before");
-            return self.run.recorder.not_checked(subject);
+            return self.run.recorder.record_unchecked(subject);
         }
         let (f, key) = (failed.f.clone(), failed.key.clone().unwrap_or_default());
         // `restore` rebuilds the request as the generator made it, from the form that the history records.
@@ -97,13 +97,13 @@ impl Prober<'_, '_> {
                 }
             }
             if !retries.wait_to_retry(self.supervisor, &outage).await? {
-                return self.run.recorder.gap(Reason::NotRecovered.because(outage));
+                return self.run.recorder.record_gap(Reason::NotRecovered.because(outage));
             }
         }
     }
 
     /// Sends `requests` to each member, and records an outage if a node that must serve one keeps rejecting it.
-    async fn probe_each_node(&mut self, requests: &[Request<'_>]) -> Result<()> {
+    async fn probe_each_node(&mut self, requests: &[ProbeRequest<'_>]) -> Result<()> {
         let mut members = self.supervisor.members();
         if members.len() == 1 {
             return Ok(());
@@ -118,7 +118,7 @@ impl Prober<'_, '_> {
                 if !self.needs_probe(name, request) || may_be_follower && !must_serve {
                     continue;
                 }
-                let Outcome::Refused(refusal) = self.try_each_node(node, request).await? else {
+                let Outcome::Failed(refusal) = self.try_each_node(node, request).await? else {
                     continue;
                 };
                 let error = refusal.error.as_ref();
@@ -128,11 +128,11 @@ impl Prober<'_, '_> {
                 }
                 if let Some(error) = error.filter(|_| !must_serve) {
                     may_be_follower = true;
-                    self.run.recorder.not_checked(format!(
+                    self.run.recorder.record_unchecked(format!(
                         "whether {name} has recovered: it refuses requests, but may be a follower ({error})"
                     ))?;
-                } else if (refusal.error.is_some() || matches!(request, Request::Function(_)))
-                    && let Outcome::Refused(refusal @ Refusal { error: Some(_), .. }) =
+                } else if (refusal.error.is_some() || matches!(request, ProbeRequest::Function(_)))
+                    && let Outcome::Failed(refusal @ FailedProbe { error: Some(_), .. }) =
                         self.retry(node, request).await?
                 {
                     self.record_outage(request.kind(), &refusal)?;
@@ -147,15 +147,15 @@ impl Prober<'_, '_> {
     /// Sends the leading reads of `requests` to all `nodes` at once, and returns how many succeeded on each node.
     async fn read_concurrently(
         &mut self,
-        nodes: &[Node],
-        requests: &[Request<'_>],
+        nodes: &[NodeEndpoint],
+        requests: &[ProbeRequest<'_>],
     ) -> Result<Vec<usize>> {
         let clients = self.run.clients;
-        let read_through = |node: &Node| {
+        let read_through = |node: &NodeEndpoint| {
             // Only in-process ("direct") clients do this: starting a process per node would outlast the reads.
             let is_wanted = |it| clients.driver.is_direct() && self.needs_probe(&node.0, it);
             let reads = requests.iter().map_while(|&request| match request {
-                Request::Reread(read) if is_wanted(request) => Some(read),
+                ProbeRequest::Reread(read) if is_wanted(request) => Some(read),
                 _ => None,
             });
             let reads: Vec<_> = reads.collect();
@@ -172,13 +172,13 @@ impl Prober<'_, '_> {
             }
         };
         let reads = try_join_all(nodes.iter().map(read_through).collect());
-        self.supervisor.cluster.supervising(reads).await?
+        self.supervisor.cluster.supervise_during(reads).await?
     }
 
     /// Whether to send `request` to `node`. With `must-recover`, every node gets the reads and updates. Otherwise, only
     /// a node that served this kind before the faults does, unless its latest such request succeeded.
-    fn needs_probe(&self, node: &str, request: Request<'_>) -> bool {
-        if self.run.plan.suite.must_recover && !matches!(request, Request::Function(_)) {
+    fn needs_probe(&self, node: &str, request: ProbeRequest<'_>) -> bool {
+        if self.run.plan.suite.must_recover && !matches!(request, ProbeRequest::Function(_)) {
             return true;
         }
         let series = self.stats.by_kind.get(request.kind());
@@ -187,29 +187,29 @@ impl Prober<'_, '_> {
     }
 
     /// Whether a rejection is an outage. Built-in clients can read from any node; otherwise only `peers` must serve.
-    fn must_serve(&self, node: &str, request: Request<'_>) -> bool {
+    fn must_serve(&self, node: &str, request: ProbeRequest<'_>) -> bool {
         let is_built_in = self.run.clients.are_built_in && self.run.clients.driver.is_direct();
-        is_built_in && matches!(request, Request::Reread(_))
+        is_built_in && matches!(request, ProbeRequest::Reread(_))
             || self.stats.peers(request.kind()).contains(node)
     }
 
     /// Returns the generator's next call of `function`, after sending the updates that it generates first to `node`.
     pub(super) async fn generate_call(
         &mut self,
-        node: &Node,
+        node: &NodeEndpoint,
         function: &OperationKind,
     ) -> Result<Option<Invocation>> {
         // A custom operation may need an untouched key instead, so every other attempt on a node skips the updates.
-        let needs_new_key =
-            self.workload.describe().datatype == Datatype::Custom && self.prepared.remove(&node.0);
+        let needs_new_key = self.workload.describe().datatype == Datatype::Custom
+            && self.prepared_nodes.remove(&node.0);
         for _ in (0..SETUP_UPDATES_MAX).filter(|_| !needs_new_key) {
-            self.prepared.insert(node.0.clone());
+            self.prepared_nodes.insert(node.0.clone());
             let Some(next) = self.sampler.next_call_or_update(function) else { break };
             if is_call_of(&next, function) {
                 return Ok(Some(next));
             }
             let completion = self.send(node, &next).await?;
-            self.sampler.report(&next, completion.clone());
+            self.sampler.report_outcome(&next, completion.clone());
             if !matches!(completion, Completion::Ok(..)) {
                 break;
             }

@@ -19,9 +19,9 @@ use itertools::Itertools as _;
 use plan::targets::Capability;
 use workloads::{Completion, Invocation, OperationKind, Workload};
 
-use crate::clients::slot::Node;
+use crate::clients::slot::NodeEndpoint;
 use crate::clients::worker::SharedGenerator;
-use crate::clients::{final_transactions, start_drain};
+use crate::clients::{final_transactions, first_drain_operations};
 use crate::evidence::draws::OperationSampler;
 use crate::evidence::service_log::{WorkloadStats, proves_function_works};
 use crate::evidence::workload_history::{
@@ -47,13 +47,13 @@ struct Prober<'a, 'r> {
     client: ProbeClient,
     sampler: OperationSampler,
     /// The nodes to probe, of which at least one must succeed.
-    nodes: Vec<Node>,
+    nodes: Vec<NodeEndpoint>,
     /// The members that the workload's `placement` keeps its clients from using.
-    others: Vec<Node>,
+    excluded_nodes: Vec<NodeEndpoint>,
     /// The members that the workload's clients may use.
-    placed: BTreeSet<String>,
+    client_nodes: BTreeSet<String>,
     /// The nodes whose last probe of a function was preceded by setup updates.
-    prepared: BTreeSet<String>,
+    prepared_nodes: BTreeSet<String>,
     /// The nodes that have not answered the probes of this or an earlier workload at all.
     silent_nodes: &'a mut BTreeSet<String>,
     timeout: Duration,
@@ -61,38 +61,38 @@ struct Prober<'a, 'r> {
 
 /// What a probe sends: an earlier read again, or a new operation of some kind from the workload's generator.
 #[derive(Clone, Copy)]
-enum Request<'a> {
+enum ProbeRequest<'a> {
     Reread(&'a Invocation),
     Generate(&'a OperationKind),
     /// A new call of one function, such as `cas`, given as an [`OperationKind::Named`].
     Function(&'a OperationKind),
 }
 
-impl<'a> Request<'a> {
+impl<'a> ProbeRequest<'a> {
     fn kind(self) -> &'a OperationKind {
         match self {
-            Request::Reread(_) => &OperationKind::Read,
-            Request::Generate(kind) | Request::Function(kind) => kind,
+            ProbeRequest::Reread(_) => &OperationKind::Read,
+            ProbeRequest::Generate(kind) | ProbeRequest::Function(kind) => kind,
         }
     }
 }
 
 enum Outcome {
     ServedBy(String),
-    Refused(Refusal),
+    Failed(FailedProbe),
     /// The generator has no more operations of that kind.
     NothingToSend,
 }
 
 /// The last attempt of a probe that never succeeded.
-struct Refusal {
+struct FailedProbe {
     node: String,
     key: String,
     /// `None`: the node answered, but changed nothing, as for a lock that is still held.
     error: Option<String>,
 }
 
-impl Refusal {
+impl FailedProbe {
     fn describe(&self) -> String {
         format!("{}: {}", self.node, self.error.as_deref().unwrap_or("it changed nothing"))
     }
@@ -105,7 +105,7 @@ pub(crate) async fn probe_availability(
     generators: &[SharedGenerator],
 ) -> Result<()> {
     let run @ RunContext { plan, .. } = supervisor.run;
-    let history = &run.recorder.history()?;
+    let history = &run.recorder.read_history()?;
     let mut silent_nodes = BTreeSet::new();
     for (index, workload) in run.clients.workloads.clone().into_iter().enumerate() {
         let (mut nodes, mut others) = supervisor.members_by_placement(&plan.suite.workloads[index]);
@@ -124,7 +124,7 @@ pub(crate) async fn probe_availability(
             }
         }
         // Without faults there is nothing to recover from, so the clients' last successes make most probes needless.
-        let stats = run.service.of(&*workload);
+        let stats = run.availability.stats_of(&*workload);
         let is_served = |kind| {
             workload_history.succeeded_after_faults(kind)
                 && stats.by_kind.get(kind).is_none_or(|series| series.cluster.is_serving)
@@ -143,15 +143,15 @@ pub(crate) async fn probe_availability(
             workload_history,
             stats,
             nodes,
-            others,
-            placed,
-            prepared: BTreeSet::new(),
+            excluded_nodes: others,
+            client_nodes: placed,
+            prepared_nodes: BTreeSet::new(),
             silent_nodes: &mut silent_nodes,
             timeout: plan.suite.workloads[index].timeout,
         };
         let (reads, kinds) = (prober.earlier_reads(), kinds_to_probe(&kinds));
         if has_evidence {
-            prober.probe_silent_nodes(&requests(&reads, &kinds), |_, _, _| false).await?;
+            prober.probe_silent_nodes(&per_node_requests(&reads, &kinds), |_, _, _| false).await?;
         } else {
             prober.probe_all(&reads, &kinds).await?;
         }
@@ -160,12 +160,15 @@ pub(crate) async fn probe_availability(
 }
 
 /// Returns the probes to send to each individual node: `reads`, and then new operations of the other `kinds`.
-fn requests<'a>(reads: &'a [Invocation], kinds: &'a [OperationKind]) -> Vec<Request<'a>> {
+fn per_node_requests<'a>(
+    reads: &'a [Invocation],
+    kinds: &'a [OperationKind],
+) -> Vec<ProbeRequest<'a>> {
     let is_generated = |kind: &&OperationKind| {
         !is_test_command(kind) && (**kind != OperationKind::Read || reads.is_empty())
     };
-    let generated = kinds.iter().filter(is_generated).map(Request::Generate);
-    reads.iter().map(Request::Reread).chain(generated).collect()
+    let generated = kinds.iter().filter(is_generated).map(ProbeRequest::Generate);
+    reads.iter().map(ProbeRequest::Reread).chain(generated).collect()
 }
 
 impl Prober<'_, '_> {
@@ -174,7 +177,7 @@ impl Prober<'_, '_> {
         let has_read = self.workload_history.succeeded_after_faults(&OperationKind::Read);
         self.set_recording(!has_read);
         for read in reads {
-            if !self.probe(Request::Reread(read)).await? {
+            if !self.probe(ProbeRequest::Reread(read)).await? {
                 return Ok(());
             }
         }
@@ -182,7 +185,7 @@ impl Prober<'_, '_> {
             self.record_result(OperationKind::Read.to_string(), None, None)?;
         } else if !has_read
             && kinds.contains(&OperationKind::Read)
-            && !self.probe(Request::Generate(&OperationKind::Read)).await?
+            && !self.probe(ProbeRequest::Generate(&OperationKind::Read)).await?
         {
             return Ok(());
         }
@@ -198,11 +201,11 @@ impl Prober<'_, '_> {
             kinds.iter().filter(|it| **it != OperationKind::Read && may_run(it)).collect_vec();
         self.set_recording(!updates.iter().all(|it| was_served(it)) && !self.has_final_reads());
         for kind in updates {
-            if !self.probe(Request::Generate(kind)).await? {
+            if !self.probe(ProbeRequest::Generate(kind)).await? {
                 return Ok(());
             }
         }
-        self.probe_functions_and_nodes(&requests(reads, kinds)).await
+        self.probe_functions_and_nodes(&per_node_requests(reads, kinds)).await
     }
 
     /// Sets whether probes enter the history. They never do in a scripted run, whose written values they would repeat.
@@ -214,7 +217,7 @@ impl Prober<'_, '_> {
         let info = self.workload.describe();
         !info.replica_reads(&self.history.keys(info.keyspace)).is_empty()
             || !final_transactions(&*self.workload, self.history).is_empty()
-            || !start_drain(&*self.workload, self.history).is_empty()
+            || !first_drain_operations(&*self.workload, self.history).is_empty()
     }
 
     /// Returns reads to repeat: first the final reads that no node answered, then some reads that once succeeded.
@@ -243,34 +246,34 @@ impl Prober<'_, '_> {
     }
 
     /// Sends `request` until a node serves it. Returns false, and records why, if none does in time.
-    async fn probe(&mut self, request: Request<'_>) -> Result<bool> {
+    async fn probe(&mut self, request: ProbeRequest<'_>) -> Result<bool> {
         let (kind, operation) = match request {
-            Request::Reread(read) => (&OperationKind::Read, format!("read of {}", read.key)),
-            Request::Generate(kind) | Request::Function(kind) => (kind, kind.to_string()),
+            ProbeRequest::Reread(read) => (&OperationKind::Read, format!("read of {}", read.key)),
+            ProbeRequest::Generate(kind) | ProbeRequest::Function(kind) => (kind, kind.to_string()),
         };
         let mut outcome = self.retry(&self.nodes.clone(), request).await?;
-        if matches!(outcome, Outcome::Refused(Refusal { error: Some(_), .. })) {
+        if matches!(outcome, Outcome::Failed(FailedProbe { error: Some(_), .. })) {
             outcome = self.retry_intermittent(request).await?.unwrap_or(outcome);
         }
         let refusal = match outcome {
             Outcome::NothingToSend => return Ok(true),
-            Outcome::Refused(refusal) => refusal,
+            Outcome::Failed(refusal) => refusal,
             Outcome::ServedBy(node) => {
                 self.nodes.sort_by_key(|(name, _)| *name != node);
-                if matches!(request, Request::Generate(_)) {
+                if matches!(request, ProbeRequest::Generate(_)) {
                     self.record_result(operation, None, None)?;
                 }
                 return Ok(true);
             }
         };
         self.set_recording(false);
-        let served_by = match self.try_each_node(&self.others.clone(), request).await? {
+        let served_by = match self.try_each_node(&self.excluded_nodes.clone(), request).await? {
             Outcome::ServedBy(node) => Some(node),
             _ => None,
         };
         // An operation that never worked points to the client or the suite, not to an outage. So does a custom
         // operation that the server also rejected before the faults.
-        let has_ever_succeeded = matches!(request, Request::Function(_))
+        let has_ever_succeeded = matches!(request, ProbeRequest::Function(_))
             || self.workload_history.has_ever_succeeded(kind);
         if served_by.is_none() && has_ever_succeeded && !self.stats.has_expected_errors(kind) {
             self.record_outage(kind, &refusal)?;
@@ -279,7 +282,11 @@ impl Prober<'_, '_> {
         Ok(false)
     }
 
-    async fn retry(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
+    async fn retry(
+        &mut self,
+        nodes: &[NodeEndpoint],
+        request: ProbeRequest<'_>,
+    ) -> Result<Outcome> {
         // Test commands get a single attempt, because `quiesce::slow_start` has retried them already.
         if is_test_command(request.kind()) {
             return self.try_each_node(&nodes[..nodes.len().min(1)], request).await;
@@ -290,19 +297,19 @@ impl Prober<'_, '_> {
             return self.try_each_node(nodes, request).await;
         }
         let mut retries = self.timer.retries(self.supervisor);
-        let mut last: Option<Refusal> = None;
+        let mut last: Option<FailedProbe> = None;
         loop {
             // Keep a function's last error: in other attempts it may not be generated, or find nothing to change.
-            let is_function = matches!(request, Request::Function(_));
+            let is_function = matches!(request, ProbeRequest::Function(_));
             let earlier = last.filter(|refusal| is_function && refusal.error.is_some());
             let refusal = match (self.try_each_node(nodes, request).await?, earlier) {
-                (Outcome::Refused(refusal), _) if refusal.error.is_some() => refusal,
-                (Outcome::Refused(_) | Outcome::NothingToSend, Some(earlier)) => earlier,
-                (Outcome::Refused(refusal), None) => refusal,
+                (Outcome::Failed(refusal), _) if refusal.error.is_some() => refusal,
+                (Outcome::Failed(_) | Outcome::NothingToSend, Some(earlier)) => earlier,
+                (Outcome::Failed(refusal), None) => refusal,
                 (outcome, _) => return Ok(outcome),
             };
             if !retries.wait_to_retry(self.supervisor, &refusal.describe()).await? {
-                return Ok(Outcome::Refused(refusal));
+                return Ok(Outcome::Failed(refusal));
             }
             last = Some(refusal);
         }
@@ -310,7 +317,7 @@ impl Prober<'_, '_> {
 
     /// Retries `request` a few more times if it has succeeded since the faults, and returns any success. Earlier steps
     /// may have left time for only one attempt, which says little about an intermittently slow server.
-    async fn retry_intermittent(&mut self, request: Request<'_>) -> Result<Option<Outcome>> {
+    async fn retry_intermittent(&mut self, request: ProbeRequest<'_>) -> Result<Option<Outcome>> {
         if is_test_command(request.kind())
             || !self.workload_history.succeeded_after_faults(request.kind())
             || self.supervisor.scheduler.has_seen_crash()
@@ -327,24 +334,28 @@ impl Prober<'_, '_> {
     }
 
     /// Sends `request` to one node after the other, until one serves it.
-    async fn try_each_node(&mut self, nodes: &[Node], request: Request<'_>) -> Result<Outcome> {
+    async fn try_each_node(
+        &mut self,
+        nodes: &[NodeEndpoint],
+        request: ProbeRequest<'_>,
+    ) -> Result<Outcome> {
         let mut refusals = Vec::new();
         for node @ (name, _) in nodes {
             let invocation = match request {
-                Request::Reread(read) => Some(read.clone()),
-                Request::Generate(kind) => self.sampler.next_of_kind(kind),
-                Request::Function(function) => self.generate_call(node, function).await?,
+                ProbeRequest::Reread(read) => Some(read.clone()),
+                ProbeRequest::Generate(kind) => self.sampler.next_of_kind(kind),
+                ProbeRequest::Function(function) => self.generate_call(node, function).await?,
             };
             let Some(invocation) = invocation else { break };
             let completion = self.send(node, &invocation).await?;
-            if !matches!(request, Request::Reread(_)) {
-                self.sampler.report(&invocation, completion.clone());
+            if !matches!(request, ProbeRequest::Reread(_)) {
+                self.sampler.report_outcome(&invocation, completion.clone());
             }
             let is_evidence = |reply: &Value| match request {
-                Request::Function(_) => {
+                ProbeRequest::Function(_) => {
                     proves_function_works(&*self.workload, &invocation.f, reply)
                 }
-                _ => request.kind().is_shown_by(&invocation.f, reply),
+                _ => request.kind().is_confirmed_by(&invocation.f, reply),
             };
             let error = match completion {
                 Completion::Ok(reply, _) if is_evidence(&reply) => {
@@ -353,22 +364,22 @@ impl Prober<'_, '_> {
                 Completion::Ok(..) => None,
                 Completion::Fail(error) | Completion::Info(error) => Some(error),
             };
-            refusals.push(Refusal { node: name.clone(), key: invocation.key, error });
+            refusals.push(FailedProbe { node: name.clone(), key: invocation.key, error });
         }
         // Among errors, report the first: that node served most recently, so its error says more than a follower's.
         let refusal = refusals.into_iter().min_by_key(|it| it.error.is_some());
-        Ok(refusal.map_or(Outcome::NothingToSend, Outcome::Refused))
+        Ok(refusal.map_or(Outcome::NothingToSend, Outcome::Failed))
     }
 
     /// Sends one operation, and keeps supervising the nodes meanwhile.
-    async fn send(&mut self, node: &Node, invocation: &Invocation) -> Result<Completion> {
-        self.supervisor.cluster.supervising(self.client.send(node, invocation)).await?
+    async fn send(&mut self, node: &NodeEndpoint, invocation: &Invocation) -> Result<Completion> {
+        self.supervisor.cluster.supervise_during(self.client.send(node, invocation)).await?
     }
 
     /// Records the violation that `must-recover` reports.
-    fn record_outage(&self, kind: &OperationKind, refusal: &Refusal) -> Result<()> {
-        let Refusal { node, key, error: Some(error) } = refusal else { return Ok(()) };
-        self.run.recorder.note(&Unserved {
+    fn record_outage(&self, kind: &OperationKind, refusal: &FailedProbe) -> Result<()> {
+        let FailedProbe { node, key, error: Some(error) } = refusal else { return Ok(()) };
+        self.run.recorder.record_note(&Unserved {
             node: node.clone(),
             operation: kind.to_string(),
             key: key.clone(),
@@ -383,6 +394,6 @@ impl Prober<'_, '_> {
         served_by: Option<String>,
     ) -> Result<()> {
         let keyspace = self.workload_history.keyspace.clone();
-        self.run.recorder.note(&Probe { keyspace, operation, error, served_by })
+        self.run.recorder.record_note(&Probe { keyspace, operation, error, served_by })
     }
 }

@@ -6,8 +6,8 @@ use checker::CorruptValues;
 use checker::notes::Unserved;
 use itertools::Itertools as _;
 
-use super::{Outcome, Prober, Refusal, Request};
-use crate::clients::slot::Node;
+use super::{FailedProbe, Outcome, ProbeRequest, Prober};
+use crate::clients::slot::NodeEndpoint;
 use crate::evidence::silence::{ResponseBaseline, Silence};
 
 /// Attempts before a node counts as silent: `timeouts.recovery` may be used up, and one timeout may be chance.
@@ -18,8 +18,8 @@ impl Prober<'_, '_> {
     /// silent ones. Skips a request if `is_probed_later` says that a stricter probe will send it to that node.
     pub(super) async fn probe_silent_nodes(
         &mut self,
-        requests: &[Request<'_>],
-        is_probed_later: impl Fn(&Self, &str, Request<'_>) -> bool,
+        requests: &[ProbeRequest<'_>],
+        is_probed_later: impl Fn(&Self, &str, ProbeRequest<'_>) -> bool,
     ) -> Result<()> {
         let members = self.supervisor.members();
         // After an unplanned crash the run is invalid anyway, so nothing is waited for.
@@ -27,10 +27,14 @@ impl Prober<'_, '_> {
             return Ok(());
         }
         self.set_recording(false);
-        let baseline =
-            ResponseBaseline::of(self.history, self.workload.describe().keyspace, self.timeout)
-                .with_placement(&self.placed);
-        let requests = requests.iter().filter(|request| !matches!(request, Request::Function(_)));
+        let baseline = ResponseBaseline::from_history(
+            self.history,
+            self.workload.describe().keyspace,
+            self.timeout,
+        )
+        .with_placement(&self.client_nodes);
+        let requests =
+            requests.iter().filter(|request| !matches!(request, ProbeRequest::Function(_)));
         let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
             let series = self.stats.by_kind.get(request.kind());
@@ -41,7 +45,9 @@ impl Prober<'_, '_> {
                 continue;
             }
             if let Some(silence) = self.await_answer(node, request, &baseline).await? {
-                self.run.recorder.record(&mut silence.note(self.run.plan.suite.must_recover))?;
+                self.run
+                    .recorder
+                    .record(&mut silence.to_event(self.run.plan.suite.must_recover))?;
                 self.silent_nodes.insert(name.clone());
             }
         }
@@ -51,14 +57,14 @@ impl Prober<'_, '_> {
     /// Sends `request` to `node` until it responds or the recovery timeout expires. Returns `None` if it responded.
     async fn await_answer(
         &mut self,
-        node: &Node,
-        request: Request<'_>,
+        node: &NodeEndpoint,
+        request: ProbeRequest<'_>,
         baseline: &ResponseBaseline,
     ) -> Result<Option<Silence>> {
         let (mut retries, mut attempts) = (self.timer.retries(self.supervisor), 0);
         loop {
             let outcome = self.try_each_node(std::slice::from_ref(node), request).await?;
-            let Outcome::Refused(Refusal { node, key, error: Some(error) }) = outcome else {
+            let Outcome::Failed(FailedProbe { node, key, error: Some(error) }) = outcome else {
                 return Ok(None);
             };
             // A corrupt value is still a response, and is recorded as a violation already.
@@ -67,7 +73,7 @@ impl Prober<'_, '_> {
             }
             let cause = format!("{node}: {error}");
             let unserved = Unserved { node, operation: request.kind().to_string(), key, error };
-            let silence = baseline.silence(unserved, self.client.failure);
+            let silence = baseline.detect_silence(unserved, self.client.failure);
             attempts += 1;
             if silence.is_none()
                 || !retries.wait_to_retry(self.supervisor, &cause).await?

@@ -41,7 +41,7 @@ impl ProgressDisplay {
     }
 
     /// Updates the line regularly, until the task is aborted.
-    pub async fn show(self: Arc<ProgressDisplay>) {
+    pub async fn keep_updating(self: Arc<ProgressDisplay>) {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             self.update(LOG_INTERVAL);
@@ -49,18 +49,18 @@ impl ProgressDisplay {
     }
 
     /// Shows the begin of a phase.
-    pub fn phase(&self, name: &str) {
+    pub fn set_phase(&self, name: &str) {
         name.clone_into(&mut lock(&self.state).phase);
         self.update(Duration::ZERO);
     }
 
     /// Counts an injected fault.
-    pub fn fault(&self) {
+    pub fn count_fault(&self) {
         lock(&self.state).faults += 1;
     }
 
     /// Sets the recorder from which operations are counted.
-    pub fn follow(&self, recorder: Recorder) {
+    pub fn set_recorder(&self, recorder: Recorder) {
         lock(&self.state).recorder = Some(recorder);
     }
 
@@ -75,7 +75,7 @@ impl ProgressDisplay {
     }
 
     /// Prints a note for the user above the progress line.
-    pub fn note(&self, text: &str) {
+    pub fn print_note(&self, text: &str) {
         let text = results::printable::for_log(text, false);
         status_line::print_above(&format!("note: {text}"));
     }
@@ -103,7 +103,7 @@ impl State {
     /// Returns the line: `  4.2 s  faults    812 ops/s  3 of 9 faults`.
     fn line(&mut self, start: Instant, planned_faults: Option<usize>) -> String {
         let now = Instant::now();
-        let counts = self.recorder.as_ref().map_or_default(Recorder::tally);
+        let counts = self.recorder.as_ref().map_or_default(Recorder::counts);
         let total = counts.ok + counts.fail + counts.info;
         let (previous_time, previous_total) = self.previous_sample.unwrap_or((start, 0));
         let seconds = now.duration_since(previous_time).as_secs_f64();

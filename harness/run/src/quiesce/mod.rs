@@ -28,8 +28,8 @@ pub(crate) async fn await_quiescence(
 ) -> Result<Option<TargetState>> {
     let run = supervisor.run;
     let before_changes = Instant::now();
-    if let Some(why) = within_phase(supervisor, Supervisor::await_overdue_faults).await? {
-        run.progress.note(&why);
+    if let Some(why) = with_quiesce_timeout(supervisor, Supervisor::await_overdue_faults).await? {
+        run.progress.print_note(&why);
     }
     supervisor.scheduler.abandon_overdue_faults(&mut supervisor.cluster).await?;
     supervisor.replace_corrupted_disks().await?;
@@ -39,13 +39,14 @@ pub(crate) async fn await_quiescence(
     // A membership change is a fault, so the time spent up to here does not count against `timeouts.recovery`.
     timer.exclude_time(before_changes);
     let start = Instant::now();
-    let mut pending_reason = within_phase(supervisor, await_convergence).await?;
+    let mut pending_reason = with_quiesce_timeout(supervisor, await_convergence).await?;
     while supervisor.replace_corrupted_disks().await? {
-        pending_reason = within_phase(supervisor, await_convergence).await?;
+        pending_reason = with_quiesce_timeout(supervisor, await_convergence).await?;
     }
     if let Some(why) = &pending_reason {
         let elapsed = start.elapsed();
-        run.progress.note(&format!("not quiescent after {elapsed:.1?} (`phases.quiesce`): {why}"));
+        run.progress
+            .print_note(&format!("not quiescent after {elapsed:.1?} (`phases.quiesce`): {why}"));
     }
     let is_quiescent = pending_reason.is_none();
     let state = if !is_quiescent {
@@ -58,10 +59,14 @@ pub(crate) async fn await_quiescence(
         TargetState::Converged
     };
     if state != TargetState::Ready {
-        run.recorder.note(&Quiesce { is_quiescent, because: pending_reason, compared: None })?;
+        run.recorder.record_note(&Quiesce {
+            is_quiescent,
+            because: pending_reason,
+            compared: None,
+        })?;
     }
     if run.plan.suite.cluster.must_reap_tombstones() {
-        run.recorder.note(&count_reaped(supervisor).await)?;
+        run.recorder.record_note(&count_reaped(supervisor).await)?;
     }
     Ok(Some(state))
 }
@@ -77,7 +82,7 @@ async fn count_reaped(supervisor: &Supervisor<'_>) -> Reaped {
 }
 
 /// Runs `wait` for `phases.quiesce`, extended after stalls. Returns what it was still waiting for, or `None` if done.
-async fn within_phase<'r>(
+async fn with_quiesce_timeout<'r>(
     supervisor: &mut Supervisor<'r>,
     wait: impl AsyncFn(&mut Supervisor<'r>, Duration) -> Result<Option<String>>,
 ) -> Result<Option<String>> {
@@ -87,7 +92,7 @@ async fn within_phase<'r>(
         let Some(why) = wait(supervisor, timeout).await? else { return Ok(None) };
         let Some(more) = allowance.extend(supervisor)? else { return Ok(Some(why)) };
         let note = format!("the machine is busy, so the nodes get {more:.0?} more");
-        supervisor.run.progress.note(&note);
+        supervisor.run.progress.print_note(&note);
         timeout = more;
     }
 }
@@ -103,7 +108,7 @@ async fn await_convergence(
         return Ok(Some(reason));
     }
     let probes = supervisor.cluster.probes();
-    Ok(supervisor.cluster.supervising(quiesce(&probes, timeout, SETTLE_TIME)).await?.err())
+    Ok(supervisor.cluster.supervise_during(quiesce(&probes, timeout, SETTLE_TIME)).await?.err())
 }
 
 /// Whether the target compares replicas by digests. A third-party target must also return one to be believed.

@@ -14,10 +14,10 @@ pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>
         return Ok(true);
     }
     if let Some(time) = run.plan.suite.background_work {
-        run.progress.note(&format!("waiting {time:?} for the end of `background-work`"));
-        supervisor.cluster.supervising(sleep(time)).await?;
+        run.progress.print_note(&format!("waiting {time:?} for the end of `background-work`"));
+        supervisor.cluster.supervise_during(sleep(time)).await?;
     }
-    run.progress.phase("repair");
+    run.progress.set_phase("repair");
     repair_members(supervisor).await
 }
 
@@ -30,14 +30,14 @@ pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bo
     let repairer = target.replicas().and_then(Replicas::repairer);
     let repairer = repairer.expect("the caller has checked the capability");
     let members: Vec<_> = supervisor.members().into_iter().map(|(name, _)| name).collect();
-    for node in supervisor.cluster.contexts(&members) {
+    for node in supervisor.cluster.node_contexts(&members) {
         let mut retries = RecoveryTimer::start(supervisor).retries(supervisor);
         loop {
             let repair = repairer.repair(&node, suite.recovery_timeout());
-            let Err(error) = supervisor.cluster.supervising(repair).await? else { break };
+            let Err(error) = supervisor.cluster.supervise_during(repair).await? else { break };
             let failure = format!("`repair` failed for {}: {error:#}", node.name);
             if !retries.wait_to_retry(supervisor, &failure).await? {
-                run.recorder.gap(Reason::RepairFailed.because(&failure))?;
+                run.recorder.record_gap(Reason::RepairFailed.because(&failure))?;
                 return Ok(false);
             }
         }

@@ -10,9 +10,9 @@ use plan::targets::Capability;
 use workloads::{Completion, Invocation, OperationKind, Workload};
 
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
-use crate::clients::slot::Node;
+use crate::clients::slot::NodeEndpoint;
 use crate::clients::worker::SharedGenerator;
-use crate::clients::{final_transactions, needs_all_replicas, start_drain};
+use crate::clients::{final_transactions, first_drain_operations, needs_all_replicas};
 use crate::evidence::draws::OperationSampler;
 use crate::evidence::workload_history::{WorkloadHistory, read_only_invocation};
 use crate::supervisor::{ProbeClient, RecoveryTimer, RunContext, Supervisor};
@@ -28,12 +28,12 @@ pub(crate) async fn await_responsive_nodes(
         return Ok(());
     }
     supervisor.replace_corrupted_disks().await?;
-    let history = run.recorder.history()?;
-    let mut poller = SlowStart { run, supervisor, timer, generators };
+    let history = run.recorder.read_history()?;
+    let mut poller = ReadinessPoller { run, supervisor, timer, generators };
     let (driver, is_script) = (OperationKind::Driver, !run.plan.script.is_empty());
     for (index, workload) in run.clients.workloads.iter().enumerate() {
         let workload_history = WorkloadHistory::new(&**workload, &history);
-        let is_drained = !start_drain(&**workload, &history).is_empty();
+        let is_drained = !first_drain_operations(&**workload, &history).is_empty();
         if !is_script
             && workload_history.kinds().contains(&driver)
             && !workload_history.succeeded_after_faults(&driver)
@@ -49,14 +49,14 @@ pub(crate) async fn await_responsive_nodes(
     Ok(())
 }
 
-struct SlowStart<'a, 'r> {
+struct ReadinessPoller<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
     timer: &'a mut RecoveryTimer,
     generators: &'a [SharedGenerator],
 }
 
-impl SlowStart<'_, '_> {
+impl ReadinessPoller<'_, '_> {
     /// Sends new operations of `kind` from the workload with this `index`, until one succeeds or time runs out.
     async fn await_success(&mut self, index: usize, kind: &OperationKind) -> Result<()> {
         let mut sampler =
@@ -71,8 +71,8 @@ impl SlowStart<'_, '_> {
         for node @ (name, _) in placed.iter().chain(others.iter().filter(|_| has_leader)).cycle() {
             let Some(invocation) = sampler.next_of_kind(kind) else { break };
             let completion =
-                self.supervisor.cluster.supervising(client.send(node, &invocation)).await??;
-            sampler.report(&invocation, completion.clone());
+                self.supervisor.cluster.supervise_during(client.send(node, &invocation)).await??;
+            sampler.report_outcome(&invocation, completion.clone());
             // A test template's driver command that fails has found a violation, so it is not retried.
             let is_decided =
                 matches!((&completion, kind), (Completion::Fail(_), OperationKind::Driver));
@@ -129,7 +129,7 @@ impl SlowStart<'_, '_> {
     async fn await_any_answer(
         &mut self,
         workload: &dyn Workload,
-        nodes: &[Node],
+        nodes: &[NodeEndpoint],
         reads: &[Invocation],
     ) -> Result<bool> {
         let mut client =
@@ -138,7 +138,8 @@ impl SlowStart<'_, '_> {
         loop {
             let mut last_error = None;
             for (node @ (name, _), read) in nodes.iter().cartesian_product(reads) {
-                let reply = self.supervisor.cluster.supervising(client.send(node, read)).await??;
+                let reply =
+                    self.supervisor.cluster.supervise_during(client.send(node, read)).await??;
                 let (Completion::Fail(error) | Completion::Info(error)) = reply else {
                     self.timer.observe_latency(client.latency);
                     return Ok(true);

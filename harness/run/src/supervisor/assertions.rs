@@ -24,10 +24,12 @@ pub(crate) fn record(
     let mut all = Assertions::default();
     let sources = nodes.iter().map(|(node, reported)| (&**node, reported));
     for (source, assertions) in sources.chain(client_assertions.iter().map(|it| ("a client", it))) {
-        recorder.note(&note(source, assertions))?;
+        recorder.record_note(&summary_note(source, assertions))?;
         all.merge(assertions.clone());
     }
-    gaps(nodes, &client_assertions, &all).into_iter().try_for_each(|gap| recorder.gap(gap))?;
+    unevaluated_gaps(nodes, &client_assertions, &all)
+        .into_iter()
+        .try_for_each(|gap| recorder.record_gap(gap))?;
     let marks = all.iter().filter(|(_, assertion)| assertion.is_coverage).map(|(message, it)| {
         (message.to_owned(), Hits { about: "an Antithesis assertion".to_owned(), hits: it.passes })
     });
@@ -38,7 +40,7 @@ pub(crate) fn record(
 ///
 /// Each `always` assertion of a client must be evaluated, or the verdict is Unknown. A server declares the assertions
 /// of its whole code, which no single run reaches, so for a node it suffices that one of them was evaluated.
-fn gaps(
+fn unevaluated_gaps(
     nodes: &BTreeMap<String, Assertions>,
     clients: &[Assertions],
     all: &Assertions,
@@ -77,7 +79,7 @@ fn gaps(
 }
 
 /// Returns the history note with the number of passed assertions of `node`, and its failed assertions.
-pub fn note(node: &str, assertions: &Assertions) -> notes::Assertions {
+pub fn summary_note(node: &str, assertions: &Assertions) -> notes::Assertions {
     let passed = assertions.iter().filter(|(_, it)| !it.is_coverage && it.passes > 0).count();
     let failed = assertions
         .iter()
@@ -112,7 +114,11 @@ mod tests {
         ] {
             let mut all = always(node);
             all.merge(always(client));
-            let gaps = gaps(&[("n1".to_owned(), always(node))].into(), &[always(client)], &all);
+            let gaps = unevaluated_gaps(
+                &[("n1".to_owned(), always(node))].into(),
+                &[always(client)],
+                &all,
+            );
             assert_eq!(gaps.iter().map(Gap::kind).collect_vec(), expected, "{gaps:?}");
         }
     }

@@ -37,7 +37,7 @@ impl PacketCaptures {
                 Ok(missed) => format!("lacks {missed} packets"),
                 Err(error) => format!("is incomplete: {error}"),
             };
-            progress.note(&format!("the capture of {node} {problem}"));
+            progress.print_note(&format!("the capture of {node} {problem}"));
         }
     }
 }

@@ -25,15 +25,15 @@ pub struct RunContext<'r> {
     /// Writes the history.
     pub recorder: &'r Recorder,
     /// Tracks availability: which nodes have answered which operations.
-    pub service: &'r AvailabilityTracker,
+    pub availability: &'r AvailabilityTracker,
     /// Set if the cluster was started by `schism up`, so that its faults come from the control socket.
     pub session: Option<&'r LiveSession>,
 }
 
 impl RunContext<'_> {
     /// Announces and records the start of a phase.
-    pub(crate) fn phase(&self, name: &str) -> Result<()> {
-        self.progress.phase(name);
-        self.recorder.note(&Phase { name: name.to_owned() })
+    pub(crate) fn begin_phase(&self, name: &str) -> Result<()> {
+        self.progress.set_phase(name);
+        self.recorder.record_note(&Phase { name: name.to_owned() })
     }
 }

@@ -22,7 +22,7 @@ pub(crate) const EXTENSIONS_MAX: u32 = 3;
 /// The extensions of one deadline.
 pub(crate) struct StallAllowance {
     timeout: Duration,
-    stall_meter: StallTimer,
+    stall_timer: StallTimer,
     granted: Duration,
 }
 
@@ -36,13 +36,13 @@ enum Expiry {
 
 impl StallAllowance {
     pub(crate) fn start(timeout: Duration, cluster: &Cluster) -> StallAllowance {
-        StallAllowance { timeout, stall_meter: StallTimer::start(cluster), granted: Duration::ZERO }
+        StallAllowance { timeout, stall_timer: StallTimer::start(cluster), granted: Duration::ZERO }
     }
 
     /// Returns how much longer to wait now that the deadline has passed, or `None` to give up.
     pub(crate) fn extend(&mut self, supervisor: &Supervisor<'_>) -> Result<Option<Duration>> {
-        let period = self.stall_meter.add(supervisor.cluster.waits());
-        match expire(self.timeout, self.granted, period) {
+        let period = self.stall_timer.add(supervisor.cluster.cpu_waits());
+        match decide_expiry(self.timeout, self.granted, period) {
             Expiry::Extended(extension) => {
                 self.granted += extension;
                 Ok(Some(extension))
@@ -50,17 +50,17 @@ impl StallAllowance {
             Expiry::Missed => Ok(None),
             Expiry::Starved => {
                 let mut note = StarvedDeadline::default();
-                note.waited_ms = millis(period.lost);
+                note.waited_ms = millis(period.stall_time);
                 note.elapsed_ms = millis(period.length);
-                supervisor.run.recorder.note(&note).map(|()| None)
+                supervisor.run.recorder.record_note(&note).map(|()| None)
             }
         }
     }
 }
 
 /// Decides what happens when a deadline passes. `period` is the whole wait: `timeout` plus the extensions `granted`.
-fn expire(timeout: Duration, granted: Duration, period: Period) -> Expiry {
-    let uncompensated_stall = period.lost.saturating_sub(granted);
+fn decide_expiry(timeout: Duration, granted: Duration, period: Period) -> Expiry {
+    let uncompensated_stall = period.stall_time.saturating_sub(granted);
     let available = timeout.saturating_mul(EXTENSIONS_MAX).saturating_sub(granted);
     if uncompensated_stall < Period::LOST_MIN {
         Expiry::Missed
@@ -83,7 +83,7 @@ mod tests {
         let mut granted = Duration::ZERO;
         loop {
             let length = timeout + granted;
-            match expire(timeout, granted, Period::new(length, length.mul_f64(share))) {
+            match decide_expiry(timeout, granted, Period::new(length, length.mul_f64(share))) {
                 Expiry::Extended(extension) => granted += extension,
                 end => return (end, length),
             }

@@ -25,12 +25,16 @@ pub(crate) struct StabilityWatch {
     start: Instant,
     was_announced: bool,
     /// The nodes whose crash loop is recorded. That record may be a mere gap, so the other nodes are still watched.
-    looping: BTreeSet<String>,
+    looping_nodes: BTreeSet<String>,
 }
 
 impl StabilityWatch {
     pub(crate) fn start() -> StabilityWatch {
-        StabilityWatch { start: Instant::now(), was_announced: false, looping: BTreeSet::new() }
+        StabilityWatch {
+            start: Instant::now(),
+            was_announced: false,
+            looping_nodes: BTreeSet::new(),
+        }
     }
 
     /// Returns whether every restarted node is stable or has a recorded crash loop, or there is no need to wait.
@@ -44,12 +48,14 @@ impl StabilityWatch {
         }
         let mut is_over = true;
         for name in supervisor.cluster.nodes().keys().cloned().collect::<Vec<_>>() {
-            if self.looping.contains(&name) || !supervisor.cluster.is_running_or_restarting(&name) {
+            if self.looping_nodes.contains(&name)
+                || !supervisor.cluster.is_running_or_restarting(&name)
+            {
                 continue;
             }
-            if let Some(crash) = self.crash_loop(supervisor, &name) {
-                self.record(supervisor, &crash).await?;
-                self.looping.insert(name);
+            if let Some(crash) = self.find_crash_loop(supervisor, &name) {
+                self.record_crash_loop(supervisor, &crash).await?;
+                self.looping_nodes.insert(name);
             } else {
                 is_over &= self.is_stable(supervisor, &name);
             }
@@ -58,31 +64,36 @@ impl StabilityWatch {
     }
 
     fn count_exits(&self, supervisor: &Supervisor<'_>, name: &str) -> usize {
-        let exits = &supervisor.cluster.nodes()[name].supervision.tolerated;
+        let exits = &supervisor.cluster.nodes()[name].supervision.tolerated_exits;
         exits.iter().filter(|exit| exit.time > self.start).count()
     }
 
     /// Returns a crash with the end of the node's log, if the node still exits repeatedly after `phases.quiesce`.
-    fn crash_loop(&self, supervisor: &Supervisor<'_>, name: &str) -> Option<Crash> {
-        let exit = supervisor.cluster.nodes()[name].supervision.tolerated.last()?;
+    fn find_crash_loop(&self, supervisor: &Supervisor<'_>, name: &str) -> Option<Crash> {
+        let exit = supervisor.cluster.nodes()[name].supervision.tolerated_exits.last()?;
         let is_late = exit.time > self.start + supervisor.run.plan.suite.phases.quiesce;
         // One exit may be the late effect of a fault, such as a stale connection.
         (is_late && self.count_exits(supervisor, name) > 1).then(|| Crash {
             node: name.to_owned(),
             status: format!("{} in a crash loop, while no fault was active", exit.status),
-            cause: exit.ending.cause.clone(),
-            last_output: exit.ending.excerpt.clone(),
+            cause: exit.log_summary.cause.clone(),
+            last_output: exit.log_summary.excerpt.clone(),
         })
     }
 
     /// Records a crash loop as a violation, or as a gap if the node may be a periodic job or a peer is unhealthy.
-    async fn record(&self, supervisor: &mut Supervisor<'_>, crash: &Crash) -> Result<()> {
+    async fn record_crash_loop(
+        &self,
+        supervisor: &mut Supervisor<'_>,
+        crash: &Crash,
+    ) -> Result<()> {
         let node = &supervisor.cluster.nodes()[&crash.node];
-        let mut exits = node.supervision.tolerated.iter().filter(|exit| exit.time > self.start);
+        let mut exits =
+            node.supervision.tolerated_exits.iter().filter(|exit| exit.time > self.start);
         let keeps_exiting =
             |detail: String| Reason::NodeKeepsExiting.because(detail).on(&crash.node);
         if node.launch.may_be_job && exits.all(|exit| exit.status.code == Some(0)) {
-            return supervisor.run.recorder.gap(keeps_exiting(format!(
+            return supervisor.run.recorder.record_gap(keeps_exiting(format!(
                 "{} keeps exiting with code 0. If it is a periodic task, list it in `no-faults`",
                 crash.node
             )));
@@ -93,11 +104,11 @@ impl StabilityWatch {
             self.count_exits(supervisor, name) == 0
                 && !dependencies.is_some_and(|names| names.contains_key(&crash.node))
         });
-        match catch_up::lag(&catch_up::ask(&peers).await) {
+        match catch_up::describe_lagging_node(&catch_up::query_backlogs(&peers).await) {
             None => supervisor.scheduler.record_crash(crash),
             Some(why) => {
                 let detail = format!("{} keeps exiting, perhaps because {why}", crash.node);
-                supervisor.run.recorder.gap(keeps_exiting(detail))
+                supervisor.run.recorder.record_gap(keeps_exiting(detail))
             }
         }
     }
@@ -105,7 +116,7 @@ impl StabilityWatch {
     fn is_stable(&mut self, supervisor: &Supervisor<'_>, name: &str) -> bool {
         let run = supervisor.run;
         let node = &supervisor.cluster.nodes()[name];
-        let exits = &node.supervision.tolerated;
+        let exits = &node.supervision.tolerated_exits;
         if exits.is_empty() || node.supervision.has_completed {
             return true;
         }
@@ -117,8 +128,9 @@ impl StabilityWatch {
         let min_uptime = max_uptime * 3 / 2 + UPTIME_MARGIN;
         let is_stable = node.uptime().is_some_and(|uptime| uptime >= min_uptime);
         if !is_stable && !std::mem::replace(&mut self.was_announced, true) {
-            run.progress
-                .note(&format!("{name} was restarted, and must now stay up for {min_uptime:.0?}"));
+            run.progress.print_note(&format!(
+                "{name} was restarted, and must now stay up for {min_uptime:.0?}"
+            ));
         }
         is_stable
     }
@@ -132,19 +144,20 @@ pub(crate) async fn await_stable_nodes(supervisor: &mut Supervisor<'_>) -> Resul
         supervisor.supervise().await?;
     }
     for (name, node) in supervisor.cluster.nodes() {
-        let exits = &node.supervision.tolerated;
+        let exits = &node.supervision.tolerated_exits;
         let mut at_start = exits.iter().filter(|exit| !exit.is_during_test);
         // A service may exit until its peers are up, and rely on being restarted. That does not explain a fatal signal.
         if let Some(exit) = at_start.clone().find(|exit| has_fatal_signal(exit.status)) {
-            let detail = format!("{name} {} during start-up: {}", exit.status, exit.ending.excerpt);
-            supervisor.run.recorder.gap(Reason::CrashAtStart.because(detail).on(name))?;
+            let detail =
+                format!("{name} {} during start-up: {}", exit.status, exit.log_summary.excerpt);
+            supervisor.run.recorder.record_gap(Reason::CrashAtStart.because(detail).on(name))?;
         } else if at_start.next().is_some() {
-            supervisor.run.recorder.not_checked(format!(
+            supervisor.run.recorder.record_unchecked(format!(
                 "why {name} exited during start-up, before its restart policy brought it up"
             ))?;
         }
         if exits.iter().any(|exit| exit.is_during_test) {
-            supervisor.run.recorder.not_checked(format!(
+            supervisor.run.recorder.record_unchecked(format!(
                 "why {name} exited and was restarted (`may-exit`); `schism logs` shows each exit"
             ))?;
         }

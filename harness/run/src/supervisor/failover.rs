@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes;
 use cluster::Cluster;
-use cluster::leadership::{ReportedRoles, ask};
+use cluster::leadership::{ReportedRoles, query_roles};
 use cluster::tasks::{JoinHandle, spawn};
 use tokio::time::Instant;
 
@@ -89,12 +89,12 @@ impl Failover {
                     let nodes = self.nodes.iter().cloned();
                     self.pending_replicas = nodes.filter(|node| *node != name).collect();
                     let from = Some(std::mem::replace(&mut self.primary, name.clone()));
-                    self.recorder.note(&notes::Failover { from, to: name, failed: None })?;
+                    self.recorder.record_note(&notes::Failover { from, to: name, failed: None })?;
                 }
                 // A later poll retries the promotion, perhaps with another node.
                 Err(error) => {
                     let failed = Some(format!("{error:#}"));
-                    self.recorder.note(&notes::Failover { from: None, to: name, failed })?;
+                    self.recorder.record_note(&notes::Failover { from: None, to: name, failed })?;
                 }
             }
         }
@@ -103,7 +103,7 @@ impl Failover {
         }
         let mut nodes = cluster.probes();
         nodes.retain(|name, _| self.nodes.contains(name));
-        let role_query = self.role_query.get_or_insert_with(|| spawn(ask(nodes)));
+        let role_query = self.role_query.get_or_insert_with(|| spawn(query_roles(nodes)));
         if !role_query.is_finished() {
             return Ok(());
         }
@@ -137,7 +137,7 @@ impl Failover {
 
     /// Whether the primary is down, paused, still restarting, or partitioned from a majority of the nodes.
     fn is_primary_faulted(&self, cluster: &mut Cluster, scheduler: &FaultScheduler) -> bool {
-        let mut faulted_nodes = scheduler.held_nodes();
+        let mut faulted_nodes = scheduler.reserved_nodes();
         faulted_nodes.extend(scheduler.restarting_nodes());
         let mut reached = self.nodes.clone();
         reached.retain(|node| cluster.is_running(node) && !faulted_nodes.contains(node));
@@ -153,7 +153,7 @@ impl Failover {
         cluster: &mut Cluster,
         scheduler: &FaultScheduler,
     ) -> Result<()> {
-        let faulted_nodes = scheduler.held_nodes();
+        let faulted_nodes = scheduler.reserved_nodes();
         self.pending_replicas.retain(|node| cluster.is_running(node));
         let can_restart = |node: &String| {
             !faulted_nodes.contains(node) && cluster.links().would_connect(&self.primary, node)

@@ -15,17 +15,17 @@ pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
     if nodes.is_empty() || plan.clients.is_empty() {
         return Ok(());
     }
-    supervisor.run.recorder.note(&Backends { nodes })
+    supervisor.run.recorder.record_note(&Backends { nodes })
 }
 
-pub(crate) fn record(supervisor: &mut Supervisor<'_>) -> Result<()> {
+pub(crate) fn record_gaps(supervisor: &mut Supervisor<'_>) -> Result<()> {
     let Supervisor { run, cluster, .. } = supervisor;
     for name in run.plan.suite.node_names() {
         if let Ok(instance) = cluster.local_instance(&name)
             && instance.is_idle_replica()?
         {
             let detail = format!("the replica {name} got no traffic");
-            run.recorder.gap(Reason::IdleReplica.because(detail).on(name))?;
+            run.recorder.record_gap(Reason::IdleReplica.because(detail).on(name))?;
         }
     }
     Ok(())

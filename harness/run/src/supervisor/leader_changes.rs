@@ -24,12 +24,12 @@ impl LeaderChanges {
     }
 
     /// Returns the history note with the number of leader changes, or `None` if no leader was ever seen.
-    pub(crate) async fn note(&self, cluster: &Cluster) -> Option<Leaders> {
+    pub(crate) async fn summarize(&self, cluster: &Cluster) -> Option<Leaders> {
         if !cluster.watches_leaders() {
             return None;
         }
         // Ask once more: an expensive `leader` check is polled rarely, and may have missed the last election.
-        leadership::ask(cluster.probes()).await;
+        leadership::query_roles(cluster.probes()).await;
         let LeaderChanges { journal, initial } = self;
         let later = journal.take_new_leaders();
         if initial.is_empty() && later.is_empty() {
@@ -38,14 +38,14 @@ impl LeaderChanges {
         let changes = cluster.groups.iter().map(|group| {
             let [initial, later] =
                 [initial, &later].map(|all| all.iter().filter(|node| group.contains(node)));
-            count(initial.collect(), later)
+            count_changes(initial.collect(), later)
         });
         Some(Leaders { changes: changes.sum() })
     }
 }
 
 /// Counts the `claims` of leadership by nodes that are not among the `leaders`. Each replaces the oldest leader.
-fn count<T: PartialEq>(mut leaders: VecDeque<T>, claims: impl Iterator<Item = T>) -> u64 {
+fn count_changes<T: PartialEq>(mut leaders: VecDeque<T>, claims: impl Iterator<Item = T>) -> u64 {
     let mut changes = 0;
     for node in claims {
         if !leaders.contains(&node) {
@@ -65,7 +65,11 @@ mod tests {
         for (initial, claims, changes) in
             [("a", "aa", 0), ("", "a", 0), ("a", "bba", 2), ("ab", "bac", 1)]
         {
-            assert_eq!(count(initial.chars().collect(), claims.chars()), changes, "{claims}");
+            assert_eq!(
+                count_changes(initial.chars().collect(), claims.chars()),
+                changes,
+                "{claims}"
+            );
         }
     }
 }

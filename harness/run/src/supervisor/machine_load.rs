@@ -14,9 +14,9 @@ use crate::history::recorder::Recorder;
 
 pub(crate) struct MachineLoad {
     starvation: Starvation,
-    stalls: StallWatch,
+    stall_watch: StallWatch,
     /// Measures the time for which nodes waited for a CPU, or the harness did not run. `None` until the first sample.
-    stall_meter: Option<StallTimer>,
+    stall_timer: Option<StallTimer>,
     /// The time from the first sample to the last, and how much of it was lost to such stalls.
     pub(crate) period: Period,
     is_recorded: bool,
@@ -26,8 +26,8 @@ impl MachineLoad {
     pub(crate) fn watch() -> MachineLoad {
         MachineLoad {
             starvation: Starvation::default(),
-            stalls: StallWatch::start(),
-            stall_meter: None,
+            stall_watch: StallWatch::start(),
+            stall_timer: None,
             period: Period::default(),
             is_recorded: false,
         }
@@ -35,18 +35,18 @@ impl MachineLoad {
 
     /// Samples how long each node has waited for a CPU. `now` is the time since the clients started.
     pub(crate) fn sample(&mut self, now: Duration, cluster: &Cluster) {
-        let stall_meter = self.stall_meter.get_or_insert_with(|| StallTimer::start(cluster));
-        let counts = cluster.waits();
+        let stall_meter = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
+        let counts = cluster.cpu_waits();
         self.period = stall_meter.add(counts.clone());
-        self.starvation.look(now, counts);
+        self.starvation.add_sample(now, counts);
     }
 
     pub(crate) fn record(&mut self, delays: MachineDelays, recorder: &Recorder) -> Result<()> {
         self.is_recorded = true;
         self.starvation.delays = delays;
-        self.starvation.stall = Some(self.stalls.longest());
-        self.starvation.lost = Some(self.period.lost);
-        recorder.note(&self.starvation.note())
+        self.starvation.longest_harness_stall = Some(self.stall_watch.longest());
+        self.starvation.stall_time = Some(self.period.stall_time);
+        recorder.record_note(&self.starvation.to_history_note())
     }
 
     /// Records the note if the run was cut short before `record` was called. Stalls after the clients have stopped need

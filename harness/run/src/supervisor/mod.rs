@@ -20,14 +20,14 @@ use std::time::Duration;
 use anyhow::Result;
 use checker::notes::Crash;
 use cluster::Cluster;
-use cluster::members::survey;
+use cluster::members::query_views;
 use plan::fault::FaultSpec;
 use plan::schedule::PlannedFault;
 use plan::suite::Load;
 use tokio::time::{Instant, sleep};
 
 use crate::POLL_INTERVAL;
-use crate::clients::slot::Node;
+use crate::clients::slot::NodeEndpoint;
 use crate::nemesis::FaultScheduler;
 use crate::progress::ProgressDisplay;
 
@@ -96,7 +96,7 @@ impl<'r> Supervisor<'r> {
             }
         }
         let mut unclean = self.cluster.take_unclean_shutdowns().into_iter();
-        unclean.try_for_each(|gap| self.run.recorder.gap(gap))
+        unclean.try_for_each(|gap| self.run.recorder.record_gap(gap))
     }
 
     /// Restarts the nodes that have exited on a corrupted file. Returns whether any node was restarted.
@@ -164,7 +164,7 @@ impl<'r> Supervisor<'r> {
         groups.retain(|group| self.scheduler.changed_groups.contains(&group.name));
         while let Some(group) = groups.last() {
             let nodes = self.cluster.members().peers_of(&group.nodes[0]);
-            let survey = survey(&nodes).await.map_err(|error| error.to_string());
+            let survey = query_views(&nodes).await.map_err(|error| error.to_string());
             let settled = survey.and_then(|it| it.check_converged().map(|()| it.latest));
             self.supervise().await?;
             match settled.and_then(|view| self.cluster.members().reset_failed_joins(group, &view)) {
@@ -177,15 +177,18 @@ impl<'r> Supervisor<'r> {
     }
 
     /// Returns the nodes that serve clients and are members now, as opposed to spare nodes outside the cluster.
-    pub(crate) fn members(&self) -> Vec<Node> {
+    pub(crate) fn members(&self) -> Vec<NodeEndpoint> {
         let nodes = self.run.clients.nodes.iter().filter(|(name, _)| !self.cluster.is_spare(name));
         nodes.map(|(name, &address)| (name.clone(), address)).collect()
     }
 
     /// Splits the members into those that the clients of `workload` may use, and the others. If all of the workload's
     /// nodes have left the cluster, its clients may use any member.
-    pub(crate) fn members_by_placement(&self, workload: &Load) -> (Vec<Node>, Vec<Node>) {
-        let names = self.run.plan.suite.nodes_of(&workload.placement);
+    pub(crate) fn members_by_placement(
+        &self,
+        workload: &Load,
+    ) -> (Vec<NodeEndpoint>, Vec<NodeEndpoint>) {
+        let names = self.run.plan.suite.nodes_for_placement(&workload.placement);
         let (placed, others): (Vec<_>, _) =
             self.members().into_iter().partition(|(name, _)| names.contains(name));
         if placed.is_empty() { (others, placed) } else { (placed, others) }

@@ -10,8 +10,8 @@ use checker::notes::CorruptValue;
 use tokio::time::Instant;
 use workloads::{BrokenClient, Client, Completion, Connector, Invocation};
 
-use crate::clients::slot::Node;
-use crate::clients::worker::{complete, invoked};
+use crate::clients::slot::NodeEndpoint;
+use crate::clients::worker::{apply_completion, invoke_event};
 use crate::evidence::silence::RequestFailure;
 use crate::history::recorder::Recorder;
 use crate::supervisor::{RecoveryTimer, RunContext};
@@ -50,7 +50,7 @@ impl ProbeClient {
             timeout: timeouts.fold(run.clients.timeout, Duration::max),
             timeout_max: suite.recovery_timeout() / 4,
             latency: Duration::ZERO,
-            failure: RequestFailure::Refused,
+            failure: RequestFailure::ErrorReply,
             recorder: run.recorder.clone(),
             is_recording: false,
         }
@@ -59,7 +59,7 @@ impl ProbeClient {
     /// Sends one operation. A failure to connect is a failure of the operation, but is not recorded.
     pub(crate) async fn send(
         &mut self,
-        node: &Node,
+        node: &NodeEndpoint,
         invocation: &Invocation,
     ) -> Result<Completion> {
         let start = Instant::now();
@@ -71,7 +71,7 @@ impl ProbeClient {
         Ok(completion)
     }
 
-    async fn invoke(&mut self, node: &Node, invocation: &Invocation) -> Result<Completion> {
+    async fn invoke(&mut self, node: &NodeEndpoint, invocation: &Invocation) -> Result<Completion> {
         let (name, address) = node;
         let start = Instant::now();
         let mut client = match self.connections.remove(name) {
@@ -79,35 +79,35 @@ impl ProbeClient {
             None => match self.connector.connect(*address, self.timeout).await {
                 Ok(client) => client,
                 Err(error) => {
-                    BrokenClient::of(&error).cloned().map_or(Ok(()), Err)?;
+                    BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
                     self.failure = self.classify(start, false);
                     return Ok(Completion::Fail(error.to_string()));
                 }
             },
         };
         if client.is_read_only() && !invocation.is_read_only() {
-            self.failure = RequestFailure::Refused;
+            self.failure = RequestFailure::ErrorReply;
             return Ok(Completion::Fail("it is a replica".to_owned()));
         }
         let recorder = self.is_recording.then_some(&self.recorder);
         let process = recorder.map_or(0, Recorder::next_process_id);
-        let mut event = invoked(process, name, invocation);
+        let mut event = invoke_event(process, name, invocation);
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let start = Instant::now();
         let completion = client.invoke(invocation).await;
-        self.failure = self.classify(start, client.is_usable() || client.is_elsewhere());
-        complete(&mut event, completion.clone());
+        self.failure = self.classify(start, client.is_usable() || client.should_switch_node());
+        apply_completion(&mut event, completion.clone());
         recorder.iter().try_for_each(|recorder| recorder.record(&mut event))?;
         let corruption = event.error.filter(|error| error.starts_with(CorruptValues::ERROR_PREFIX));
         if let Some(error) = corruption.filter(|_| !self.is_recording) {
-            self.recorder.note(&CorruptValue {
+            self.recorder.record_note(&CorruptValue {
                 node: name.clone(),
                 operation: invocation.f.name().to_owned(),
                 key: invocation.key.clone(),
                 error,
             })?;
         }
-        client.broken().cloned().map_or(Ok(()), Err)?;
+        client.fatal_error().cloned().map_or(Ok(()), Err)?;
         // Reuse the connection only after a success, because a new one may work where this one keeps failing.
         if client.is_usable() && matches!(completion, Completion::Ok(..)) {
             self.latency = start.elapsed();
@@ -121,6 +121,6 @@ impl ProbeClient {
         if start.elapsed() >= self.timeout {
             return RequestFailure::TimedOut;
         }
-        if has_reply { RequestFailure::Refused } else { RequestFailure::Lost }
+        if has_reply { RequestFailure::ErrorReply } else { RequestFailure::ConnectionLost }
     }
 }

@@ -27,14 +27,14 @@ pub(crate) async fn await_ready_nodes(supervisor: &mut Supervisor<'_>) -> Result
         pending.retain(|name, _| supervisor.cluster.is_running_or_restarting(name));
         let is_last_attempt = Instant::now() >= deadline;
         let checks = pending.iter().map(|(name, probe)| async move {
-            Some((name.clone(), probe.answers(probe.request_timeout()).await.err()?))
+            Some((name.clone(), probe.check_ready(probe.request_timeout()).await.err()?))
         });
-        let results = supervisor.cluster.supervising(join_all(checks)).await?;
+        let results = supervisor.cluster.supervise_during(join_all(checks)).await?;
         let failures: Vec<_> = results.into_iter().flatten().collect();
         if failures.is_empty() || is_last_attempt {
             return failures.into_iter().try_for_each(|(name, error)| {
                 let detail = format!("{name} was not ready at the end of the session: {error:#}");
-                run.recorder.gap(Reason::NotRecovered.because(detail).on(name))
+                run.recorder.record_gap(Reason::NotRecovered.because(detail).on(name))
             });
         }
         pending.retain(|name, _| failures.iter().any(|(failed, _)| failed == name));

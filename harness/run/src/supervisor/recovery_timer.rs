@@ -21,7 +21,7 @@ pub(crate) struct RecoveryTimer {
     /// The highest latency of a first successful reply from a recovering node.
     pub(crate) slowest_answer: Duration,
     /// Extends the deadline by the time for which nodes waited for a CPU. All retry loops share it, like the timeout.
-    credit: Arc<Mutex<StallAllowance>>,
+    allowance: Arc<Mutex<StallAllowance>>,
 }
 
 /// The state of one loop that waits for the cluster to recover.
@@ -29,14 +29,14 @@ pub(crate) struct Retries {
     start: Instant,
     deadline: Instant,
     was_announced: bool,
-    credit: Arc<Mutex<StallAllowance>>,
+    allowance: Arc<Mutex<StallAllowance>>,
 }
 
 impl RecoveryTimer {
     pub(crate) fn start(supervisor: &Supervisor<'_>) -> RecoveryTimer {
         let timeout = supervisor.run.plan.suite.recovery_timeout();
         let credit = Arc::new(Mutex::new(StallAllowance::start(timeout, &supervisor.cluster)));
-        RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO, credit }
+        RecoveryTimer { start: Instant::now(), slowest_answer: Duration::ZERO, allowance: credit }
     }
 
     pub(crate) fn elapsed(&self) -> Duration {
@@ -68,7 +68,7 @@ impl RecoveryTimer {
     pub(crate) fn retries(&self, supervisor: &Supervisor<'_>) -> Retries {
         let start = Instant::now();
         let deadline = start + self.time_left(&supervisor.run.plan.suite);
-        Retries { start, deadline, was_announced: false, credit: Arc::clone(&self.credit) }
+        Retries { start, deadline, was_announced: false, allowance: Arc::clone(&self.allowance) }
     }
 }
 
@@ -81,7 +81,7 @@ impl Retries {
     ) -> Result<bool> {
         supervisor.supervise().await?;
         if Instant::now() >= self.deadline {
-            let mut allowance = lock(&self.credit);
+            let mut allowance = lock(&self.allowance);
             self.deadline = Instant::now() + allowance.extend(supervisor)?.unwrap_or_default();
         }
         let left = self.deadline.saturating_duration_since(Instant::now());
@@ -90,7 +90,7 @@ impl Retries {
         }
         let waited = self.start.elapsed();
         if waited > SILENT_WAIT_MAX && !std::mem::replace(&mut self.was_announced, true) {
-            supervisor.run.progress.note(&format!(
+            supervisor.run.progress.print_note(&format!(
                 "waiting up to {left:.0?} more for the cluster to serve (`timeouts.recovery`); {error}"
             ));
         }

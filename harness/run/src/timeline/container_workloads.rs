@@ -52,7 +52,7 @@ impl ContainerWorkloads {
         let is_on_machine = |it: &WorkloadSpec| matches!(it, WorkloadSpec::TestTemplate(it) if !it.is_in_containers());
         if plan.suite.workloads.iter().any(|it| is_on_machine(it.workload.without_command())) {
             let loss = library::find_loss_on_machine();
-            found.gaps.extend(loss.map(|reason| describe_loss("test commands", &reason)));
+            found.gaps.extend(loss.map(|reason| lost_assertions_gap("test commands", &reason)));
         }
         let (candidates, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
@@ -126,7 +126,7 @@ impl ContainerWorkloads {
         let by_reason = self.gaps.union(&lost).into_group_map_by(|gap| gap.reason);
         for (reason, gaps) in by_reason.into_iter().sorted() {
             let details = gaps.iter().map(|gap| &gap.detail).join(". ");
-            supervisor.run.recorder.gap(reason.because(details))?;
+            supervisor.run.recorder.record_gap(reason.because(details))?;
         }
         Ok(())
     }
@@ -148,9 +148,9 @@ impl ContainerWorkloads {
             if self.has_drivers && cluster.local_instance(name)?.is_idle() {
                 continue;
             }
-            run.progress.phase("workload");
+            run.progress.set_phase("workload");
             while cluster.is_running(name) && Instant::now() < deadline {
-                cluster.supervising(sleep(POLL_INTERVAL)).await?;
+                cluster.supervise_during(sleep(POLL_INTERVAL)).await?;
             }
             if !cluster.is_running(name) {
                 continue;
@@ -159,11 +159,11 @@ impl ContainerWorkloads {
             let mut assertions = reports.values().flat_map(Assertions::iter);
             let has_passed = assertions.any(|(_, it)| !it.is_coverage && it.passes > 0);
             if self.has_drivers || self.has_final_checks || has_passed {
-                run.recorder.not_checked(format!(
+                run.recorder.record_unchecked(format!(
                     "what {name} checks at its end: it was still running after `seconds`"
                 ))?;
             } else {
-                run.recorder.gap(Reason::CommandUnfinished.because(format!(
+                run.recorder.record_gap(Reason::CommandUnfinished.because(format!(
                     "nothing was checked: the command of {name} did not end within `seconds` after the faults, and no `always` assertion was evaluated"
                 )))?;
             }
@@ -203,12 +203,15 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, 
 fn lost_assertions(cluster: &mut Cluster) -> BTreeSet<Undecided> {
     let names = cluster.nodes().keys().cloned().collect_vec();
     let loss = |name: String| {
-        Some(describe_loss(&name, &cluster.local_instance(&name).ok()?.find_assertion_loss()?))
+        Some(lost_assertions_gap(
+            &name,
+            &cluster.local_instance(&name).ok()?.find_assertion_loss()?,
+        ))
     };
     names.into_iter().filter_map(loss).collect()
 }
 
-fn describe_loss(source: &str, reason: &str) -> Undecided {
+fn lost_assertions_gap(source: &str, reason: &str) -> Undecided {
     Reason::AssertionsLost
         .because(format!("Antithesis assertions of {source} may be lost: {reason}"))
 }

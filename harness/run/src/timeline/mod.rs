@@ -23,7 +23,7 @@ use plan::timeline::{Phase, Timeline, TimelineStep};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::POLL_INTERVAL;
-use crate::clients::abandon::Abandonment;
+use crate::clients::abandon::AbandonState;
 use crate::clients::open_loops::OpenLoopSchedules;
 use crate::clients::worker::SharedGenerator;
 use crate::clients::workers::{Workers, create_slots};
@@ -49,8 +49,8 @@ const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 struct TimelineRunner<'a, 'r> {
     run: RunContext<'r>,
     supervisor: &'a mut Supervisor<'r>,
-    machine: &'a mut MachineLoad,
-    leaders: &'a mut LeaderChanges,
+    machine_load: &'a mut MachineLoad,
+    leader_changes: &'a mut LeaderChanges,
     /// When the clients started.
     start: Instant,
     /// For how long the timeline has been paused in total.
@@ -60,10 +60,10 @@ struct TimelineRunner<'a, 'r> {
     last_success_at: Instant,
     timeline: Timeline,
     workers: Workers,
-    abandonment: Abandonment,
+    abandonment: AbandonState,
     warm_up: WarmUp,
-    gate: RecoveryGate,
-    quiet: QuietPeriods,
+    recovery_gate: RecoveryGate,
+    quiet_periods: QuietPeriods,
     /// `None` unless the suite scales the cluster with its load.
     scaling: Option<Scaling>,
 }
@@ -77,12 +77,12 @@ pub(crate) async fn run_timeline(
     let run @ RunContext { plan, clients, recorder, .. } = supervisor.run;
     let warm_up = WarmUp::watch(plan, recorder);
     let gate = RecoveryGate::watch(plan, recorder);
-    run.service.follow(recorder);
+    run.availability.subscribe_to(recorder);
     let quiet = QuietPeriods::listen(&clients.workloads)?;
-    let abandonment = Abandonment::new(plan);
+    let abandonment = AbandonState::new(plan);
     let mut slots = create_slots(plan, clients, &abandonment).await;
     for slot in &mut slots {
-        slot.paused = Some(supervisor.scheduler.paused_clients());
+        slot.paused_nodes = Some(supervisor.scheduler.paused_clients());
     }
     let delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
     let (cpu_time_before, began) = (cpu_share::cpu_time(), recorder.clock().now());
@@ -91,26 +91,26 @@ pub(crate) async fn run_timeline(
     let mut runner = TimelineRunner {
         run,
         supervisor,
-        machine,
-        leaders,
+        machine_load: machine,
+        leader_changes: leaders,
         start,
         delay: Duration::ZERO,
         last_poll: None,
         success_count: 0,
         last_success_at: start,
-        timeline: Timeline::of(plan),
+        timeline: Timeline::from_plan(plan),
         workers: Workers::start(plan, clients, recorder, slots, start, &open_loops),
         abandonment,
         warm_up,
-        gate,
-        quiet,
-        scaling: Scaling::of(plan),
+        recovery_gate: gate,
+        quiet_periods: quiet,
+        scaling: Scaling::from_plan(plan),
     };
     let result = runner.run_steps().await;
     // A failed step may have left faults active.
-    result.and(runner.supervisor.scheduler.heal(&mut runner.supervisor.cluster).await)?;
+    result.and(runner.supervisor.scheduler.heal_all(&mut runner.supervisor.cluster).await)?;
     if !plan.script.is_empty() && !runner.supervisor.scheduler.has_seen_crash() {
-        runner.supervisor.cluster.supervising(runner.workers.await_script()).await??;
+        runner.supervisor.cluster.supervise_during(runner.workers.await_script()).await??;
     }
     runner.abandonment.record_gaps(plan, recorder)?;
     runner.await_blocked_clients().await?;
@@ -119,7 +119,7 @@ pub(crate) async fn run_timeline(
     if has_recovered {
         runner.await_stable_nodes().await?;
     }
-    run.phase(Phase::Over.name())?;
+    run.begin_phase(Phase::Over.name())?;
     let (end, period) = (Instant::now(), began..recorder.clock().now());
     let generators = runner.stop().await?;
     // Only the time that clients have waited in vain counts against `timeouts.recovery`.
@@ -128,18 +128,22 @@ pub(crate) async fn run_timeline(
     } else {
         timer.exclude_time(end);
     }
-    open_loops.finish(plan, end).await.iter().try_for_each(|note| recorder.note(note))?;
+    open_loops.finish(plan, end).await.iter().try_for_each(|note| recorder.record_note(note))?;
     machine.record(delays.finish().await?, recorder)?;
     let is_available = has_recovered && plan.suite.expects_recovery();
     let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
     let was_crowded_out = cpu_share::was_crowded_out(machine.period, cpu_time_before);
-    LoadPeriod { period, recovery, machine: machine.period, was_crowded_out }
+    LoadPeriod { period, recovery, stalls: machine.period, was_crowded_out }
         .record_gaps(plan, recorder)?;
     if let Some(lan) = plan.suite.lan() {
-        fault::measure_wan(&lan, &supervisor.cluster.links().carried()).context("`cluster.lan`")?;
+        fault::measure_wan(&lan, &supervisor.cluster.links().packet_counters())
+            .context("`cluster.lan`")?;
     }
     if let Some(wan) = plan.suite.wan() {
-        recorder.note(&fault::measure_wan(&wan, &supervisor.cluster.links().carried())?)?;
+        recorder.record_note(&fault::measure_wan(
+            &wan,
+            &supervisor.cluster.links().packet_counters(),
+        )?)?;
     }
     Ok((generators, timer))
 }
@@ -148,8 +152,8 @@ impl<'r> TimelineRunner<'_, 'r> {
     async fn stop(self) -> Result<Vec<SharedGenerator>> {
         self.workers.request_stop();
         // Release any test command that is waiting for a pause in the faults.
-        drop(self.quiet);
-        self.supervisor.cluster.supervising(self.workers.finish()).await?
+        drop(self.quiet_periods);
+        self.supervisor.cluster.supervise_during(self.workers.finish()).await?
     }
 
     /// Whether the clients may work for longer than planned.
@@ -165,11 +169,11 @@ impl<'r> TimelineRunner<'_, 'r> {
         if !self.may_extend() || self.supervisor.scheduler.has_overdue_fault() {
             return Ok(());
         }
-        let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
+        let operations_max = self.run.recorder.counts().invoked + EXTRA_OPERATIONS_MAX;
         let mut watch = StabilityWatch::start();
         while !watch.is_over(self.supervisor).await? {
-            if self.run.recorder.tally().invoked >= operations_max {
-                return self.run.recorder.not_checked(
+            if self.run.recorder.counts().invoked >= operations_max {
+                return self.run.recorder.record_unchecked(
                     "whether restarted nodes stay up under load: give the clients a `rate`",
                 );
             }
@@ -187,14 +191,14 @@ impl<'r> TimelineRunner<'_, 'r> {
     async fn run_steps(&mut self) -> Result<()> {
         while self.await_next_step().await? {
             self.postpone_next_step().await?;
-            if let Some(step) = self.timeline.take(self.position()) {
-                self.step(step).await?;
+            if let Some(step) = self.timeline.pop_step(self.position()) {
+                self.execute_step(step).await?;
             }
         }
         Ok(())
     }
 
-    async fn step(&mut self, step: TimelineStep) -> Result<()> {
+    async fn execute_step(&mut self, step: TimelineStep) -> Result<()> {
         if let TimelineStep::Phase(phase) = &step {
             self.abandonment.set_active(*phase == Phase::Faults);
         }
@@ -203,23 +207,23 @@ impl<'r> TimelineRunner<'_, 'r> {
             TimelineStep::Phase(Phase::Over) => Ok(()),
             TimelineStep::Phase(phase) => {
                 if phase == Phase::Faults {
-                    self.leaders.start(self.run.plan.suite.node_names());
+                    self.leader_changes.start(self.run.plan.suite.node_names());
                 }
-                self.run.phase(phase.name())
+                self.run.begin_phase(phase.name())
             }
             TimelineStep::Begin(_) if let Some(session) = self.run.session => {
-                self.serve(session).await
+                self.serve_session(session).await
             }
             TimelineStep::Begin(number) => {
                 let fault = self.planned_fault(number)?;
-                if self.quiet.admit(fault)? {
+                if self.quiet_periods.admit(fault)? {
                     let fault = self.supervisor.with_spares_replaced(fault, self.position())?;
                     self.supervisor.scheduler.begin(&mut self.supervisor.cluster, &fault).await?;
                 } else {
                     let reason = "a test command ran ANTITHESIS_STOP_FAULTS";
-                    self.supervisor.scheduler.skip(fault, reason)?;
+                    self.supervisor.scheduler.record_skipped(fault, reason)?;
                 }
-                self.run.progress.fault();
+                self.run.progress.count_fault();
                 Ok(())
             }
             TimelineStep::End(number) => {
@@ -229,7 +233,7 @@ impl<'r> TimelineRunner<'_, 'r> {
     }
 
     /// Serves fault requests from the control socket until the interactive session ends. The timeline pauses meanwhile.
-    async fn serve(&mut self, session: &LiveSession) -> Result<()> {
+    async fn serve_session(&mut self, session: &LiveSession) -> Result<()> {
         let position = self.position();
         let mut controller = Controller::start(session, self.supervisor)?;
         while Box::pin(controller.serve(self.supervisor, POLL_INTERVAL)).await? {
@@ -249,11 +253,12 @@ impl<'r> TimelineRunner<'_, 'r> {
         loop {
             self.poll().await?;
             self.supervisor.scheduler.advance_scenario(&mut self.supervisor.cluster).await?;
-            let awaits_operations = self.timeline.waits();
+            let awaits_operations = self.timeline.awaits_operations();
             if awaits_operations {
-                self.timeline.reached(self.run.recorder.tally().invoked, self.position());
+                self.timeline
+                    .observe_operation_count(self.run.recorder.counts().invoked, self.position());
             }
-            let Some(at) = self.timeline.next() else { return Ok(false) };
+            let Some(at) = self.timeline.next_step_time() else { return Ok(false) };
             let due = self.start + self.delay + at;
             if Instant::now() >= due {
                 return Ok(true);
@@ -269,7 +274,7 @@ impl<'r> TimelineRunner<'_, 'r> {
         let (due, earlier_delay, mut was_announced) = (Instant::now(), self.delay, false);
         while let Some(awaited) = self.wait_reason(due.elapsed())? {
             if due.elapsed() > SILENT_DELAY_MAX && !std::mem::replace(&mut was_announced, true) {
-                self.run.progress.note(&format!("the faults wait for {awaited}"));
+                self.run.progress.print_note(&format!("the faults wait for {awaited}"));
             }
             sleep(FAST_POLL_INTERVAL).await;
             self.poll().await?;
@@ -290,12 +295,12 @@ impl<'r> TimelineRunner<'_, 'r> {
                 awaited.map(|it| format!("{it} (`timeouts.warm-up`)"))
             }
             Some(TimelineStep::Begin(_) | TimelineStep::Phase(Phase::Over))
-                if !is_futile && self.gate.is_closed(waited) =>
+                if !is_futile && self.recovery_gate.is_closed(waited) =>
             {
                 Some("the application to serve (`recovery-seconds`)".to_owned())
             }
             Some(TimelineStep::Begin(number))
-                if self.quiet.postpones(self.planned_fault(number)?, waited) =>
+                if self.quiet_periods.postpones(self.planned_fault(number)?, waited) =>
             {
                 Some("the end of a test command's quiet period".to_owned())
             }
@@ -329,11 +334,11 @@ impl<'r> TimelineRunner<'_, 'r> {
             return Ok(());
         }
         self.last_poll = Some(Instant::now());
-        let successes = self.run.recorder.tally().ok;
+        let successes = self.run.recorder.counts().ok;
         if successes > self.success_count {
             (self.success_count, self.last_success_at) = (successes, Instant::now());
         }
-        self.machine.sample(self.start.elapsed(), &self.supervisor.cluster);
+        self.machine_load.sample(self.start.elapsed(), &self.supervisor.cluster);
         self.supervisor.poll().await?;
         let now = self.position();
         let may_scale =
@@ -341,13 +346,13 @@ impl<'r> TimelineRunner<'_, 'r> {
         if let Some(scaling) = self.scaling.as_mut().filter(|_| may_scale) {
             scaling.poll(now, self.supervisor).await?;
         }
-        if self.quiet.is_requested()? {
+        if self.quiet_periods.is_requested()? {
             // The timeline pauses while the healed nodes restart.
             let start = Instant::now();
-            self.supervisor.scheduler.heal(&mut self.supervisor.cluster).await?;
+            self.supervisor.scheduler.heal_all(&mut self.supervisor.cluster).await?;
             self.delay += start.elapsed();
-            self.quiet.grant()?;
+            self.quiet_periods.grant()?;
         }
-        self.workers.poll()
+        self.workers.reap_finished()
     }
 }

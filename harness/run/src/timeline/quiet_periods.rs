@@ -24,15 +24,20 @@ pub(crate) struct QuietPeriods {
     workloads: Vec<Arc<dyn Workload>>,
     quiet_until: Instant,
     /// Before this time no request is granted.
-    faulty_until: Instant,
+    no_grant_before: Instant,
     /// The indexes of the entries in the suite's `faults` that have injected a fault.
-    begun: BTreeSet<usize>,
+    begun_entries: BTreeSet<usize>,
 }
 
 impl QuietPeriods {
     pub(crate) fn listen(workloads: &[Arc<dyn Workload>]) -> Result<QuietPeriods> {
         let (workloads, now, begun) = (workloads.to_vec(), Instant::now(), BTreeSet::new());
-        let periods = QuietPeriods { workloads, quiet_until: now, faulty_until: now, begun };
+        let periods = QuietPeriods {
+            workloads,
+            quiet_until: now,
+            no_grant_before: now,
+            begun_entries: begun,
+        };
         let result = periods.channels().try_for_each(|channel| channel.set_listening(true));
         result.context("failed to create the program for ANTITHESIS_STOP_FAULTS")?;
         Ok(periods)
@@ -49,7 +54,7 @@ impl QuietPeriods {
 
     /// Whether a request is waiting, so that the caller should heal all faults and call [`QuietPeriods::grant`].
     pub(crate) fn is_requested(&self) -> Result<bool> {
-        Ok(Instant::now() >= self.faulty_until && !self.pending()?.is_empty())
+        Ok(Instant::now() >= self.no_grant_before && !self.pending()?.is_empty())
     }
 
     /// Begins or extends a quiet period. *Requires* that no fault is active.
@@ -64,8 +69,9 @@ impl QuietPeriods {
     /// Whether `fault`, planned for `waited` ago, should wait for the period to end. If so, holds back test commands.
     pub(crate) fn postpones(&self, fault: &PlannedFault, waited: Duration) -> bool {
         let left = self.quiet_until.saturating_duration_since(Instant::now());
-        let waits =
-            !left.is_zero() && waited + left < WAIT_MAX && !self.begun.contains(&fault.spec);
+        let waits = !left.is_zero()
+            && waited + left < WAIT_MAX
+            && !self.begun_entries.contains(&fault.spec);
         self.channels().for_each(|channel| channel.hold_commands(waits));
         waits
     }
@@ -77,8 +83,9 @@ impl QuietPeriods {
             return Ok(false);
         }
         // Frequent faults must not keep a request waiting for ever.
-        if self.begun.insert(fault.spec) || self.pending()?.is_empty() {
-            self.faulty_until = self.faulty_until.max(now + fault.lasting.min(FAULT_LENGTH_MIN));
+        if self.begun_entries.insert(fault.spec) || self.pending()?.is_empty() {
+            self.no_grant_before =
+                self.no_grant_before.max(now + fault.lasting.min(FAULT_LENGTH_MIN));
             return Ok(true);
         }
         Ok(false)

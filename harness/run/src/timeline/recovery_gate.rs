@@ -26,7 +26,7 @@ impl RecoveryGate {
             let tracker = config.workload.build().hooks().and_then(RunHooks::recovery_tracker);
             let Some(tracker) = tracker else { continue };
             let tracker = Arc::new(Mutex::new(tracker));
-            recorder.observe(Arc::<Mutex<RecoveryTracker>>::downgrade(&tracker));
+            recorder.add_observer(Arc::<Mutex<RecoveryTracker>>::downgrade(&tracker));
             gate.trackers.push(tracker);
             gate.request_timeout = gate.request_timeout.max(config.timeout);
         }

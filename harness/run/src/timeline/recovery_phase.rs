@@ -25,7 +25,7 @@ const RETRY_PAUSE_MAX: Duration = Duration::from_secs(2);
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum RecoveryState {
     /// It has been available since this time, in nanoseconds since the run began.
-    ServingSince(u64),
+    AvailableSince(u64),
     /// It is not available yet. The text names the operation that has not succeeded, such as "read of bank".
     Awaiting(String),
 }
@@ -45,14 +45,20 @@ impl TimelineRunner<'_, '_> {
     pub(super) async fn await_blocked_clients(&mut self) -> Result<()> {
         let run = self.run;
         // Only faults that intercept the disk simulate a power loss.
-        let loses_replies = run.plan.faults.iter().any(|it| it.act.has(FaultTag::InterceptsDisk));
+        let loses_replies =
+            run.plan.faults.iter().any(|it| it.act.has_tag(FaultTag::InterceptsDisk));
         if !(loses_replies && run.plan.suite.expects_recovery() && self.may_extend()) {
             return Ok(());
         }
-        while run.clients.workloads.iter().any(|it| !run.service.of(&**it).blocked.is_empty())
+        while run
+            .clients
+            .workloads
+            .iter()
+            .any(|it| !run.availability.stats_of(&**it).blocked_processes.is_empty())
             && !self.workers.is_empty()
             && !self.supervisor.scheduler.has_seen_crash()
-            && let RecoveryState::Awaiting(_) = RecoveryState::of(self.supervisor, &self.workers)
+            && let RecoveryState::Awaiting(_) =
+                RecoveryState::current(self.supervisor, &self.workers)
         {
             sleep(POLL_INTERVAL).await;
             self.poll().await?;
@@ -73,15 +79,16 @@ impl TimelineRunner<'_, '_> {
             return Ok(true);
         }
         let may_extend = self.may_extend();
-        let operations_max = self.run.recorder.tally().invoked + EXTRA_OPERATIONS_MAX;
+        let operations_max = self.run.recorder.counts().invoked + EXTRA_OPERATIONS_MAX;
         let mut retries = timer.retries(self.supervisor);
         while !self.supervisor.scheduler.has_seen_crash()
             && !self.supervisor.scheduler.has_overdue_fault()
         {
-            match RecoveryState::of(self.supervisor, &self.workers) {
-                RecoveryState::ServingSince(time) => {
-                    let end =
-                        self.run.recorder.clock().beginning() + Duration::from_nanos(time) + length;
+            match RecoveryState::current(self.supervisor, &self.workers) {
+                RecoveryState::AvailableSince(time) => {
+                    let end = self.run.recorder.clock().started_at()
+                        + Duration::from_nanos(time)
+                        + length;
                     if Instant::now() >= end {
                         break;
                     }
@@ -89,7 +96,8 @@ impl TimelineRunner<'_, '_> {
                 }
                 RecoveryState::Awaiting(operation) => {
                     let why = format!("no {operation} has succeeded since the last fault");
-                    let may_wait = may_extend && self.run.recorder.tally().invoked < operations_max;
+                    let may_wait =
+                        may_extend && self.run.recorder.counts().invoked < operations_max;
                     if !(may_wait && retries.wait_to_retry(self.supervisor, &why).await?) {
                         self.record_missing_traffic(&operation, may_wait)?;
                         return Ok(false);
@@ -111,21 +119,21 @@ impl TimelineRunner<'_, '_> {
         let text = format!("the clients stopped before any {operation} succeeded again");
         if has_timed_out && !may_miss_leader {
             let detail = format!("`timeouts.recovery` ran out, and {text}");
-            self.run.recorder.gap(Reason::NotRecovered.because(detail))
+            self.run.recorder.record_gap(Reason::NotRecovered.because(detail))
         } else {
-            self.run.recorder.not_checked(format!("traffic after the recovery: {text}"))
+            self.run.recorder.record_unchecked(format!("traffic after the recovery: {text}"))
         }
     }
 }
 
 impl RecoveryState {
     /// Returns the state of the workload that recovers last.
-    pub(crate) fn of(supervisor: &mut Supervisor<'_>, workers: &Workers) -> RecoveryState {
+    pub(crate) fn current(supervisor: &mut Supervisor<'_>, workers: &Workers) -> RecoveryState {
         let run = supervisor.run;
         let members = supervisor.members().into_iter().map(|(name, _)| name);
         let nodes: Vec<_> =
             members.filter(|name| supervisor.cluster.is_running_or_restarting(name)).collect();
-        let mut latest = RecoveryState::ServingSince(0);
+        let mut latest = RecoveryState::AvailableSince(0);
         for (index, workload) in run.clients.workloads.iter().enumerate() {
             if nodes.is_empty() || !workers.runs_workload(index) {
                 continue;
@@ -135,8 +143,11 @@ impl RecoveryState {
             let window = run.plan.suite.workloads[index].timeout + RETRY_PAUSE_MAX;
             let recent_since = run.recorder.clock().now().saturating_sub(window.as_nanos() as u64);
             let traffic = ExpectedTraffic { nodes: &nodes, pinned, recent_since };
-            latest = latest
-                .max(traffic.recovery(workload.describe().keyspace, &run.service.of(&**workload)));
+            latest =
+                latest.max(traffic.recovery(
+                    workload.describe().keyspace,
+                    &run.availability.stats_of(&**workload),
+                ));
         }
         latest
     }
@@ -160,7 +171,7 @@ impl ExpectedTraffic<'_> {
                 states.push(required_recovery(after_faults, operation));
             }
         }
-        for (kind, series) in stats.required() {
+        for (kind, series) in stats.required_kinds() {
             let operation = format!("{kind} of {keyspace}");
             states.extend(self.recovery_if_attempted(stats, series.cluster, operation));
             for node in stats.peers(kind).into_iter().filter(|node| self.is_running(node)) {
@@ -171,7 +182,7 @@ impl ExpectedTraffic<'_> {
         if let Some(first) = states.iter().position(|it| matches!(it, RecoveryState::Awaiting(_))) {
             return states.swap_remove(first);
         }
-        states.into_iter().fold(RecoveryState::ServingSince(stats.healed_at), Ord::max)
+        states.into_iter().fold(RecoveryState::AvailableSince(stats.healed_at), Ord::max)
     }
 
     fn is_running(&self, node: &str) -> bool {
@@ -191,13 +202,13 @@ impl ExpectedTraffic<'_> {
                 .then_some(RecoveryState::Awaiting(operation));
         };
         let idle = after_faults.first_attempt?.saturating_sub(stats.all.cluster.first_success?);
-        Some(RecoveryState::ServingSince(success - idle))
+        Some(RecoveryState::AvailableSince(success - idle))
     }
 }
 
 fn required_recovery(after_faults: OperationsAfterFaults, operation: String) -> RecoveryState {
     let first_success = after_faults.first_success;
-    first_success.map_or(RecoveryState::Awaiting(operation), RecoveryState::ServingSince)
+    first_success.map_or(RecoveryState::Awaiting(operation), RecoveryState::AvailableSince)
 }
 
 #[cfg(test)]
@@ -229,7 +240,7 @@ mod tests {
         ] {
             assert_eq!(
                 recovery(steps, &[], 0),
-                RecoveryState::ServingSince(after_faults),
+                RecoveryState::AvailableSince(after_faults),
                 "{steps}"
             );
         }
@@ -264,7 +275,7 @@ mod tests {
             "write cas! [ ] write cas!",
         ] {
             let state = recovery(steps, &["n1", "n2"], 0);
-            assert!(matches!(state, RecoveryState::ServingSince(_)), "{steps}: {state:?}");
+            assert!(matches!(state, RecoveryState::AvailableSince(_)), "{steps}: {state:?}");
         }
     }
 
@@ -272,10 +283,10 @@ mod tests {
     fn clients_get_time_to_return_to_a_node() {
         let steps = "write write@n2 write write@n2 [ ] write";
         assert!(matches!(recovery(steps, &[], 10), RecoveryState::Awaiting(_)));
-        assert_eq!(recovery(steps, &[], 11), RecoveryState::ServingSince(13));
+        assert_eq!(recovery(steps, &[], 11), RecoveryState::AvailableSince(13));
         assert_eq!(
             recovery(&format!("{steps} write@n2"), &[], 99),
-            RecoveryState::ServingSince(15)
+            RecoveryState::AvailableSince(15)
         );
     }
 
@@ -283,6 +294,6 @@ mod tests {
     fn a_node_that_clients_have_left_is_not_awaited() {
         let steps = "write write@n2 write write@n2 [ ] write!@n2 write";
         assert!(matches!(recovery(steps, &[], 13), RecoveryState::Awaiting(_)));
-        assert_eq!(recovery(steps, &[], 14), RecoveryState::ServingSince(15));
+        assert_eq!(recovery(steps, &[], 14), RecoveryState::AvailableSince(15));
     }
 }

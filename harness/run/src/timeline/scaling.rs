@@ -11,7 +11,7 @@ use cluster::Cluster;
 use cluster::tasks::{JoinHandle, spawn};
 use plan::Plan;
 use plan::fault::Act;
-use plan::scale::{Autoscaler, Decision, LoadSurvey, Meter, Observation, ScalingAction};
+use plan::scale::{Autoscaler, Decision, LoadMeter, LoadSurvey, Observation, ScalingAction};
 use plan::schedule::PlannedFault;
 use plan::through_yaml::parse_entry;
 use serde_json::json;
@@ -23,19 +23,19 @@ use crate::supervisor::Supervisor;
 const CHANGE_WAIT_MAX: Duration = Duration::from_secs(20);
 
 pub(crate) struct Scaling {
-    meter: Meter,
+    meter: LoadMeter,
     scaler: Autoscaler,
     /// The interval between two measurements of the load.
     interval: Duration,
     next_survey: Duration,
     /// The fault phase, as times since the clients started.
-    phase: Range<Duration>,
+    fault_phase: Range<Duration>,
     /// All nodes, in the order in which they join. They leave in the opposite one.
     nodes: Vec<String>,
     /// A pending query for the load of all members.
     load_query: Option<JoinHandle<LoadSurvey>>,
     /// The membership change in progress: its fault number, and when it was decided.
-    change: Option<(u64, Duration)>,
+    pending_change: Option<(u64, Duration)>,
     /// The fault number for the next change, above those of all planned faults.
     next_fault: u64,
     /// The index under which changes are recorded, one past the entries of the suite's `faults`.
@@ -44,19 +44,19 @@ pub(crate) struct Scaling {
 
 impl Scaling {
     /// Returns `None` unless the suite has a `cluster.scale` policy.
-    pub(crate) fn of(plan: &Plan) -> Option<Scaling> {
+    pub(crate) fn from_plan(plan: &Plan) -> Option<Scaling> {
         let policy = plan.suite.cluster.scale.clone()?;
         let (phases, nodes) = (&plan.suite.phases, plan.suite.node_names());
         let last = plan.faults.iter().map(|fault| fault.fault).max();
         Some(Scaling {
-            meter: Meter::new(nodes.iter().cloned()),
+            meter: LoadMeter::new(nodes.iter().cloned()),
             interval: policy.every,
             scaler: Autoscaler::new(policy),
             next_survey: phases.warm_up,
-            phase: phases.warm_up..phases.warm_up + phases.faults,
+            fault_phase: phases.warm_up..phases.warm_up + phases.faults,
             nodes,
             load_query: None,
-            change: None,
+            pending_change: None,
             next_fault: last.unwrap_or(0) + 1,
             entry: plan.suite.faults.len(),
         })
@@ -71,25 +71,25 @@ impl Scaling {
     ) -> Result<()> {
         let Supervisor { run, cluster, scheduler, .. } = supervisor;
         self.follow_change(now, cluster, scheduler).await?;
-        if self.load_query.is_none() && now >= self.next_survey && self.phase.contains(&now) {
+        if self.load_query.is_none() && now >= self.next_survey && self.fault_phase.contains(&now) {
             let nodes = cluster.addresses().into_values().collect();
             self.load_query = Some(spawn(cluster.target.require_keyspaces()?.survey_load(nodes)));
             self.next_survey = now + self.interval;
         }
         let Some(query) = self.load_query.take_if(|task| task.is_finished()) else { return Ok(()) };
         let mut survey = query.await?;
-        if !self.phase.contains(&now) {
+        if !self.fault_phase.contains(&now) {
             return Ok(());
         }
-        if self.change.is_some() {
+        if self.pending_change.is_some() {
             survey.change.get_or_insert_with(|| "the last change has yet to begin".to_owned());
         }
-        let observation = self.meter.add(now, &survey);
+        let observation = self.meter.observe(now, &survey);
         let decision = self.scaler.decide(&observation);
-        run.recorder.note(&self.note(&decision, &observation))?;
+        run.recorder.record_note(&self.decision_note(&decision, &observation))?;
         if decision.action != ScalingAction::Hold {
             let change = self.plan_change(decision.action, now);
-            self.change = Some((self.next_fault, now));
+            self.pending_change = Some((self.next_fault, now));
             self.next_fault += 1;
             scheduler.begin(cluster, &change).await?;
         }
@@ -103,11 +103,11 @@ impl Scaling {
         cluster: &mut Cluster,
         scheduler: &mut FaultScheduler,
     ) -> Result<()> {
-        let Some((number, since)) = self.change else { return Ok(()) };
+        let Some((number, since)) = self.pending_change else { return Ok(()) };
         if scheduler.is_in_progress(number) && now < since + CHANGE_WAIT_MAX {
             return Ok(());
         }
-        self.change = None;
+        self.pending_change = None;
         scheduler.end(cluster, number).await
     }
 
@@ -120,7 +120,7 @@ impl Scaling {
         unplanned_fault(self.next_fault, self.entry, at, CHANGE_WAIT_MAX, act)
     }
 
-    fn note(&self, decision: &Decision, observation: &Observation) -> Scale {
+    fn decision_note(&self, decision: &Decision, observation: &Observation) -> Scale {
         Scale {
             decision: match decision.action {
                 ScalingAction::Hold => ScaleDecision::Hold,
@@ -150,7 +150,7 @@ mod tests {
     fn nodes_leave_in_the_opposite_order_of_joining_and_share_no_number_with_a_fault() {
         let text = EmbeddedSuite::named("elastic").expect("it is embedded").text;
         let plan = Plan::resolve(Suite::parse("elastic", text).expect("it is valid"), 1);
-        let scaling = Scaling::of(&plan).expect("its suite asks for it");
+        let scaling = Scaling::from_plan(&plan).expect("its suite asks for it");
         let mut nodes = plan.suite.node_names();
         let join = scaling.plan_change(ScalingAction::Grow, Duration::ZERO);
         assert!(plan.faults.iter().all(|fault| fault.fault < join.fault));

@@ -20,7 +20,7 @@ use crate::history::recorder::Recorder;
 /// Fewer operations allow no conclusion.
 const DEMAND_MIN: usize = 20;
 /// Stalls of the machine lower the expected number of operations, but at most to this fraction.
-const USABLE_MIN: f64 = 0.25;
+const USABLE_FRACTION_MIN: f64 = 0.25;
 /// A shorter period may lie within one burst of other programs' work, and so be stalled more than the average.
 const BURST: Duration = Duration::from_secs(10);
 
@@ -30,7 +30,7 @@ pub(super) struct LoadPeriod {
     /// For how long the cluster was available at the end of `period`. Zero if it did not recover, or need not.
     pub(super) recovery: Duration,
     /// For how long the machine stalled the nodes and the harness in that period.
-    pub(super) machine: Period,
+    pub(super) stalls: Period,
     /// Whether other programs kept the run from the CPUs.
     pub(super) was_crowded_out: bool,
 }
@@ -39,7 +39,7 @@ pub(super) struct LoadPeriod {
 #[derive(Default)]
 struct LoadCounts<'h> {
     /// Whether a definite error may be the right answer to any operation.
-    may_refuse: bool,
+    expects_errors: bool,
     length: u64,
     /// The sum of the times that clients waited for replies.
     waited: u64,
@@ -55,14 +55,15 @@ impl LoadPeriod {
             return Ok(());
         }
         if self.was_crowded_out && plan.suite.workloads.iter().any(|config| config.rate.is_none()) {
-            recorder.not_checked("the load of an idle machine, because this one was busy")?;
+            recorder.record_unchecked("the load of an idle machine, because this one was busy")?;
         }
-        let history = recorder.history()?;
-        let mut gaps = plan.suite.workloads.iter().filter_map(|config| self.gap(config, &history));
-        gaps.try_for_each(|gap| recorder.gap(gap))
+        let history = recorder.read_history()?;
+        let mut gaps =
+            plan.suite.workloads.iter().filter_map(|config| self.low_load_gap(config, &history));
+        gaps.try_for_each(|gap| recorder.record_gap(gap))
     }
 
-    fn gap(&self, config: &Load, history: &History) -> Option<Gap> {
+    fn low_load_gap(&self, config: &Load, history: &History) -> Option<Gap> {
         let spec = config.workload.without_command();
         // Test commands take as long as they like, and report their own failures.
         if matches!(spec, WorkloadSpec::TestTemplate(_)) {
@@ -73,7 +74,7 @@ impl LoadPeriod {
             |op: &&Operation| op.key.as_deref().is_some_and(|key| is_in_keyspace(keyspace, key));
         let operations: Vec<_> = history.operations().iter().filter(is_own).collect();
         let mut counts = LoadCounts {
-            may_refuse: matches!(spec, WorkloadSpec::Custom(_)),
+            expects_errors: matches!(spec, WorkloadSpec::Custom(_)),
             ..LoadCounts::default()
         };
         for period in self.periods_without_faults(history) {
@@ -110,7 +111,8 @@ impl LoadPeriod {
 
     /// Returns the fraction of a period of this `length` in which the machine did not stall the run.
     fn usable_share(&self, length: Duration) -> f64 {
-        let share = (1.0 - self.machine.lost.div_duration_f64(self.machine.length)).max(USABLE_MIN);
+        let share = (1.0 - self.stalls.stall_time.div_duration_f64(self.stalls.length))
+            .max(USABLE_FRACTION_MIN);
         if self.was_crowded_out { share * length.div_duration_f64(BURST).min(1.0) } else { share }
     }
 
@@ -135,7 +137,7 @@ impl<'h> LoadCounts<'h> {
         let working: BTreeSet<_> =
             ended().filter(|op| op.is_ok()).map(|op| (&op.node, &op.f)).collect();
         // Expected errors are no failures: a follower may reject all writes, and conflicting transactions abort.
-        let may_refuse = self.may_refuse;
+        let may_refuse = self.expects_errors;
         let is_failure = |op: &&Operation| {
             !op.is_ok()
                 && working.contains(&(&op.node, &op.f))
@@ -185,12 +187,12 @@ mod tests {
             Duration::from_secs(if was_crowded_out { 9 } else { 0 }),
         );
         let time = LoadPeriod {
-            machine,
+            stalls: machine,
             period: 0..10_000 * MS,
             recovery: Duration::ZERO,
             was_crowded_out,
         };
-        time.gap(&suite.workloads[0], &history).map(|it| match it {
+        time.low_load_gap(&suite.workloads[0], &history).map(|it| match it {
             Gap::Undecided(it) => it.reason.name(),
             Gap::Scope(_) => "scope",
         })
@@ -213,8 +215,12 @@ mod tests {
     fn a_short_period_demands_less_only_of_a_run_that_was_crowded_out() {
         let share = |was_crowded_out, seconds| {
             let machine = Period::new(Duration::from_secs(20), Duration::from_secs(10));
-            let time =
-                LoadPeriod { period: 0..0, recovery: Duration::ZERO, machine, was_crowded_out };
+            let time = LoadPeriod {
+                period: 0..0,
+                recovery: Duration::ZERO,
+                stalls: machine,
+                was_crowded_out,
+            };
             (time.usable_share(Duration::from_secs(seconds)) * 100.0).round() as u32
         };
         assert_eq!([share(true, 2), share(true, 15), share(false, 2)], [10, 50, 50]);

@@ -36,7 +36,8 @@ impl WarmUp {
     /// Starts to observe the recorded events. *Requires* that no worker has started.
     pub(crate) fn watch(plan: &Plan, recorder: &Recorder) -> WarmUp {
         let mut pending = Vec::new();
-        let configs = if plan.awaits_updates() { &plan.suite.workloads[..] } else { &[] };
+        let configs =
+            if plan.faults_await_first_writes() { &plan.suite.workloads[..] } else { &[] };
         for (index, config) in configs.iter().enumerate() {
             let kinds =
                 OperationSampler::new(plan, index, None).sample_kinds_until(&OperationKind::Update);
@@ -50,7 +51,7 @@ impl WarmUp {
         }
         pending.retain(|workload| !workload.missing.is_empty());
         let pending = Arc::new(Mutex::new(pending));
-        recorder.observe(Arc::<Mutex<Vec<PendingWorkload>>>::downgrade(&pending));
+        recorder.add_observer(Arc::<Mutex<Vec<PendingWorkload>>>::downgrade(&pending));
         WarmUp { pending, timeout: plan.suite.timeouts.warm_up() }
     }
 
@@ -83,7 +84,7 @@ impl PendingWorkload {
         }
         let Some(kind) = self.in_flight.remove(&event.process) else { return };
         self.has_completions = true;
-        let has_succeeded = event.kind == Kind::Ok && kind.is_shown_by(&event.f, &event.value);
+        let has_succeeded = event.kind == Kind::Ok && kind.is_confirmed_by(&event.f, &event.value);
         let is_violation = event.kind == Kind::Fail && is_test_command(&kind);
         if has_succeeded || is_violation {
             self.missing.retain(|missing| *missing != kind);
@@ -97,7 +98,7 @@ pub(crate) fn record_early_faults(
     workload: &dyn Workload,
     history: &History,
 ) -> Result<()> {
-    if run.plan.awaits_updates() || run.plan.faults.is_empty() {
+    if run.plan.faults_await_first_writes() || run.plan.faults.is_empty() {
         return Ok(());
     }
     let workload_history = WorkloadHistory::new(workload, history);
@@ -108,7 +109,7 @@ pub(crate) fn record_early_faults(
     if required.iter().all(has_succeeded) {
         return Ok(());
     }
-    run.recorder.not_checked(format!(
+    run.recorder.record_unchecked(format!(
         "{}: whether the first fault loses data, because it came before any acknowledged update",
         workload_history.keyspace
     ))

@@ -5,12 +5,12 @@ use std::io::{self, Read};
 use std::os::unix::fs::{MetadataExt, lchown, symlink};
 use std::path::Path;
 
-use super::erase::{Erased, erase, files_below, measure};
+use super::erase::{DataSize, erase, files_below, measure};
 use super::ledger::ROOM;
 
 /// Replaces the contents of `to` with those of `from`, and returns their size.
 /// *Requires* that no process writes to either directory.
-pub(super) fn mirror(from: &Path, to: &Path) -> io::Result<Erased> {
+pub(super) fn mirror(from: &Path, to: &Path) -> io::Result<DataSize> {
     erase(to)?;
     // A node that has just started may not have its directory yet.
     if from.exists() {

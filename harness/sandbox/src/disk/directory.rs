@@ -17,7 +17,7 @@ use super::copy::{copy_entries, count_changed, mirror};
 use super::corruption::corrupt;
 use super::erase::files_below;
 use super::recording::{CrashPoint, Model, Recorder, RecorderOptions, Recording};
-use super::{Damage, Erased, LossReport, Lost, MountedDisk, Remains, erase, power_loss};
+use super::{Damage, DataSize, LossReport, Lost, MountedDisk, Remains, erase, power_loss};
 use crate::disk::CorruptionMode;
 
 /// A node's data directory. Changes of data require that the node is stopped, and a copy that it is paused.
@@ -110,7 +110,7 @@ impl DataDirectory {
     }
 
     /// Deletes all data. The file `wiped` tells the node's start command that this is not a first start.
-    pub fn erase(&self) -> Result<Erased> {
+    pub fn erase(&self) -> Result<DataSize> {
         let erased = self.change("erase", || {
             self.refuse_hard_links()?;
             Ok(erase(&self.path)?)
@@ -131,7 +131,7 @@ impl DataDirectory {
     }
 
     /// Saves a copy for a rollback, and returns its size.
-    pub fn save_copy(&self) -> Result<Erased> {
+    pub fn save_copy(&self) -> Result<DataSize> {
         self.change("copy", || Ok(mirror(&self.path, &self.copy)?))
     }
 
@@ -173,7 +173,7 @@ impl DataDirectory {
     pub fn restore_crash_state(&self, model: Model, number: usize) -> Result<RestoredState> {
         self.change("discard unsynced writes in", || {
             let disk = self.mounted().context("it is not on FUSE")?;
-            let end = disk.mark()?;
+            let end = disk.current_crash_point()?;
             let recording = Recording::open(&disk.recorder()?.options.directory)?;
             let (point, classes) = (CrashPoint::at(&recording, model, end)?, recording.classes());
             let (mut digests, mut sets) = (Vec::new(), Vec::new());

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 /// What was found on a disk, or deleted from it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Erased {
+pub struct DataSize {
     /// Number of files, including those in subdirectories.
     pub files: u64,
     /// Total size of these files in bytes.
@@ -21,7 +21,7 @@ pub struct Erased {
 /// Deletes everything in `directory` for good, and leaves it empty, with its owner and rights. It may
 /// be a mounted disk. *Requires* that no process writes there any more. *Returns* what was deleted, or
 /// zeros if the directory does not exist.
-pub fn erase(directory: &Path) -> io::Result<Erased> {
+pub fn erase(directory: &Path) -> io::Result<DataSize> {
     let erased = measure(directory)?;
     fs::create_dir_all(directory)?;
     for entry in entries(directory)? {
@@ -38,8 +38,8 @@ pub fn erase(directory: &Path) -> io::Result<Erased> {
 }
 
 /// Measures the files below `directory`. Links are not followed.
-pub fn measure(directory: &Path) -> io::Result<Erased> {
-    let mut sum = Erased::default();
+pub fn measure(directory: &Path) -> io::Result<DataSize> {
+    let mut sum = DataSize::default();
     for (_, about) in files_below(directory)? {
         sum.files += 1;
         sum.bytes += about.len();
@@ -91,7 +91,7 @@ mod tests {
         fs::write(disk.join("log"), "12345").unwrap();
         fs::write(disk.join("tables/level 0/1"), "123").unwrap();
         assert_eq!(count_entries(&disk).unwrap(), 2);
-        assert_eq!(erase(&disk).unwrap(), Erased { files: 2, bytes: 8 });
+        assert_eq!(erase(&disk).unwrap(), DataSize { files: 2, bytes: 8 });
         assert!(disk.is_dir());
         assert_eq!(count_entries(&disk).unwrap(), 0);
     }
@@ -113,6 +113,6 @@ mod tests {
         let scratch = tempfile::tempdir().unwrap();
         let disk = scratch.path().join("data");
         assert_eq!(count_entries(&disk).unwrap(), 0);
-        assert_eq!(erase(&disk).unwrap(), Erased::default());
+        assert_eq!(erase(&disk).unwrap(), DataSize::default());
     }
 }

@@ -15,10 +15,10 @@
 //! | type | file | purpose |
 //! |---|---|---|
 //! | `DataDirectory` | `directory.rs` | makes every change to a stopped node's files, within the run |
-//! | [`Erased`] | `erase.rs` | data deleted for good |
+//! | [`DataSize`] | `erase.rs` | data deleted for good |
 //! | [`FaultyDisk`] | `faulty.rs` | the file system of a node under test |
 //! | `MountedDisk` | `mounted/` | the file system of any other server, through FUSE |
-//! | [`Orders`], [`Hits`] | `orders.rs`, `checked_numbers.rs` | which operations are to fail, and how many did |
+//! | [`DiskFaultSettings`], [`DiskFaultCounts`] | `orders.rs`, `checked_numbers.rs` | which operations are to fail, and how many did |
 //! | `Ledger`, `UnsyncedChanges` | `ledger.rs`, `book.rs` | changes that are not synced, and how to undo them |
 //! | `Power` | `power.rs` | interrupts fsyncs at a power loss |
 //! | [`Remains`] | `survival.rs` | which states a power loss can leave of a file |
@@ -49,10 +49,10 @@ mod survival;
 
 pub use corruption::{CorruptionMode, Damage, Decay, damage};
 pub use directory::{DataDirectory, RestoredState};
-pub use erase::{Erased, count_entries, erase, measure};
+pub use erase::{DataSize, count_entries, erase, measure};
 pub use faulty::FaultyDisk;
 pub use mounted::{MountedDisk, Observer, Trace};
-pub use orders::{Hits, Orders};
+pub use orders::{DiskFaultCounts, DiskFaultSettings};
 use pattern::glob;
 pub use pattern::{Breakpoint, FileOperation, FilePattern};
 pub use point::Point;

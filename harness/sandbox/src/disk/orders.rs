@@ -50,7 +50,7 @@ const STOP_MARKER: &str = "stop-at-point";
 
 /// Which operations are to fail, and how often. By default none do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Orders {
+pub struct DiskFaultSettings {
     /// Probability that a change of a file or of names fails with `EIO`.
     pub failing_writes: f64,
     /// Probability that an fsync fails with `EIO`. The data it should have made durable can still
@@ -69,7 +69,7 @@ pub struct Orders {
 
 /// How many operations were hit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hits {
+pub struct DiskFaultCounts {
     /// Changes that failed with `EIO`.
     pub failed_writes: u64,
     /// Fsyncs that failed with `EIO`.
@@ -82,13 +82,13 @@ pub struct Hits {
     pub crashes: u64,
 }
 
-impl Orders {
+impl DiskFaultSettings {
     /// Gives these orders to the nodes on `directory`, which is created if it does not exist. They
     /// apply from the next operation on. When this returns, earlier orders have no further effect,
     /// and all their hits are counted.
     ///
     /// *Panics* if a probability is not between 0 and 1.
-    pub fn give(&self, directory: &Path) -> io::Result<()> {
+    pub fn write_to(&self, directory: &Path) -> io::Result<()> {
         self.give_within(LOCK_DEADLINE, directory)
     }
 
@@ -118,9 +118,9 @@ impl Orders {
         given
     }
 
-    fn read(file: &File) -> io::Result<Orders> {
+    fn read(file: &File) -> io::Result<DiskFaultSettings> {
         let [writes, syncs, full, nanoseconds, point, seed] = checked_numbers::read(file)?;
-        Ok(Orders {
+        Ok(DiskFaultSettings {
             failing_writes: f64::from_bits(writes),
             failing_syncs: f64::from_bits(syncs),
             full: f64::from_bits(full),
@@ -132,7 +132,12 @@ impl Orders {
 
     /// Returns whether these orders can affect operations. A point to crash at affects none.
     fn concern_operations(&self) -> bool {
-        *self != Orders { seed: self.seed, crash_at: self.crash_at, ..Orders::default() }
+        *self
+            != DiskFaultSettings {
+                seed: self.seed,
+                crash_at: self.crash_at,
+                ..DiskFaultSettings::default()
+            }
     }
 
     /// Returns whether a node is to end after `step` was done to the file at `path`.
@@ -141,18 +146,18 @@ impl Orders {
     }
 }
 
-impl Hits {
+impl DiskFaultCounts {
     /// Returns what was counted on `directory` so far. All zero if no node was started on it.
-    pub fn read(directory: &Path) -> io::Result<Hits> {
+    pub fn read(directory: &Path) -> io::Result<DiskFaultCounts> {
         match File::open(directory.join("hits")) {
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Hits::default()),
-            file => Hits::of(&file?),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(DiskFaultCounts::default()),
+            file => DiskFaultCounts::of(&file?),
         }
     }
 
-    fn of(file: &File) -> io::Result<Hits> {
+    fn of(file: &File) -> io::Result<DiskFaultCounts> {
         let [failed_writes, failed_syncs, full, slow_syncs, crashes] = checked_numbers::read(file)?;
-        Ok(Hits { failed_writes, failed_syncs, full, slow_syncs, crashes })
+        Ok(DiskFaultCounts { failed_writes, failed_syncs, full, slow_syncs, crashes })
     }
 
     /// Writes these counts to `directory`, as a node with so many hits would.
@@ -161,7 +166,7 @@ impl Hits {
     }
 
     fn write(&self, file: &File) -> io::Result<()> {
-        let Hits { failed_writes, failed_syncs, full, slow_syncs, crashes } = *self;
+        let DiskFaultCounts { failed_writes, failed_syncs, full, slow_syncs, crashes } = *self;
         checked_numbers::write(file, [failed_writes, failed_syncs, full, slow_syncs, crashes])
     }
 
@@ -218,7 +223,7 @@ pub(super) struct Faults {
 
 #[derive(Debug)]
 struct Told {
-    hits: Hits,
+    hits: DiskFaultCounts,
     /// Number of random draws made so far.
     draws: u64,
 }
@@ -228,7 +233,7 @@ impl Faults {
         let (orders, hits) = (open(directory, "orders")?, open(directory, "hits")?);
         // A node that was killed while it wrote its counts has lost them. That is better than a
         // node that fails to start.
-        let told = Told { hits: Hits::of(&hits).unwrap_or_default(), draws: 0 };
+        let told = Told { hits: DiskFaultCounts::of(&hits).unwrap_or_default(), draws: 0 };
         Ok(Faults {
             orders,
             hits,
@@ -241,7 +246,7 @@ impl Faults {
     /// Delays `operation` or lets it fail, if that is ordered. Without an order this costs one
     /// short read.
     pub(super) fn strike(&self, operation: Operation) -> io::Result<()> {
-        if !Orders::read(&self.orders)?.concern_operations() {
+        if !DiskFaultSettings::read(&self.orders)?.concern_operations() {
             return Ok(());
         }
         let (orders, (longer, outcome)) =
@@ -252,11 +257,11 @@ impl Faults {
 
     /// Sleeps for `duration`, unless the power is cut or `orders` are withdrawn. Otherwise a healed fault would
     /// still block the writes that wait behind this fsync.
-    fn delay(&self, duration: Duration, orders: &Orders) -> io::Result<()> {
+    fn delay(&self, duration: Duration, orders: &DiskFaultSettings) -> io::Result<()> {
         let start = Instant::now();
         while let Some(left) = duration.checked_sub(start.elapsed()).filter(|it| !it.is_zero()) {
             let has_power = self.power.sleep(left.min(DELAY_POLL_INTERVAL));
-            if !has_power || Orders::read(&self.orders)? != *orders {
+            if !has_power || DiskFaultSettings::read(&self.orders)? != *orders {
                 break;
             }
         }
@@ -265,7 +270,7 @@ impl Faults {
 
     /// Returns whether the node is to end after `step` was done to the file at `path`.
     pub(super) fn is_last(&self, step: Step, path: &Path) -> io::Result<bool> {
-        Ok(Orders::read(&self.orders)?.end_at(step, path))
+        Ok(DiskFaultSettings::read(&self.orders)?.end_at(step, path))
     }
 
     /// Kills this process if it is to end at this point. Nothing is flushed, closed or logged, as
@@ -292,11 +297,11 @@ impl Faults {
     }
 
     /// Makes a decision by the orders in force, and counts its hits before the orders can change.
-    fn obey<T>(&self, decide: impl FnOnce(&Orders, &mut Told) -> T) -> io::Result<T> {
+    fn obey<T>(&self, decide: impl FnOnce(&DiskFaultSettings, &mut Told) -> T) -> io::Result<T> {
         // The threads of a node share one lock on the file, so they need a mutex among themselves.
         let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
         self.orders.lock()?;
-        let decided = Orders::read(&self.orders).and_then(|orders| {
+        let decided = DiskFaultSettings::read(&self.orders).and_then(|orders| {
             let before = told.hits;
             let decided = decide(&orders, &mut told);
             if told.hits != before {
@@ -311,7 +316,11 @@ impl Faults {
 
 impl Told {
     /// Returns by how much `operation` is delayed, and whether it fails.
-    fn strike(&mut self, orders: &Orders, operation: Operation) -> (Duration, Result<(), Errno>) {
+    fn strike(
+        &mut self,
+        orders: &DiskFaultSettings,
+        operation: Operation,
+    ) -> (Duration, Result<(), Errno>) {
         if operation == Operation::Sync {
             self.hits.slow_syncs += u64::from(!orders.slow_syncs.is_zero());
             let fails = self.is_hit(orders.failing_syncs, orders.seed);
@@ -351,30 +360,43 @@ mod tests {
         let scratch = tempfile::tempdir().unwrap();
         let faults = Faults::open(scratch.path()).unwrap();
         faults.strike(Operation::Write).unwrap();
-        Orders { full: 1.0, ..Orders::default() }.give(scratch.path()).unwrap();
+        DiskFaultSettings { full: 1.0, ..DiskFaultSettings::default() }
+            .write_to(scratch.path())
+            .unwrap();
         let full = faults.strike(Operation::Write).unwrap_err();
         assert_eq!(full.kind(), ErrorKind::StorageFull);
         faults.strike(Operation::Change).unwrap();
         faults.strike(Operation::Sync).unwrap();
-        Orders { failing_syncs: 1.0, failing_writes: 1.0, ..Orders::default() }
-            .give(scratch.path())
-            .unwrap();
+        DiskFaultSettings {
+            failing_syncs: 1.0,
+            failing_writes: 1.0,
+            ..DiskFaultSettings::default()
+        }
+        .write_to(scratch.path())
+        .unwrap();
         let faults = Faults::open(scratch.path()).unwrap();
         for operation in [Operation::Write, Operation::Change, Operation::Sync] {
             let failed = faults.strike(operation).unwrap_err();
             assert_eq!(failed.raw_os_error(), Some(Errno::EIO as i32));
         }
-        Orders::default().give(scratch.path()).unwrap();
+        DiskFaultSettings::default().write_to(scratch.path()).unwrap();
         faults.strike(Operation::Sync).unwrap();
-        let hits = Hits { failed_writes: 2, failed_syncs: 1, full: 1, ..Hits::default() };
-        assert_eq!(Hits::read(scratch.path()).unwrap(), hits);
+        let hits = DiskFaultCounts {
+            failed_writes: 2,
+            failed_syncs: 1,
+            full: 1,
+            ..DiskFaultCounts::default()
+        };
+        assert_eq!(DiskFaultCounts::read(scratch.path()).unwrap(), hits);
     }
 
     #[test]
     fn orders_are_not_withdrawn_while_a_node_obeys_them() {
         let scratch = tempfile::tempdir().unwrap();
-        let withdraw = || Orders::default().give_within(Duration::ZERO, scratch.path());
-        Orders { failing_writes: 1.0, ..Orders::default() }.give(scratch.path()).unwrap();
+        let withdraw = || DiskFaultSettings::default().give_within(Duration::ZERO, scratch.path());
+        DiskFaultSettings { failing_writes: 1.0, ..DiskFaultSettings::default() }
+            .write_to(scratch.path())
+            .unwrap();
         let faults = Faults::open(scratch.path()).unwrap();
         let refused = faults.obey(|orders, told| {
             // Without the lock, the harness could see no hit here although the node goes on to
@@ -385,7 +407,7 @@ mod tests {
         });
         assert_eq!(refused.unwrap().kind(), ErrorKind::WouldBlock);
         withdraw().unwrap();
-        assert_eq!(Hits::read(scratch.path()).unwrap().failures(), 1);
+        assert_eq!(DiskFaultCounts::read(scratch.path()).unwrap().failures(), 1);
     }
 
     #[test]
@@ -395,8 +417,10 @@ mod tests {
         let log = Path::new("log-1");
         assert!(!faults.is_last(Step::Synced, log).unwrap());
         for point in Point::ALL {
-            Orders { crash_at: Some(point), ..Orders::default() }.give(scratch.path()).unwrap();
-            assert_eq!(Orders::read(&faults.orders).unwrap().crash_at, Some(point));
+            DiskFaultSettings { crash_at: Some(point), ..DiskFaultSettings::default() }
+                .write_to(scratch.path())
+                .unwrap();
+            assert_eq!(DiskFaultSettings::read(&faults.orders).unwrap().crash_at, Some(point));
             assert_eq!(faults.is_last(Step::Synced, log).unwrap(), point == Point::LogSynced);
             faults.strike(Operation::Sync).unwrap();
         }
@@ -406,7 +430,9 @@ mod tests {
     fn odds_hit_some_and_the_same_ones_for_the_same_seed() {
         let scratch = tempfile::tempdir().unwrap();
         let hit = |seed| {
-            Orders { failing_writes: 0.3, seed, ..Orders::default() }.give(scratch.path()).unwrap();
+            DiskFaultSettings { failing_writes: 0.3, seed, ..DiskFaultSettings::default() }
+                .write_to(scratch.path())
+                .unwrap();
             let faults = Faults::open(scratch.path()).unwrap();
             (0..1000).map(|_| faults.strike(Operation::Write).is_err()).collect::<Vec<_>>()
         };

@@ -26,7 +26,7 @@ use crate::isolation::users::{confine, emulation, real};
 use crate::isolation::{RUN_VARIABLE, exec};
 use crate::process::output::PIPE_VARIABLE;
 use crate::process::spawner::Spawner;
-use crate::process::{Killer, Start, StopSignal};
+use crate::process::{Killer, StartOptions, StopSignal};
 
 const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -193,7 +193,7 @@ impl Rootfs {
     }
 
     /// Returns how the harness must start a container to run `start` in this image.
-    pub fn contain(&self, start: &Start) -> Result<Start> {
+    pub fn contain(&self, start: &StartOptions) -> Result<StartOptions> {
         let mut settings = self.settings.clone();
         settings.environment.extend(start.environment.clone());
         let file = self.save("server.json", &settings)?;
@@ -201,12 +201,12 @@ impl Rootfs {
         let environment = [(new_root::VARIABLE, file), (PIPE_VARIABLE, "1".to_owned())];
         let environment = environment.map(|(name, value)| (name.to_owned(), value)).into();
         if start.program != Path::new(ENTRYPOINT) {
-            return Ok(Start { environment, ..start.clone() });
+            return Ok(StartOptions { environment, ..start.clone() });
         }
         let mut words = self.image.command(None, &start.arguments).into_iter();
         let program =
             words.next().context("the image has no command, so the target needs `start`")?.into();
-        Ok(Start {
+        Ok(StartOptions {
             program,
             arguments: words.collect(),
             environment,

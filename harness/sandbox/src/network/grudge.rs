@@ -166,7 +166,7 @@ fn owned(sides: &[Vec<&str>]) -> Vec<Vec<String>> {
 
 impl Grudge {
     /// Lists the cut links: `n1 → n3, n1 ↔ n4`, or `all links among n1 n2 n3`.
-    pub fn links(&self) -> String {
+    pub fn describe_links(&self) -> String {
         let nodes: Vec<&str> = self.nodes().into_iter().collect();
         if self.pairs().count() == nodes.len() * nodes.len().saturating_sub(1) {
             return format!("all links among {}", nodes.join(" "));
@@ -191,7 +191,7 @@ impl fmt::Display for Grudge {
             let sides: Vec<String> = sides.iter().map(|side| side.join(" ")).collect();
             return f.write_str(&sides.join(" | "));
         }
-        write!(f, "{} blocked", self.links())
+        write!(f, "{} blocked", self.describe_links())
     }
 }
 

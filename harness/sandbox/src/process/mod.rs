@@ -82,7 +82,7 @@ pub struct NodeProcess {
 
 /// How a process is started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Start {
+pub struct StartOptions {
     /// The program, searched for in `PATH` if it is a name.
     pub program: PathBuf,
     /// Its arguments.
@@ -100,7 +100,7 @@ impl NodeProcess {
     /// *Requires*: a tokio runtime with I/O. It can be called from any of its threads.
     pub async fn spawn(
         name: &str,
-        start: &Start,
+        start: &StartOptions,
         namespace: impl Into<Option<BorrowedFd<'_>>>,
         log: &Path,
     ) -> Result<NodeProcess, ProcessError> {
@@ -111,12 +111,12 @@ impl NodeProcess {
     pub async fn spawn_on(
         spawner: Option<&Spawner>,
         name: &str,
-        start: &Start,
+        start: &StartOptions,
         namespace: Option<BorrowedFd<'_>>,
         log: &Path,
     ) -> Result<NodeProcess, ProcessError> {
         let log_failed = |source| ProcessError::Log { name: name.into(), path: log.into(), source };
-        let Start { program, arguments, environment, container } = start;
+        let StartOptions { program, arguments, environment, container } = start;
         let failed =
             |source| ProcessError::Start { name: name.into(), program: program.clone(), source };
         let (output, said) = output::Output::open(log, start).map_err(log_failed)?;

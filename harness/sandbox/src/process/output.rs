@@ -12,7 +12,7 @@ use std::sync::Mutex;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-use super::Start;
+use super::StartOptions;
 
 /// The environment variable that asks for a pipe.
 pub const PIPE_VARIABLE: &str = "SCHISM_PIPE_OUTPUT";
@@ -27,7 +27,7 @@ pub(super) struct Output {
 
 impl Output {
     /// Also returns the descriptor to which the process writes.
-    pub(super) fn open(log: &Path, start: &Start) -> io::Result<(Output, OwnedFd)> {
+    pub(super) fn open(log: &Path, start: &StartOptions) -> io::Result<(Output, OwnedFd)> {
         let mut file = File::options().create(true).read(true).append(true).open(log)?;
         let log = file.try_clone()?;
         if !start.environment.contains_key(PIPE_VARIABLE) {

@@ -11,7 +11,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use batch::executor::{Executor, LOG_INTERVAL};
-use batch::{RunOutcome, read};
+use batch::{RunOutcome, read_json};
 use checker::{FaultWindow, Undecided, Verdict};
 use faults::crash_point::{CrashPoint, CrashPointAct};
 use plan::Plan;
@@ -33,7 +33,7 @@ pub struct Enumeration {
     /// Which states a crash can leave on the disk.
     pub model: Model,
     /// The directory in which each run gets a subdirectory. Those of valid runs are removed.
-    pub home: PathBuf,
+    pub directory: PathBuf,
     /// Runs the plans.
     pub executor: Executor,
 }
@@ -47,7 +47,7 @@ pub struct CrashTrial {
     pub outcome: RunOutcome,
     not_checked: Vec<String>,
     /// The failures that the suite lists as known, summed over all runs of this point.
-    known: Option<KnownOutcome>,
+    known_failures: Option<KnownOutcome>,
     /// How many states of the point were tried.
     pub states: usize,
 }
@@ -56,7 +56,7 @@ pub struct CrashTrial {
 #[derive(Default)]
 pub struct LiveCrashResults {
     /// The number of operations by shape.
-    pub seen: BTreeMap<String, u64>,
+    pub operation_counts: BTreeMap<String, u64>,
     /// One trial for each point that was tried.
     pub trials: Vec<CrashTrial>,
 }
@@ -66,14 +66,15 @@ impl Enumeration {
     pub fn execute(&self, plan: &Plan, results: &mut LiveCrashResults) -> Result<()> {
         let start = Instant::now();
         let first = self.try_point(plan, 1, None)?;
-        let (evidence, verdict) = (first.fault.evidence.clone(), first.outcome.conclusion());
-        *results.seen.entry(first.shape.clone()).or_default() += 1;
+        let (evidence, verdict) =
+            (first.fault.evidence.clone(), first.outcome.verdict_ignoring_known());
+        *results.operation_counts.entry(first.shape.clone()).or_default() += 1;
         results.trials.push(first);
         let counts = evidence.get(CrashPointAct::OPERATIONS).cloned().unwrap_or_default();
         let counts: BTreeMap<String, u64> = serde_json::from_value(counts).unwrap_or_default();
         let mut points = Vec::new();
         for (shape, &count) in &counts {
-            *results.seen.entry(shape.clone()).or_default() += count;
+            *results.operation_counts.entry(shape.clone()).or_default() += count;
             points.extend((1..=count.min(self.depth)).map(|nth| (nth, shape.as_str())));
         }
         if verdict != Verdict::Valid {
@@ -109,9 +110,12 @@ impl Enumeration {
     ) -> Result<CrashTrial> {
         let mut trial = self.try_state(plan, number, point, 0)?;
         let count = trial.fault.evidence.get(CrashPointAct::STATES).and_then(Value::as_u64);
-        while trial.outcome.conclusion() == Verdict::Valid && Some(trial.states as u64) < count {
+        while trial.outcome.verdict_ignoring_known() == Verdict::Valid
+            && Some(trial.states as u64) < count
+        {
             let mut next = self.try_state(plan, number, point, trial.states)?;
-            next.known = merge_known(trial.known.iter().chain(&next.known));
+            next.known_failures =
+                merge_known(trial.known_failures.iter().chain(&next.known_failures));
             next.not_checked.append(&mut trial.not_checked);
             trial = next;
         }
@@ -130,7 +134,7 @@ impl Enumeration {
             (act.before.nth, act.before.shape) = (nth, shape.map(str::to_owned));
             act.select_crash_state(self.model, state);
         });
-        let mut directory = self.home.join(format!("{}-{number}", plan.seed));
+        let mut directory = self.directory.join(format!("{}-{number}", plan.seed));
         // The run of an earlier state of this point is kept if it had a known failure.
         if directory.exists() {
             directory.set_extension(state.to_string());
@@ -138,22 +142,24 @@ impl Enumeration {
         let mut outcome = self.executor.run_plan(&plan, &directory)?;
         for _ in 1..ATTEMPTS {
             // Do not retry a run that may show a bug: a server that fails only sometimes would pass in the end.
-            let unlisted = outcome.unlisted();
+            let unlisted = outcome.unexpected_findings();
             let has_symptom =
                 unlisted.iter().flat_map(|finding| &finding.undecided).any(Undecided::may_be_a_bug);
-            if outcome.conclusion() == Verdict::Unknown && !has_symptom {
+            if outcome.verdict_ignoring_known() == Verdict::Unknown && !has_symptom {
                 std::fs::remove_dir_all(&directory)?;
                 let earlier =
                     std::mem::replace(&mut outcome, self.executor.run_plan(&plan, &directory)?);
                 // The retry's verdict counts, but the known failures of the earlier attempt are still reported.
-                if let (Some(known), Some(mut earlier)) = (&mut outcome.known, earlier.known) {
+                if let (Some(known), Some(mut earlier)) =
+                    (&mut outcome.known_failures, earlier.known_failures)
+                {
                     earlier.conclusion = known.conclusion;
                     known.merge(&earlier);
                 }
             }
         }
         let Summary { mut faults, not_checked, .. } =
-            read(&RunDirectory::open(&directory)?.summary())?;
+            read_json(&RunDirectory::open(&directory)?.summary())?;
         let fault = faults.pop().with_context(|| {
             format!("the run in {} ended before its fault", directory.display())
         })?;
@@ -163,7 +169,7 @@ impl Enumeration {
         Ok(CrashTrial {
             shape: shape.unwrap_or(FINAL_CRASH_ROW).to_owned(),
             fault,
-            known: outcome.known.clone(),
+            known_failures: outcome.known_failures.clone(),
             outcome,
             not_checked,
             states: state + 1,
@@ -187,17 +193,17 @@ pub struct NoFileOperations;
 impl LiveCrashResults {
     /// Returns the first trial with the worst verdict.
     pub fn worst(&self) -> Option<&CrashTrial> {
-        self.trials.iter().rev().max_by_key(|it| it.outcome.conclusion())
+        self.trials.iter().rev().max_by_key(|it| it.outcome.verdict_ignoring_known())
     }
 
     /// Returns the known failures of all trials together.
     pub fn known(&self) -> Option<KnownOutcome> {
-        merge_known(self.trials.iter().filter_map(|it| it.known.as_ref()))
+        merge_known(self.trials.iter().filter_map(|it| it.known_failures.as_ref()))
     }
 
     /// Returns the verdict on everything but the known failures.
     pub fn verdict(&self) -> Verdict {
-        self.worst().map_or(Verdict::Unknown, |it| it.outcome.conclusion())
+        self.worst().map_or(Verdict::Unknown, |it| it.outcome.verdict_ignoring_known())
     }
 
     /// Returns the descriptions of everything that some trial could not check.
@@ -209,12 +215,12 @@ impl LiveCrashResults {
     pub fn table(&self) -> String {
         let header = ["crash before", "valid", "invalid", "unknown", "not reached", "not tried"];
         let mut rows = vec![header.map(str::to_owned).to_vec()];
-        for (shape, &seen) in &self.seen {
+        for (shape, &seen) in &self.operation_counts {
             let mut counts = [0, 0, 0, 0, seen];
             for trial in self.trials.iter().filter(|it| it.shape == *shape) {
                 let is_known =
-                    trial.known.as_ref().is_some_and(|it| it.occurred().next().is_some());
-                let column = match trial.outcome.conclusion() {
+                    trial.known_failures.as_ref().is_some_and(|it| it.occurred().next().is_some());
+                let column = match trial.outcome.verdict_ignoring_known() {
                     Verdict::Valid if is_known => 1,
                     Verdict::Valid => 0,
                     Verdict::Invalid => 1,

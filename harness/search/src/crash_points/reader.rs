@@ -23,7 +23,7 @@ impl Server {
         self.session.enter_final_reads();
         let plan = self.plan.clone();
         let mut rule = FinalReadRule::new(&plan, &History::default());
-        rule.drains = !matches!(steps, Steps::Recover | Steps::RecoverAndWrite);
+        rule.should_drain = !matches!(steps, Steps::Recover | Steps::RecoverAndWrite);
         let mut begin_note = FinalReadsBegin::default();
         begin_note.target = TargetState::Restarted;
         begin_note.recovery_ms = self.recovery_timeout().as_millis() as u64;
@@ -43,7 +43,7 @@ impl Server {
     /// Whether the history has a violation other than missing data, which a later read might still return.
     fn has_permanent_violation(&self) -> Result<bool> {
         let history = self.session.history()?;
-        let clients = self.session.loads.iter();
+        let clients = self.session.workloads.iter();
         let mut checkers =
             clients.flat_map(|client| client.workload.checkers(1, &Budget::default()));
         Ok(checkers.any(|checker| {
@@ -76,11 +76,11 @@ impl FinalReader for Server {
 
     async fn read(&mut self, requests: &[RoundRequest]) -> Result<()> {
         let [request] = requests else { unreachable!("one connection sends one round at a time") };
-        let workload = self.session.loads[request.load].workload.clone();
+        let workload = self.session.workloads[request.workload_index].workload.clone();
         let follow_up = drain::follow_up_generator(&*workload, self.session.events.len() / 2, 1);
         let mut pending: Vec<_> = request.invocations.iter().rev().cloned().collect();
         while let Some(next) = pending.pop() {
-            let completion = self.session.send(request.load, &next, None).await?;
+            let completion = self.session.send(request.workload_index, &next, None).await?;
             if let (Completion::Ok(result, _), RoundKind::Drain) = (completion, request.round.reads)
             {
                 pending.extend(follow_up(&next, &result));

@@ -34,38 +34,39 @@ impl Server {
         let (fails_fsync, acknowledged) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
-        let is_checked = self.session.loads.iter().any(|load| checks_durability(&*load.workload));
+        let is_checked =
+            self.session.workloads.iter().any(|load| checks_durability(&*load.workload));
         let mut summary = Recorded {
-            first: self.mounted_disk()?.mark()?,
+            first: self.mounted_disk()?.current_crash_point()?,
             can_crash_recovery: true,
             is_repeatable: true,
             checks_durability: is_checked,
             ..Recorded::default()
         };
-        self.cluster.launch().await?;
+        self.cluster.start_nodes().await?;
         ensure!(
             workloads::exported::environment().is_empty(),
             "a crash state cannot hold the variables that `setup` exports; use --live"
         );
-        self.cluster.ready().await?;
+        self.cluster.await_caught_up().await?;
         if self.plan.suite.cluster.syncs_first_start() {
             self.mounted_disk()?.settle()?;
-            summary.first = self.mounted_disk()?.mark()?;
+            summary.first = self.mounted_disk()?.current_crash_point()?;
         }
         self.set_up_workloads().await?;
         let setup_events = self.session.events.len();
-        summary.ready = self.mounted_disk()?.mark()?;
+        summary.ready = self.mounted_disk()?.current_crash_point()?;
         self.run_workload(&recorder, &mut summary).await?;
         // A server may exit when an fsync fails.
         if !fails_fsync {
             for crash in &self.cluster.take_crashes()? {
-                self.session.note(crash);
+                self.session.record_note(crash);
             }
         }
-        self.cluster.disk(&self.session.node)?.survey_files()?;
+        self.cluster.disk(&self.session.node)?.record_written_files()?;
         self.kill().await?;
-        (summary.restart, self.position) =
-            (self.mounted_disk()?.mark()?, self.session.events.len());
+        (summary.restart, self.events_before_crash) =
+            (self.mounted_disk()?.current_crash_point()?, self.session.events.len());
         summary.after_restart = self.verify(Steps::All).await?;
         let limits = self.session.events.iter().filter_map(Limits::from_event);
         summary.gaps.extend(limits.flat_map(|note| note.not_checked).map(Gap::Scope));
@@ -83,12 +84,12 @@ impl Server {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
         let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
         let position = move || {
-            let EventCounts { invoked, ok, fail, info, .. } = counter.tally();
+            let EventCounts { invoked, ok, fail, info, .. } = counter.counts();
             invoked + ok + fail + info + added_events.load(SeqCst)
         };
         self.session.resume(&[]);
         let instance = self.cluster.local_instance(&self.session.node)?;
-        instance.seed_new_disk()?;
+        instance.populate_new_disk()?;
         instance.data.record(options, Box::new(position))?;
         Ok(recorder)
     }
@@ -100,7 +101,7 @@ impl Server {
         let spec = spec.context("the plan has no `crash-point`")?;
         let workers = Workers::start_closed_loop(&plan, &self.session.clients, recorder).await;
         let start = Instant::now();
-        while recorder.tally().ok == 0
+        while recorder.counts().ok == 0
             && start.elapsed() < plan.suite.timeouts.startup()
             && self.cluster.is_running(&self.session.node)
         {
@@ -111,10 +112,10 @@ impl Server {
             sleep(spec.lasting).await;
         } else {
             let node = Arc::clone(&self.cluster.node(&self.session.node)?.probe.node);
-            let command = Templates::of(&node).command("run", &spec.run)?;
-            summary.first = self.mounted_disk()?.mark()?;
+            let command = Templates::for_node(&node).render_command("run", &spec.run)?;
+            summary.first = self.mounted_disk()?.current_crash_point()?;
             summary.ready = summary.first;
-            let result = node.machine.run(&command, spec.lasting).await;
+            let result = node.shell.run(&command, spec.lasting).await;
             summary.unknown = result.err().map(|error| {
                 Reason::CommandUnfinished
                     .because(format!("the command failed, or outlasted --window: {error:#}"))
@@ -124,7 +125,7 @@ impl Server {
             ));
         }
         workers.finish().await?;
-        let events = [&self.session.events, recorder.history()?.events()].concat();
+        let events = [&self.session.events, recorder.read_history()?.events()].concat();
         self.session.resume(&events);
         Ok(())
     }
@@ -133,12 +134,12 @@ impl Server {
     fn require_update(&self, setup_events: usize, summary: &mut Recorded) -> Result<()> {
         let events = &self.session.events;
         let history = History::from_events(events.iter().cloned())?;
-        let loads = self.session.loads.iter();
+        let loads = self.session.workloads.iter();
         let acknowledgements = loads
             .filter_map(|client| first_acknowledgement(&*client.workload, &history, setup_events));
         let first = acknowledgements.min().unwrap_or(events.len());
         summary.first_acknowledgement = first as u64 + 1;
-        if first >= self.position {
+        if first >= self.events_before_crash {
             let error = events.iter().rev().find_map(|event| event.error.as_deref());
             let error = error.unwrap_or("none was sent");
             let why = format!("no update succeeded, so there was nothing to lose ({error})");

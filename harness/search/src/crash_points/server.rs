@@ -39,7 +39,7 @@ pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
     let reasons = [
         (suite.cluster.nodes > 1, "it has several nodes"),
         (!suite.cluster.hosts.is_empty(), "it runs on a host"),
-        (!suite.support_names().is_empty(), "it has jobs or nodes without faults"),
+        (!suite.support_node_names().is_empty(), "it has jobs or nodes without faults"),
         (!suite.expects_recovery(), "it expects no recovery"),
         (!has_final_reads, "the data of its workloads cannot be read back"),
     ];
@@ -55,7 +55,7 @@ pub(super) struct Server {
     pub(super) timeout: Option<Duration>,
     /// The findings of the last check.
     pub(super) findings: Vec<Finding>,
-    pub(super) position: usize,
+    pub(super) events_before_crash: usize,
     /// A cache of the recorded history that was read last: its path and its events.
     recorded: (PathBuf, Vec<Event>),
 }
@@ -72,12 +72,20 @@ pub fn open(plan: &str, output_dir: &Path) -> Result<Box<dyn Subject>> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     // The crate `crash` simulates the crashes, so the cluster itself gets no faults.
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
-    let cluster = block_on(&runtime, Cluster::create(&without_faults, &directory))?;
+    let cluster = block_on(&runtime, Cluster::create_stopped(&without_faults, &directory))?;
     let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
     let clients = Clients::new(&plan, cluster.addresses(), cluster.driver());
     let session = ClientSession::new(Arc::clone(&plan), clients);
-    let server =
-        Server { plan, cluster, session, directory, timeout, findings, position, recorded };
+    let server = Server {
+        plan,
+        cluster,
+        session,
+        directory,
+        timeout,
+        findings,
+        events_before_crash: position,
+        recorded,
+    };
     Ok(Box::new(ServerSubject { server, runtime }))
 }
 
@@ -94,7 +102,7 @@ impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
         // A recording over its size limit fails the server's writes. Report that cause before any other error.
-        self.server.mounted_disk().map_or(Ok(0), MountedDisk::mark)?;
+        self.server.mounted_disk().map_or(Ok(0), MountedDisk::current_crash_point)?;
         recorded
     }
 
@@ -104,7 +112,7 @@ impl Subject for ServerSubject {
 
     /// Saves the history, plan, log and reports of the last check, so that `directory` is a normal run directory.
     fn save_evidence(&mut self, directory: &Path, repro_command: &str) -> Result<()> {
-        let Server { plan, session, findings, position, .. } = &self.server;
+        let Server { plan, session, findings, events_before_crash: position, .. } = &self.server;
         let (run, history): (_, History) = (RunDirectory::open(directory)?, session.history()?);
         write_events(&directory.join(ACKNOWLEDGED), &session.events[..*position])?;
         write_events(&run.history(), history.events())?;
@@ -136,15 +144,16 @@ impl Server {
             (*path, *events) =
                 (check.acknowledged.clone(), read_history(&check.acknowledged)?.events().to_vec());
         }
-        (self.position, self.timeout) = (events.len().min(check.position as usize), check.timeout);
-        self.session.resume(&events[..self.position]);
+        (self.events_before_crash, self.timeout) =
+            (events.len().min(check.position as usize), check.timeout);
+        self.session.resume(&events[..self.events_before_crash]);
         let instance = self.cluster.local_instance(&self.session.node)?;
         instance.reset(&self.directory.path().join(STATE))?;
         let resumed = self.session.events.len();
         if let Some(options) = &check.recorder {
             let added_events = Arc::clone(&self.session.added_events);
             let before = added_events.load(SeqCst);
-            let crash = self.position as u64;
+            let crash = self.events_before_crash as u64;
             let position = move || match added_events.load(SeqCst) - before {
                 0 => crash,
                 count => resumed as u64 + count,
@@ -154,7 +163,7 @@ impl Server {
         let outcome = self.verify(check.steps).await?;
         self.kill().await?;
         if let Some(options) = &check.recorder {
-            self.mounted_disk()?.mark()?;
+            self.mounted_disk()?.current_crash_point()?;
             self.session.mark_reads_unchecked(resumed);
             write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
         }

@@ -13,7 +13,7 @@ use checker::notes::{Phase, RunNote};
 use checker::{Event, Function, History, Kind, Process};
 use plan::Plan;
 use run::clients::Clients;
-use run::clients::worker::{complete, invoked};
+use run::clients::worker::{apply_completion, invoke_event};
 use run::clients::workers::new_generator;
 use workloads::{
     BrokenClient, Client, Completion, Connector, Generator, Invocation, OperationKind, Workload,
@@ -33,7 +33,7 @@ pub(super) struct WorkloadClient {
 
 pub(super) struct ClientSession {
     pub(super) node: String,
-    pub(super) loads: Vec<WorkloadClient>,
+    pub(super) workloads: Vec<WorkloadClient>,
     pub(super) clients: Clients,
     /// The events of clients, without notes.
     pub(super) events: Vec<Event>,
@@ -61,7 +61,7 @@ impl ClientSession {
         };
         ClientSession {
             node: plan.suite.node_names().remove(0),
-            loads: clients.workloads.iter().enumerate().map(load).collect(),
+            workloads: clients.workloads.iter().enumerate().map(load).collect(),
             events: Vec::new(),
             added_events: Arc::default(),
             final_reads: None,
@@ -76,7 +76,7 @@ impl ClientSession {
 
     /// Resets the session to the history `events`. Operations that were in flight become indeterminate.
     pub(super) fn resume(&mut self, events: &[Event]) {
-        for (index, load) in self.loads.iter_mut().enumerate() {
+        for (index, load) in self.workloads.iter_mut().enumerate() {
             load.generator = new_generator(&self.plan, index, &*load.workload);
         }
         let mut in_flight: Vec<&Event> = Vec::new();
@@ -119,7 +119,7 @@ impl ClientSession {
             + self.last_event.elapsed().as_nanos() as u64
     }
 
-    pub(super) fn note(&mut self, note: &impl RunNote) {
+    pub(super) fn record_note(&mut self, note: &impl RunNote) {
         self.add_note(note.to_event(0));
     }
 
@@ -140,12 +140,12 @@ impl ClientSession {
 
     /// Returns the next operation of `worker`, which must then be sent.
     pub(super) fn generate(&mut self, worker: usize) -> Option<Invocation> {
-        self.loads[self.plan.clients[worker].workload].generator.next(worker as u32)
+        self.workloads[self.plan.clients[worker].workload].generator.next(worker as u32)
     }
 
     fn observe(&mut self, event: &Event) {
         if let Some(worker) = self.worker_of(event) {
-            self.loads[self.plan.clients[worker].workload].generator.observe(event);
+            self.workloads[self.plan.clients[worker].workload].generator.observe(event);
         }
     }
 
@@ -166,15 +166,15 @@ impl ClientSession {
                         == Some(OperationKind::Update)
             };
             let is_acknowledged = reply.kind == Kind::Ok
-                && OperationKind::Update.is_shown_by(&request.f, &reply.value);
-            if !is_acknowledged || !self.loads.iter().any(is_update) {
+                && OperationKind::Update.is_confirmed_by(&request.f, &reply.value);
+            if !is_acknowledged || !self.workloads.iter().any(is_update) {
                 reply.error = Some(EXEMPT_ERROR.to_owned());
             }
         }
     }
 
     pub(super) fn disconnect(&mut self) {
-        self.loads.iter_mut().for_each(|it| it.client = None);
+        self.workloads.iter_mut().for_each(|it| it.client = None);
     }
 
     /// Sends and records an operation of the workload with index `load`. Pass `worker` if a generator made it.
@@ -188,9 +188,9 @@ impl ClientSession {
         let process = worker.map_or(FIRST_EXTRA_PROCESS as usize + count, |it| {
             count * self.plan.clients.len() + it
         });
-        let mut event = invoked(process as u32, &self.node, invocation);
+        let mut event = invoke_event(process as u32, &self.node, invocation);
         self.add(event.clone());
-        let WorkloadClient { client, connector, .. } = &mut self.loads[load];
+        let WorkloadClient { client, connector, .. } = &mut self.workloads[load];
         let connected = match client.take() {
             Some(client) => Ok(client),
             None => connector.connect(self.clients.nodes[&self.node], self.timeout).await,
@@ -198,16 +198,16 @@ impl ClientSession {
         let completion = match connected {
             Ok(mut connected) => {
                 let completion = connected.invoke(invocation).await;
-                connected.broken().cloned().map_or(Ok(()), Err)?;
+                connected.fatal_error().cloned().map_or(Ok(()), Err)?;
                 *client = (connected.is_usable() && matches!(completion, Completion::Ok(..)))
                     .then_some(connected);
                 completion
             }
-            Err(error) => BrokenClient::of(&error)
+            Err(error) => BrokenClient::from_connect_error(&error)
                 .cloned()
                 .map_or(Ok(Completion::Fail(error.to_string())), Err)?,
         };
-        complete(&mut event, completion.clone());
+        apply_completion(&mut event, completion.clone());
         self.add(event);
         Ok(completion)
     }

@@ -14,7 +14,7 @@ pub(super) fn wrong_data(findings: &[Finding]) -> Option<Symptom> {
     let invalid: Vec<_> =
         violations(findings).filter(|finding| !is_server_finding(finding)).cloned().collect();
     let first = invalid.first()?;
-    let kinds = batch::kinds(&invalid);
+    let kinds = batch::anomaly_kinds(&invalid);
     let listed = kinds.iter().join(Symptom::SEPARATOR);
     Some(Symptom {
         kind: SymptomKind::Violation,

@@ -46,7 +46,7 @@ pub(super) enum CheckStopped {
 impl Server {
     /// Carries out `steps` on a stopped server, which may be running afterwards.
     pub(super) async fn verify(&mut self, steps: Steps) -> Result<Outcome> {
-        self.session.note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
+        self.session.record_note(&CrashState { corrupted: steps == Steps::ReadCorrupted });
         let suite = &self.plan.suite;
         let timeouts = suite.workloads.iter().map(|load| load.timeout);
         let longest = timeouts.fold(suite.connect_timeout(), Duration::max);
@@ -68,14 +68,14 @@ impl Server {
     /// Notes in the history how the check ended, runs the checkers, and returns the symptom, if there is one.
     fn conclude(&mut self, early_stop: Option<&CheckStopped>, prefix: &str) -> Result<Outcome> {
         match early_stop {
-            None => self.session.note(&CrashRecovery { error: None }),
+            None => self.session.record_note(&CrashRecovery { error: None }),
             Some(CheckStopped::WrongData | CheckStopped::MissingData) => {}
             Some(CheckStopped::Failed(why) | CheckStopped::TimedOut(why)) => {
                 // Truncate each failure separately, so that a long one does not hide the next.
                 let why =
                     why.split(SEPARATOR).map(|part| one_line(part, SUMMARY_CHARS)).join(SEPARATOR);
                 let error = Some(format!("{prefix}{why}"));
-                self.session.note(&CrashRecovery { error });
+                self.session.record_note(&CrashRecovery { error });
             }
         }
         let history = self.update_findings()?;
@@ -108,7 +108,7 @@ impl Server {
     fn update_findings(&mut self) -> Result<History> {
         let history = self.session.history()?;
         let file = self.directory.path().join("checked.jsonl");
-        if !checking::commands(&self.plan).is_empty() {
+        if !checking::checker_commands(&self.plan).is_empty() {
             write_events(&file, history.events())?;
         }
         self.findings =
@@ -118,7 +118,7 @@ impl Server {
 
     async fn verify_first_start(&mut self, steps: Steps) -> Result<()> {
         self.start().await?;
-        if self.position <= 2 * self.setup_operations().len() {
+        if self.events_before_crash <= 2 * self.setup_operations().len() {
             // The crash may have interrupted the setup, so repeat it. That may fail if it had completed.
             let _ = self.cluster.set_up_again().await;
             self.set_up_workloads().await?;
@@ -130,11 +130,11 @@ impl Server {
             ensure!(symptom::wrong_data(&self.findings).is_none(), CheckStopped::WrongData);
         }
         if steps == Steps::RecoverAndWrite {
-            self.mounted_disk()?.mark()?;
+            self.mounted_disk()?.current_crash_point()?;
         }
         if matches!(steps, Steps::All | Steps::RecoverAndWrite) {
             self.session.leave_final_reads();
-            for load in 0..self.session.loads.len() {
+            for load in 0..self.session.workloads.len() {
                 self.send_updates(load).await?;
             }
         }
@@ -183,16 +183,16 @@ impl Server {
         let mut failures =
             lines.iter().map(|it| format!("the log matches `fail-on-log`: {it}")).collect_vec();
         for (node, reported) in self.cluster.local_assertions() {
-            let note = assertions::note(&node, &reported);
+            let note = assertions::summary_note(&node, &reported);
             failures.extend(note.failed.keys().map(|it| format!("an assertion failed: {it}")));
-            self.session.note(&note);
+            self.session.record_note(&note);
         }
         ensure!(failures.is_empty(), CheckStopped::Failed(failures.join(SEPARATOR)));
         Ok(())
     }
 
     fn setup_operations(&self) -> Vec<(usize, Invocation)> {
-        let loads = self.session.loads.iter().enumerate();
+        let loads = self.session.workloads.iter().enumerate();
         let operations = loads.flat_map(|(index, load)| {
             setup_operations(&self.plan, &*load.workload).into_iter().map(move |it| (index, it))
         });
@@ -244,11 +244,12 @@ impl Server {
         let workers = (0..plan.clients.len()).filter(|it| plan.clients[*it].workload == load);
         for worker in workers.cycle().take(DRAWS_MAX) {
             let Some(next) = self.session.generate(worker) else { continue };
-            let kind = self.session.loads[load].workload.classify(&next.f, &next.key, &next.value);
+            let kind =
+                self.session.workloads[load].workload.classify(&next.f, &next.key, &next.value);
             match self.session.send(load, &next, Some(worker)).await? {
                 _ if kind != Some(OperationKind::Update) => {}
-                Completion::Ok(reply, _) if !OperationKind::Update.is_shown_by(&next.f, &reply) => {
-                }
+                Completion::Ok(reply, _)
+                    if !OperationKind::Update.is_confirmed_by(&next.f, &reply) => {}
                 Completion::Ok(..) if updates + 1 == UPDATES_PER_WORKLOAD => break,
                 Completion::Ok(..) => (updates, start) = (updates + 1, Instant::now()),
                 Completion::Fail(error) | Completion::Info(error) => {

@@ -6,10 +6,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
-use batch::{RunOutcome, read};
+use batch::{RunOutcome, read_json};
 use checker::Verdict;
 use plan::Plan;
-use plan::suite::store_options::TARGET as DEFAULT_TARGET;
+use plan::suite::store_options::BUNDLED_STORE_NAME;
 use plan::targets::Capability;
 use results::batch::Scope;
 use results::explore::{Bug, BugSymptom, Undecided};
@@ -31,19 +31,19 @@ pub(super) struct ExploredRun {
 
 impl ExploredRun {
     /// Adds a completed run to `state`. Only failures that the suite does not list as known count as bugs.
-    pub(super) fn count(
+    pub(super) fn record_outcome(
         &self,
         outcome: &RunOutcome,
         explorer: &Explorer,
         state: &mut ExplorationState,
     ) -> Result<()> {
         let run = RunDirectory::open(&outcome.directory)?;
-        let summary: Summary = read(&run.summary())?;
+        let summary: Summary = read_json(&run.summary())?;
         self.add_coverage(&run, &summary, state);
         state.results.scope.merge(&Scope::of(&summary, &outcome.findings));
-        let unlisted = outcome.unlisted();
+        let unlisted = outcome.unexpected_findings();
         let symptoms =
-            BugSymptom::all(&target_of(&self.plan), &outcome.symptoms, &outcome.findings);
+            BugSymptom::all(&fingerprint_target(&self.plan), &outcome.symptoms, &outcome.findings);
         let not_valid = unlisted.iter().filter(|finding| finding.verdict() != Verdict::Valid);
         let reason = not_valid.min_by_key(|finding| Undecided::is_expected(&finding.checker));
         if !symptoms.is_empty() {
@@ -60,18 +60,18 @@ impl ExploredRun {
             let why = format!("{}: {}", finding.checker, finding.summary_with_reasons());
             return self.record_undecided(&finding.checker, why, None, explorer, state);
         }
-        match (outcome.conclusion(), outcome.verdict) {
+        match (outcome.verdict_ignoring_known(), outcome.verdict) {
             (Verdict::Valid, Verdict::Valid) => state.results.valid += 1,
             (Verdict::Valid, _) => state.results.known_runs += 1,
             // The exploration's time limit cancels the last runs, which is not an error.
             _ if explorer.executor.stopped().is_some() => {}
-            _ => self.count_error(&anyhow!("it ended after a known failure"), explorer, state)?,
+            _ => self.record_error(&anyhow!("it ended after a known failure"), explorer, state)?,
         }
         Ok(())
     }
 
     /// Adds a run to `state` that the harness could not complete.
-    pub(super) fn count_error(
+    pub(super) fn record_error(
         &self,
         error: &anyhow::Error,
         explorer: &Explorer,
@@ -124,7 +124,7 @@ impl ExploredRun {
                 return Ok(());
             }
         };
-        let run = keep_run(&outcome.directory, &explorer.home.join(&bug.directory))?;
+        let run = keep_run(&outcome.directory, &explorer.directory.join(&bug.directory))?;
         // `repeat` is the command that reproduces the bug.
         let repeat = explorer.command_for("replay", &run.plan());
         let info = RunInfo { repeat: repeat.clone(), ..info };
@@ -132,11 +132,11 @@ impl ExploredRun {
         let known_failures = &self.plan.suite.known_failures;
         results::render_with_known(&run, &info, &history, &outcome.findings, known_failures)?;
         state.results.bugs.push(Bug {
-            setting: self.plan.headline(),
+            setting: self.plan.summary(),
             found_after_ms: state.results.duration_ms,
-            options: Some(explorer.executor.options.clone()),
+            options: Some(explorer.executor.run_options.clone()),
             repeat,
-            suggestion: results::known::suggest(&outcome.unlisted()),
+            suggestion: results::known::suggest(&outcome.unexpected_findings()),
             ..bug
         });
         Ok(())
@@ -156,16 +156,16 @@ impl ExploredRun {
             existing.runs += 1;
             return Ok(());
         }
-        keep_run(&self.scratch, &explorer.home.join(&directory))?;
+        keep_run(&self.scratch, &explorer.directory.join(&directory))?;
         undecided.push(Undecided { why, runs: 1, directory, symptom: symptom.cloned() });
         Ok(())
     }
 }
 
 /// Returns the target's name for use in bug fingerprints. It is empty for the default target, the bundled store.
-pub(crate) fn target_of(plan: &Plan) -> String {
+pub(crate) fn fingerprint_target(plan: &Plan) -> String {
     let name = plan.suite.cluster.target_name();
-    if name == DEFAULT_TARGET { String::new() } else { name }
+    if name == BUNDLED_STORE_NAME { String::new() } else { name }
 }
 
 /// Moves a run out of the scratch directory.

@@ -10,7 +10,7 @@ use results::RunDirectory;
 use results::explore::{Bug, Replays};
 
 use super::Explorer;
-use crate::shrink::{Shrink, TargetAnomaly, describe_faults, told};
+use crate::shrink::{ShrinkOptions, TargetAnomaly, describe_faults, describe_operations};
 
 /// How often a plan is run to see whether it shows the bug.
 const REPLAYS: usize = 3;
@@ -60,7 +60,7 @@ impl FollowUp {
 /// Returns the command that shows `bug` again from the working directory of this invocation.
 pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
     // The file's existence is not enough: `schism shrink` writes it too, perhaps for another anomaly.
-    let directory = explorer.home.join(&bug.directory);
+    let directory = explorer.directory.join(&bug.directory);
     let is_shrunk = bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists();
     let plan = if is_shrunk { SMALLEST_PLAN_FILE } else { "plan.yaml" };
     let times = if bug.replays.is_none_or(usually_recurs) { "" } else { " --times 10" };
@@ -77,7 +77,7 @@ fn usually_recurs(replays: Replays) -> bool {
 }
 
 fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
-    let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
+    let run = RunDirectory::open(&explorer.directory.join(&bug.directory))?;
     let (plan, scratch) = (read_plan(&run.plan())?, explorer.scratch().join(&bug.directory));
     // Replay one at a time. Parallel replays would slow the exploration's other runs, which have deadlines.
     let replay = |_| explorer.run_executor().count_anomaly(&plan, signature(bug), 1, &scratch);
@@ -86,16 +86,16 @@ fn replay_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
 }
 
 fn shrink_bug(bug: &Bug, explorer: &Explorer) -> Result<FollowUp> {
-    let run = RunDirectory::open(&explorer.home.join(&bug.directory))?;
-    let shrink = Shrink {
+    let run = RunDirectory::open(&explorer.directory.join(&bug.directory))?;
+    let shrink = ShrinkOptions {
         runs_per_candidate: REPLAYS,
         was_replayed: true,
         deadline: Instant::now() + SHRINK_BUDGET,
-        out: run.path().join(SMALLEST_PLAN_FILE),
+        output_file: run.path().join(SMALLEST_PLAN_FILE),
         scratch: explorer.scratch().join(&bug.directory).join("shrink"),
         executor: explorer.executor.clone(),
     };
     let wanted = TargetAnomaly { checker: None, signature: Some(signature(bug)) };
     let plan = shrink.run(read_plan(&run.plan())?, &run, wanted, &|_| {})?.plan;
-    Ok(FollowUp::Shrunk(format!("to {}, {}", told(&plan), describe_faults(&plan))))
+    Ok(FollowUp::Shrunk(format!("to {}, {}", describe_operations(&plan), describe_faults(&plan))))
 }

@@ -35,7 +35,7 @@ struct ShardGroup {
 struct Input {
     state: ExplorationState,
     /// The directory of the state. `None` for a base, whose saved runs are in the directories of its shards.
-    home: Option<PathBuf>,
+    directory: Option<PathBuf>,
 }
 
 impl ExplorationShards {
@@ -61,34 +61,37 @@ impl ExplorationShards {
         group.directories.insert(home.clone());
         if let Some(base) = state.base.take() {
             state.corpus.subtract(&base.corpus);
-            group.states.entry(base.calls.clone()).or_insert(Input { state: *base, home: None });
+            group
+                .states
+                .entry(base.calls.clone())
+                .or_insert(Input { state: *base, directory: None });
         }
         // Of two copies of a state, keep the longer-running one: the other was saved before the call ended.
-        let existing = group.states.get(&state.calls).filter(|input| input.home.is_some());
+        let existing = group.states.get(&state.calls).filter(|input| input.directory.is_some());
         if existing.is_none_or(|input| input.state.results.duration_ms < state.results.duration_ms)
         {
-            group.states.insert(state.calls.clone(), Input { state, home: Some(home) });
+            group.states.insert(state.calls.clone(), Input { state, directory: Some(home) });
         }
         Ok(())
     }
 
     /// Writes each merged exploration below `directory`. `command` is how the user calls `schism`.
-    pub fn unite(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
+    pub fn merge_into(self, directory: &Path, command: &str) -> Result<Vec<MergedExploration>> {
         let unite = |(number, group): (usize, ShardGroup)| {
             let name =
                 if number == 1 { DIRECTORY.to_owned() } else { format!("{DIRECTORY}-{number}") };
             ensure_unused(directory, &name)?;
             let explorer = Explorer {
-                home: directory.join(name),
+                directory: directory.join(name),
                 executor: Executor::default(),
                 seeds: None,
                 fail_fast: false,
                 command: command.to_owned(),
-                report: |_| {},
+                show_progress: |_| {},
             };
-            let home = &explorer.home;
+            let home = &explorer.directory;
             fs::create_dir(home).with_context(|| format!("failed to create {}", home.display()))?;
-            let mut state = group.unite(home)?;
+            let mut state = group.merge_into(home)?;
             explorer.update_commands(&mut state);
             state.save(home)?;
             let cases = state.results.cases(home);
@@ -114,7 +117,7 @@ fn is_well_formed(state: &ExplorationState) -> bool {
 
 impl ShardGroup {
     /// Returns the merged state, and copies the saved runs of its bugs and undecided results to `home`.
-    fn unite(self, home: &Path) -> Result<ExplorationState> {
+    fn merge_into(self, home: &Path) -> Result<ExplorationState> {
         let unmerged_calls: BTreeSet<String> =
             self.states.keys().filter(|calls| calls.len() == 1).flatten().cloned().collect();
         let mut parts = self.states.into_values().collect_vec();
@@ -126,7 +129,7 @@ impl ShardGroup {
         let seed = parts.iter().map(|part| part.state.results.seed).min().unwrap_or_default();
         let mut merged = ExplorationState::new(parts[0].state.space.clone(), seed, None);
         let mut reports = Vec::new();
-        for Input { state, home } in parts {
+        for Input { state, directory: home } in parts {
             let is_new = state.calls.is_disjoint(&merged.calls);
             if state.results.seed == seed {
                 merged.numbers.add(&state.numbers);

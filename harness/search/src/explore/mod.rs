@@ -34,7 +34,7 @@ use batch::executor::{Cancelled, Executor, LOG_INTERVAL};
 use batch::runs::Shard;
 use batch::{RunOutcome, Seeds};
 use explored_run::ExploredRun;
-pub(crate) use explored_run::target_of;
+pub(crate) use explored_run::fingerprint_target;
 use follow_up::FollowUp;
 use itertools::Itertools as _;
 pub use merge::ExplorationShards;
@@ -56,7 +56,7 @@ const TIME_BUDGET: &str = "--time-budget=10s";
 #[derive(Clone)]
 pub struct Explorer {
     /// The directory of the exploration.
-    pub home: PathBuf,
+    pub directory: PathBuf,
     /// Runs the plans, and enforces the time limit.
     pub executor: Executor,
     /// The run numbers to execute; each seeds one plan. `None`: continue after the numbers that were already used.
@@ -66,7 +66,7 @@ pub struct Explorer {
     /// How the user calls `schism`.
     pub command: String,
     /// Prints a progress message.
-    pub report: fn(&str),
+    pub show_progress: fn(&str),
 }
 
 impl Explorer {
@@ -80,7 +80,7 @@ impl Explorer {
         if let Some(seeds) = self.seeds {
             state.numbers = RunNumbers::starting_at(seeds.first);
         }
-        state.save(&self.home)?;
+        state.save(&self.directory)?;
         let (start, earlier_ms) = (Instant::now(), state.results.duration_ms);
         let result = ActiveExploration {
             explorer: self,
@@ -91,17 +91,17 @@ impl Explorer {
         }
         .execute();
         if earlier_runs > 0 && state.results.runs() == earlier_runs {
-            (self.report)(
+            (self.show_progress)(
                 "note: no run has finished in this invocation; all runs counted are earlier ones",
             );
         }
         let _ = fs::remove_dir_all(self.scratch());
-        state.save(&self.home).and(result)
+        state.save(&self.directory).and(result)
     }
 
     /// Rewrites the commands that reproduce bugs and resume the exploration, because their paths may have changed.
     fn update_commands(&self, state: &mut ExplorationState) {
-        state.results.resume = self.command_for("explore --resume", &self.home);
+        state.results.resume = self.command_for("explore --resume", &self.directory);
         for bug in state.results.bugs.iter_mut().filter(|bug| self.has_saved_run(bug)) {
             bug.repeat = follow_up::repro_command(bug, self);
         }
@@ -109,34 +109,34 @@ impl Explorer {
 
     /// Whether the saved run of `bug` is here. When an exploration is split into shards, only one of them gets it.
     fn has_saved_run(&self, bug: &Bug) -> bool {
-        self.home.join(&bug.directory).is_dir()
+        self.directory.join(&bug.directory).is_dir()
     }
 
     /// Returns a copy with the command-line options under which `bug` was found, since it may not recur under others.
     fn with_options_of(&self, bug: &Bug) -> Explorer {
         let mut explorer = self.clone();
         if let Some(options) = &bug.options {
-            explorer.executor.options.clone_from(options);
+            explorer.executor.run_options.clone_from(options);
         }
         explorer
     }
 
     fn scratch(&self) -> PathBuf {
-        self.home.join("scratch")
+        self.directory.join("scratch")
     }
 
     /// Returns the executor for drawn plans and their replays.
     fn run_executor(&self) -> Executor {
         let mut executor = self.executor.clone();
-        executor.idle_min = IDLE_CPU_MIN;
-        executor.options.push(TIME_BUDGET.to_owned());
+        executor.min_idle_cpu = IDLE_CPU_MIN;
+        executor.run_options.push(TIME_BUDGET.to_owned());
         executor
     }
 
     /// Returns a command that the user can paste into a shell.
     fn command_for(&self, subcommand: &str, path: &Path) -> String {
         let path = results::shell_word(path);
-        let options = self.executor.options.iter().map(String::as_str);
+        let options = self.executor.run_options.iter().map(String::as_str);
         [&self.command, subcommand, &path].into_iter().chain(options).join(" ")
     }
 }
@@ -159,7 +159,7 @@ impl<'s> ActiveExploration<'s> {
     }
 
     fn execute(&self) -> Result<()> {
-        let initial_runs = &InitialRuns::of(&self.state().space);
+        let initial_runs = &InitialRuns::for_space(&self.state().space);
         let mut scope = Scope::default();
         scope.not_checked.clone_from(&initial_runs.not_checked);
         self.state().results.scope.merge(&scope);
@@ -179,12 +179,12 @@ impl<'s> ActiveExploration<'s> {
 
     fn execute_runs(&self, initial_runs: &InitialRuns, run_ended: &Sender<()>) -> Result<()> {
         let (explorer, executor) = (self.explorer, self.explorer.run_executor());
-        for note in &initial_runs.notes {
-            (explorer.report)(note);
+        for note in &initial_runs.messages {
+            (explorer.show_progress)(note);
         }
-        let shard = self.state().shard.unwrap_or(Shard::WHOLE);
+        let shard = self.state().shard.unwrap_or(Shard::UNSHARDED);
         let runs = (0..explorer.seeds.map_or(u64::MAX, |it| shard.count_runs_in(it))).map(|_| {
-            let (number, plan, choices) = self.state().draw(initial_runs, self.generate);
+            let (number, plan, choices) = self.state().generate_run(initial_runs, self.generate);
             ExploredRun { plan, choices, scratch: explorer.scratch().join(number.to_string()) }
         });
         let work = |run: &ExploredRun| match executor.run_plan(&run.plan, &run.scratch) {
@@ -194,7 +194,7 @@ impl<'s> ActiveExploration<'s> {
         let mut errors = 0;
         let on_result = |run, outcome: Result<RunOutcome>| {
             errors = if outcome.is_ok() { 0 } else { errors + 1 };
-            self.count(&run, outcome, run_ended)?;
+            self.record_outcome(&run, outcome, run_ended)?;
             ensure!(
                 errors < CONSECUTIVE_ERRORS_MAX,
                 "gave up after {CONSECUTIVE_ERRORS_MAX} runs in a row that did not complete"
@@ -209,7 +209,7 @@ impl<'s> ActiveExploration<'s> {
         })
     }
 
-    fn count(
+    fn record_outcome(
         &self,
         run: &ExploredRun,
         outcome: Result<RunOutcome>,
@@ -218,24 +218,24 @@ impl<'s> ActiveExploration<'s> {
         let (explorer, mut state) = (self.explorer, self.state());
         let known_bugs = state.results.bugs.len();
         match outcome {
-            Ok(outcome) => run.count(&outcome, explorer, &mut state)?,
-            Err(error) => run.count_error(&error, explorer, &mut state)?,
+            Ok(outcome) => run.record_outcome(&outcome, explorer, &mut state)?,
+            Err(error) => run.record_error(&error, explorer, &mut state)?,
         }
         let _ = fs::remove_dir_all(&run.scratch);
         if let Some(bug) = state.results.bugs.get(known_bugs) {
-            (explorer.report)(&format!("found {}: {}", bug.title(), bug.repeat));
+            (explorer.show_progress)(&format!("found {}: {}", bug.title(), bug.repeat));
             if explorer.fail_fast {
                 explorer.executor.stop(Cancelled::Failure);
             }
         }
         run_ended.send(()).ok();
-        state.save(&explorer.home)
+        state.save(&explorer.directory)
     }
 
     /// Replays and shrinks bugs until the executor stops, or until none is left and `ended_runs` has closed.
     fn follow_up(&self, initial_runs: &InitialRuns, ended_runs: &Receiver<()>) {
         // Wait for the initial runs. They find the most bugs per second, so they get the machine to themselves.
-        let shard = self.state().shard.unwrap_or(Shard::WHOLE);
+        let shard = self.state().shard.unwrap_or(Shard::UNSHARDED);
         let initial_count =
             (0..initial_runs.recipes.len() as u64).filter(|it| shard.has_run(*it)).count() as u64;
         let has_initial_runs_left = || self.state().corpus.runs() < initial_count;
@@ -250,7 +250,7 @@ impl<'s> ActiveExploration<'s> {
                 let mut state = self.state();
                 step.apply_to(&mut state.results.bugs[index], self.explorer);
                 // If the error persists, the main thread's next save reports it.
-                let _ = state.save(&self.explorer.home);
+                let _ = state.save(&self.explorer.directory);
             } else if ended_runs.recv().is_err() {
                 return;
             }

@@ -69,7 +69,7 @@ mod tests {
                 }
             }
             while taken.len() < 200 {
-                prop_assert!(taken.insert(merged.take(Shard::WHOLE)));
+                prop_assert!(taken.insert(merged.take(Shard::UNSHARDED)));
             }
             prop_assert_eq!(taken.last(), Some(&200));
         }

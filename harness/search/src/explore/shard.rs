@@ -56,7 +56,7 @@ impl ExplorationState {
             id,
             name: self.results.name.clone(),
             round: hash(round.as_bytes()),
-            shard: self.shard.unwrap_or(Shard::WHOLE),
+            shard: self.shard.unwrap_or(Shard::UNSHARDED),
         }
     }
 

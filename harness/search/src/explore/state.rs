@@ -5,7 +5,7 @@ use std::fs::File;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use batch::read;
+use batch::read_json;
 use batch::runs::Shard;
 use plan::Plan;
 use plan::seed::Seed;
@@ -74,13 +74,13 @@ impl ExplorationState {
             format: u64,
         }
         let file = home.join(ExplorationState::FILE);
-        let Header { format } = read(&file)?;
+        let Header { format } = read_json(&file)?;
         ensure!(
             (1..=FORMAT).contains(&format),
             "{} has format {format}; this release reads formats up to {FORMAT}",
             file.display()
         );
-        let mut state = read(&file)?;
+        let mut state = read_json(&file)?;
         if format < FORMAT {
             migration::migrate(&mut state)?;
         }
@@ -105,12 +105,12 @@ impl ExplorationState {
     }
 
     /// Draws the next run, and returns it with its number.
-    pub(super) fn draw(
+    pub(super) fn generate_run(
         &mut self,
         initial_runs: &InitialRuns,
         generate: SuiteGenerator,
     ) -> (u64, Plan, Choices) {
-        let number = self.numbers.take(self.shard.unwrap_or(Shard::WHOLE));
+        let number = self.numbers.take(self.shard.unwrap_or(Shard::UNSHARDED));
         let mut rng = Seed(self.results.seed).stream(&format!("explore/{number}"));
         let mut choices =
             if let Some(recipe) = initial_runs.recipes.get(number.wrapping_sub(1) as usize) {

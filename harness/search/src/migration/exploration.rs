@@ -10,7 +10,7 @@ use results::explore::{Bug, BugSymptom};
 use results::{RunDirectory, Symptom};
 use serde_json::Value;
 
-use crate::explore::target_of;
+use crate::explore::fingerprint_target;
 
 /// Renames the faults in a state of format 1 or 2, and in its `base`. The crate `results` migrates its own fields.
 pub(crate) fn migrate(state: &mut Value) -> Result<()> {
@@ -42,8 +42,10 @@ pub(crate) fn add_signatures(bugs: &mut [Bug], home: &Path) {
 fn add_signature(bug: &mut Bug, run: &Path) {
     let run = RunDirectory::open(run).ok();
     let history = run.as_ref().and_then(|run| results::load_history(&run.history()).ok());
-    let target =
-        run.as_ref().and_then(|run| read_plan(&run.plan()).ok()).map(|plan| target_of(&plan));
+    let target = run
+        .as_ref()
+        .and_then(|run| read_plan(&run.plan()).ok())
+        .map(|plan| fingerprint_target(&plan));
     let saved = run.and_then(|run| results::load_findings(&run).ok()).unwrap_or_default();
     let mut anomalies = saved.into_iter().flat_map(|finding| finding.anomalies);
     let anomaly = anomalies.find(|anomaly| anomaly.because == bug.because).unwrap_or_else(|| {

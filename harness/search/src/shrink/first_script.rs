@@ -30,7 +30,7 @@ impl Shrinker<'_> {
         if specs.any(|spec| matches!(spec, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
-        let script = RunScript::of(&self.plan, history);
+        let script = RunScript::from_history(&self.plan, history);
         let first = anomalies.iter().take(COUNTEREXAMPLES_MAX);
         let scripts = first.flat_map(|anomaly| short_scripts(&script, anomaly, history));
         let counterexamples = scripts.take(COUNTEREXAMPLES_MAX).collect_vec();
@@ -79,7 +79,8 @@ fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Ve
     let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
     // An anomaly's `witness` is its counterexample: the fewest operations that show it.
     let with_suspects = [&anomaly.witness[..], suspects].concat();
-    let mut scripts = vec![script.only(&anomaly.witness), script.only(&with_suspects)];
+    let mut scripts =
+        vec![script.restricted_to(&anomaly.witness), script.restricted_to(&with_suspects)];
     if suspects.iter().any(Operation::is_abandoned) {
         scripts.reverse();
     }
@@ -120,9 +121,12 @@ mod tests {
         let finding = StaleReads::new("register").check(&history);
         let text = EmbeddedSuite::named("minio-abandoned-put").unwrap().text;
         let plan = Plan::resolve(Suite::parse("suite", text).unwrap(), 1);
-        let scripts =
-            short_scripts(&RunScript::of(&plan, &history), &finding.anomalies[0], &history);
-        let lines = scripts[0].plan(&plan, 1).script;
+        let scripts = short_scripts(
+            &RunScript::from_history(&plan, &history),
+            &finding.anomalies[0],
+            &history,
+        );
+        let lines = scripts[0].to_plan(&plan, 1).script;
         assert_eq!(lines.iter().map(|it| it.abandon).collect_vec(), [false, true, false]);
     }
 }

@@ -64,6 +64,6 @@ mod tests {
         let half = excerpt(&plan, &plan.faults[plan.faults.len() / 2..]);
         Plan::parse("half", &serde_yaml::to_string(&half).unwrap()).unwrap();
         assert_eq!(half.faults[0].at, plan.suite.phases.warm_up);
-        assert!(half.working_time() < plan.working_time().mul_f64(0.6));
+        assert!(half.workload_duration() < plan.workload_duration().mul_f64(0.6));
     }
 }

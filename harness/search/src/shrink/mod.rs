@@ -60,7 +60,7 @@ const COPIES: u32 = 20;
 
 /// The parameters of shrinking.
 #[derive(Clone, Debug)]
-pub struct Shrink {
+pub struct ShrinkOptions {
     /// Number of runs of each candidate, all at once. Most of them must show the anomaly.
     pub runs_per_candidate: usize,
     /// Whether the caller has already seen replays of the whole plan fail.
@@ -68,7 +68,7 @@ pub struct Shrink {
     /// When the search stops and returns the best plan so far.
     pub deadline: Instant,
     /// File for the smallest plan so far, which is thus kept if the search is interrupted.
-    pub out: PathBuf,
+    pub output_file: PathBuf,
     /// Directory for the runs of candidates, which is removed afterwards.
     pub scratch: PathBuf,
     /// Runs the candidates.
@@ -101,7 +101,7 @@ pub struct SmallestPlan {
     /// The plan, which is also saved in [`ShrinkOptions::output_file`].
     pub plan: Plan,
     /// The anomaly that the plan shows.
-    pub kind: Signature,
+    pub signature: Signature,
     /// How often its replays have shown the anomaly.
     pub rate: ReproRate,
 }
@@ -113,9 +113,9 @@ pub struct NoViolation(String);
 
 /// The state of the search.
 struct Shrinker<'s> {
-    options: &'s Shrink,
+    options: &'s ShrinkOptions,
     plan: Plan,
-    kind: Signature,
+    signature: Signature,
     copies: u32,
     /// Whether a script without copies showed the anomaly in every run. Smaller candidates must then also fail in every
     /// run, because there are no copies to make up for a lost race.
@@ -129,7 +129,7 @@ struct Shrinker<'s> {
     failure: Option<anyhow::Error>,
 }
 
-impl Shrink {
+impl ShrinkOptions {
     /// Shrinks the first `wanted` anomaly that the run of `plan` in `directory` has found.
     pub fn run(
         &self,
@@ -139,7 +139,7 @@ impl Shrink {
         report: &dyn Fn(&str),
     ) -> Result<SmallestPlan> {
         plan.suite.pcap = false;
-        let findings: Vec<Finding> = batch::read(&directory.findings())?;
+        let findings: Vec<Finding> = batch::read_json(&directory.findings())?;
         let history = run::checking::read_history(&directory.history())?;
         // Anomalies that the suite does not list as known failures are sorted first.
         let known = KnownOutcome::of_run(&plan.suite.known_failures, &findings, false);
@@ -150,17 +150,18 @@ impl Shrink {
             let checker = wanted.checker.map_or_default(|name| format!(" found by {name}"));
             bail!(NoViolation(format!("{run} shows no violation{checker}")));
         };
-        let unlisted = known.map_or_default(|known| known.unlisted(&findings));
+        let unlisted = known.map_or_default(|known| known.unexpected_findings(&findings));
         let anomalies = matching_anomalies(&findings, &unlisted, &kind);
         let operations = history.operations().len();
         report(&format!("{kind}: {operations} operations, {}", describe_faults(&plan)));
         let has_scenario =
             plan.script.is_empty() && plan.faults.iter().any(|it| it.act.scenario().is_some());
-        let earlier_result = self.out.is_file().then(|| fs::read(&self.out).ok()).flatten();
+        let earlier_result =
+            self.output_file.is_file().then(|| fs::read(&self.output_file).ok()).flatten();
         let mut shrinker = Shrinker {
             options: self,
             plan,
-            kind,
+            signature: kind,
             copies: COPIES,
             requires_all_runs: false,
             halved_plan: None,
@@ -206,7 +207,8 @@ impl Shrinker<'_> {
     fn conclude(self, smallest: Option<Plan>) -> Result<SmallestPlan> {
         let smaller = smallest.filter(|it| *it != self.plan);
         let Some(plan) = smaller.or_else(|| self.most_reproducible_plan()) else {
-            let (kind, runs) = (&self.kind, self.tried.len() * self.options.runs_per_candidate);
+            let (kind, runs) =
+                (&self.signature, self.tried.len() * self.options.runs_per_candidate);
             let option =
                 if Instant::now() < self.options.deadline { "--times" } else { "--time-limit" };
             return Err(self.failure.unwrap_or_else(|| {
@@ -220,7 +222,7 @@ impl Shrinker<'_> {
             (self.report)("no smaller plan has failed, so the result is the whole plan");
         }
         self.save(&plan)?;
-        Ok(SmallestPlan { rate: self.repro_rate(&plan), plan, kind: self.kind })
+        Ok(SmallestPlan { rate: self.repro_rate(&plan), plan, signature: self.signature })
     }
 
     fn minimize(&mut self, history: &History, anomalies: &[Anomaly]) -> Option<Plan> {
@@ -237,7 +239,7 @@ impl Shrinker<'_> {
         let limits = if self.requires_all_runs { &[] } else { &IDLE_LIMITS[..] };
         let mut shorter = limits.iter().map(|&limit| script.with_idle_limit(limit));
         let script = shorter.find(|it| self.script_reproduces(it) == Some(true)).unwrap_or(script);
-        let plan = self.minimize_nodes(script.plan(&self.plan, self.copies));
+        let plan = self.minimize_nodes(script.to_plan(&self.plan, self.copies));
         let alone = Plan { copies: 1, ..plan.clone() };
         Some(if plan.copies == 1 || self.reproduces(&alone) == Some(true) { alone } else { plan })
     }
@@ -260,7 +262,7 @@ impl Shrinker<'_> {
     /// The fallback if no script showed the anomaly: clients generate operations as usual, and only faults are removed.
     fn minimize_with_generators(&mut self) -> Option<Plan> {
         let plan = self.plan.clone();
-        let ReproRate { shown, runs } = self.repro_rate(&plan);
+        let ReproRate { reproduced: shown, runs } = self.repro_rate(&plan);
         if shown * 2 <= runs {
             self.reproduces(&plan).filter(|it| *it)?;
         }
@@ -298,7 +300,7 @@ impl Shrinker<'_> {
     }
 
     fn script_reproduces(&mut self, script: &RunScript) -> Option<bool> {
-        self.reproduces(&script.plan(&self.plan, self.copies))
+        self.reproduces(&script.to_plan(&self.plan, self.copies))
     }
 }
 
@@ -308,7 +310,7 @@ fn is_valid(plan: &Plan) -> bool {
 }
 
 /// Describes how many operations the clients of `plan` send, such as "3 operations on each of 20 keys".
-pub fn told(plan: &Plan) -> String {
+pub fn describe_operations(plan: &Plan) -> String {
     let operations = match plan.script.len() {
         0 => return "all operations".to_owned(),
         1 => "1 operation".to_owned(),
@@ -322,7 +324,7 @@ pub fn told(plan: &Plan) -> String {
 pub fn describe_faults(plan: &Plan) -> String {
     match plan.faults.len() {
         1 if let Some(act) = plan.faults[0].act.scenario() => {
-            format!("{}-step scenario within {:?}", act.steps.len(), plan.working_time())
+            format!("{}-step scenario within {:?}", act.steps.len(), plan.workload_duration())
         }
         1 => "1 fault".to_owned(),
         count => format!("{count} faults"),

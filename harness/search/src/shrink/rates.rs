@@ -9,18 +9,18 @@ use plan::{Plan, configuration, references};
 use results::printable::one_line;
 
 use super::run_script::with_faults;
-use super::{Shrinker, describe_faults, told};
+use super::{Shrinker, describe_faults, describe_operations};
 
 /// How many runs of a plan have shown the anomaly.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ReproRate {
-    pub(super) shown: usize,
+    pub(super) reproduced: usize,
     pub(super) runs: usize,
 }
 
 impl fmt::Display for ReproRate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {} replays", self.shown, self.runs)
+        write!(f, "{} of {} replays", self.reproduced, self.runs)
     }
 }
 
@@ -51,11 +51,11 @@ impl Shrinker<'_> {
         }
         let (number, runs) = (self.tried.len() + 1, self.options.runs_per_candidate);
         let scratch = self.options.scratch.join(number.to_string());
-        let result = self.options.executor.count_anomaly(plan, &self.kind, runs, &scratch);
+        let result = self.options.executor.count_anomaly(plan, &self.signature, runs, &scratch);
         let shown = result.map_err(|error| self.failure = Some(error)).ok()?;
         self.tried.push((plan.clone(), shown));
         let verdict = if shown >= needed { "reproduced" } else { "not reproduced" };
-        let (operations, faults) = (told(plan), describe_faults(plan));
+        let (operations, faults) = (describe_operations(plan), describe_faults(plan));
         let line = format!("{number:>3}  {operations}, {faults}: {verdict} ({shown} of {runs})");
         (self.report)(&line);
         Some(shown >= needed)
@@ -64,7 +64,7 @@ impl Shrinker<'_> {
     pub(super) fn repro_rate(&self, plan: &Plan) -> ReproRate {
         let batches = self.tried.iter().filter(|(tried, _)| is_equivalent(tried, plan));
         let runs = batches.clone().count() * self.options.runs_per_candidate;
-        ReproRate { shown: batches.map(|(_, shown)| shown).sum(), runs }
+        ReproRate { reproduced: batches.map(|(_, shown)| shown).sum(), runs }
     }
 
     /// Returns the candidate that showed the anomaly most often, if any did. Ties go to the earlier, smaller candidate.
@@ -76,8 +76,8 @@ impl Shrinker<'_> {
 
     /// Writes `plan` as the result, with its rate in a comment.
     pub(super) fn save(&self, plan: &Plan) -> Result<()> {
-        let (out, rate) = (&self.options.out, self.repro_rate(plan));
-        let kind = one_line(&self.kind.to_string(), 200);
+        let (out, rate) = (&self.options.output_file, self.repro_rate(plan));
+        let kind = one_line(&self.signature.to_string(), 200);
         let text = format!("# {rate} {RESULT_MARK} {kind}.\n{}", references::to_yaml(plan)?);
         if let Some(earlier) = self.earlier_result.take() {
             let mut backups = (1..u32::MAX).map(|n| out.with_extension(format!("{n}.yaml")));

@@ -53,7 +53,7 @@ impl ScriptedOperation {
 
 impl RunScript {
     /// Returns all operations of clients in a run of `plan`, except for the final reads, which every run has.
-    pub(super) fn of(plan: &Plan, history: &History) -> RunScript {
+    pub(super) fn from_history(plan: &Plan, history: &History) -> RunScript {
         let workload = |key: &str| {
             let prefix = key.split_once(':')?.0;
             plan.suite.workloads.iter().position(|load| load.workload.keyspace() == prefix)
@@ -86,7 +86,7 @@ impl RunScript {
     }
 
     /// Returns a script with only the `wanted` operations, and without the faults that began after they had ended.
-    pub(super) fn only(&self, wanted: &[Operation]) -> RunScript {
+    pub(super) fn restricted_to(&self, wanted: &[Operation]) -> RunScript {
         let is_wanted = |own: &&ScriptedOperation| wanted.iter().any(|other| own.matches(other));
         let end = wanted.iter().map(|op| op.ended.unwrap_or(u64::MAX)).max().unwrap_or(u64::MAX);
         let faults = self.faults.iter().filter(|fault| fault.at <= Duration::from_nanos(end));
@@ -137,7 +137,7 @@ impl RunScript {
     }
 
     /// Returns the plan that runs this script in `copies` copies at once. The cluster is that of the plan `original`.
-    pub(super) fn plan(&self, original: &Plan, copies: u32) -> Plan {
+    pub(super) fn to_plan(&self, original: &Plan, copies: u32) -> Plan {
         let mut slots: Vec<(u32, &str, usize)> = Vec::new();
         let mut lines = Vec::new();
         for operation in &self.operations {
@@ -265,7 +265,7 @@ mod tests {
         let operations =
             vec![operation_at(0, 100, 110), operation_at(1, 105, 130), operation_at(0, 120, 140)];
         let script = RunScript { operations, faults: of.faults[..1].to_vec() };
-        let plan = script.plan(&of, 7);
+        let plan = script.to_plan(&of, 7);
         assert_eq!(plan.script.iter().map(|line| line.after).collect::<Vec<_>>(), [0, 0, 1]);
         assert_eq!(plan.script.iter().map(|line| line.client).collect::<Vec<_>>(), [0, 1, 0]);
         let text = serde_yaml::to_string(&plan).expect("plain data");

@@ -11,7 +11,7 @@ use std::time::Duration;
 use checker::{Anomaly, FaultWindow, Operation};
 use plan::Plan;
 use plan::fault::Act;
-use plan::scenario::{ROUND, ROUNDS_COMPLETED_KEY, Scenario, ScenarioAct, ScenarioStep};
+use plan::scenario::{ROUND_KEY, ROUNDS_COMPLETED_KEY, Scenario, ScenarioAct, ScenarioStep};
 use plan::schedule::PlannedFault;
 use serde_json::{Value, json};
 
@@ -74,7 +74,7 @@ impl Shrinker<'_> {
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
-            let ReproRate { shown, runs } = self.repro_rate(plan);
+            let ReproRate { reproduced: shown, runs } = self.repro_rate(plan);
             if shown * 3 < runs.max(1) {
                 break;
             }
@@ -131,7 +131,7 @@ fn failing_round(scenario: &FaultWindow, injected: &[FaultWindow], found_at: u64
     let steps = injected
         .iter()
         .filter(|window| window.begin.is_some_and(|at| begin <= at && at <= found_at.min(end)));
-    let number = steps.filter_map(|step| step.evidence.get(ROUND)?.as_u64()).next_back();
+    let number = steps.filter_map(|step| step.evidence.get(ROUND_KEY)?.as_u64()).next_back();
     let rounds = scenario.evidence.get(ROUNDS_COMPLETED_KEY).and_then(Value::as_u64).unwrap_or(0);
     RecordedRound {
         number: number.map(|number| number as usize),

@@ -12,10 +12,10 @@ use results::UPGRADE_HELP;
 use results::batch::Run;
 use results::sweep::Heading;
 use store_cli::{Failure, bail_usage};
-use sweep::matrix::{EMBEDDED, describe_mismatches, render, run_cells};
+use sweep::matrix::{DEFAULT_TABLE, describe_mismatches, render, run_cells};
 use sweep::{Cell, CellTally, Grid, Table};
 
-use crate::options::conclude;
+use crate::options::final_exit_code;
 use crate::options::search::SearchOptions;
 use crate::output::{Reporter, print_error, print_text, print_verbatim, style};
 
@@ -56,7 +56,7 @@ pub(crate) fn matrix(arguments: &MatrixArguments) -> Result<u8, Failure> {
         let (matrix, indexes) = select(arguments)?;
         return print_suites(indexes.iter().map(|&index| &matrix.cells[index]));
     }
-    arguments.search.result.report("matrix", |reporter| test_cells(arguments, reporter))
+    arguments.search.result.with_reporter("matrix", |reporter| test_cells(arguments, reporter))
 }
 
 /// Returns the table, and the indexes of the cells that `--row` and `--column` select.
@@ -89,9 +89,9 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
         let cell = tally.cell;
         reporter.add(Run {
             message: describe_mismatches(tally).join("\n"),
-            duration_ms: tally.took.as_millis() as u64,
-            directory: Some(search.runs.join(&cell.suite.suite)).filter(|dir| dir.exists()),
-            ..reporter.case(&name, &cell.title(), tally.agreement())
+            duration_ms: tally.total_time.as_millis() as u64,
+            directory: Some(search.runs_dir.join(&cell.suite.suite)).filter(|dir| dir.exists()),
+            ..reporter.new_case(&name, &cell.title(), tally.agreement())
         });
     }
     let text = render(&matrix, &tallies);
@@ -102,22 +102,22 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let location = if verdict == Verdict::Valid || tallies.is_empty() {
         String::new()
     } else {
-        format!("; runs that differ from the prediction are in {}", search.runs.display())
+        format!("; runs that differ from the prediction are in {}", search.runs_dir.display())
     };
     let runs: u64 = tallies.values().map(CellTally::run_count).sum();
     let plural = if tallies.len() == 1 { "" } else { "s" };
     let (cells, took) = (tallies.len(), started.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{location}"));
-    conclude(verdict, result)
+    final_exit_code(verdict, result)
 }
 
 fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {
     let Some(file) = &arguments.file else {
-        return Table::parse("matrix.yaml", EMBEDDED)?.compose_predicted();
+        return Table::parse("matrix.yaml", DEFAULT_TABLE)?.to_predicted_grid();
     };
     let name = file.display().to_string();
     let text = decoding::read_text(file).with_context(|| format!("failed to read {name}"))?;
-    Table::parse(&name, &text)?.compose_predicted()
+    Table::parse(&name, &text)?.to_predicted_grid()
 }
 
 fn require_known(requested: &[String], headings: &[Heading], kind: &str) -> Result<(), Failure> {

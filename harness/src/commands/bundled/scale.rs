@@ -60,7 +60,7 @@ pub(crate) fn scale(arguments: &ScaleArguments) -> Result<u8, Failure> {
     let log = arguments.log.clone().unwrap_or_else(|| policy.directory.join("decisions.jsonl"));
     let guard = OutputGuard::new(arguments.access.files().chain([&arguments.policy]));
     let is_log = || is_decision_log(&log);
-    guard.allow_only("--log", &log, "a log of decisions", is_log).map_err(Failure::usage)?;
+    guard.check_overwrite("--log", &log, "a log of decisions", is_log).map_err(Failure::usage)?;
     let options = arguments.access.options().map_err(Failure::usage)?;
     let print = |text: &str| print_text(text).map_err(|failure| failure.error);
     let mut controller = ScaleController::new(policy, options, &log, print, arguments.dry_run)

@@ -4,13 +4,13 @@
 use std::time::Instant;
 
 use bundled::Bug;
-use bundled::selftest::{run_trials, table};
+use bundled::selftest::{format_table, run_trials};
 use checker::Verdict;
 use clap::Args;
 use results::batch::Run;
 use store_cli::Failure;
 
-use crate::options::conclude;
+use crate::options::final_exit_code;
 use crate::options::search::SearchOptions;
 use crate::output::{Reporter, print_error, print_text, style};
 
@@ -38,7 +38,7 @@ pub(crate) struct SelftestArguments {
 }
 
 pub(crate) fn selftest(arguments: &SelftestArguments) -> Result<u8, Failure> {
-    arguments.search.result.report("selftest", |reporter| test_bugs(arguments, reporter))
+    arguments.search.result.with_reporter("selftest", |reporter| test_bugs(arguments, reporter))
 }
 
 fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -50,18 +50,22 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     let (rows, result) = run_trials(&search, &bugs, print_error);
     let scope = search.executor.scope();
     for row in &rows {
-        let case = reporter.case("", &row.bug.to_string(), row.verdict());
-        reporter.add(Run { message: row.summary(), directory: Some(search.runs.clone()), ..case });
+        let case = reporter.new_case("", &row.bug.to_string(), row.verdict());
+        reporter.add(Run {
+            message: row.summary(),
+            directory: Some(search.runs_dir.clone()),
+            ..case
+        });
     }
-    let text = table(&rows);
+    let text = format_table(&rows);
     reporter.add_summary_case("", &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(bundled::selftest::SelftestRow::verdict));
     let location = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()
     } else {
-        format!("; unexpected runs are in {}", search.runs.display())
+        format!("; unexpected runs are in {}", search.runs_dir.display())
     };
     print_error(&format!("\n{} bugs in {:.0?}{location}", rows.len(), start.elapsed()));
-    conclude(verdict, result)
+    final_exit_code(verdict, result)
 }

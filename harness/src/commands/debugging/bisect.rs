@@ -15,9 +15,9 @@ use results::batch::Run;
 use search::bisect::{BuildResult, first_bad};
 use store_cli::{Failure, bail_usage};
 
-use crate::options::{ExecutorOptions, conclude, load_suite, read_plan};
+use crate::options::{ExecutorOptions, final_exit_code, load_suite, read_plan};
 use crate::output::{
-    Reporter, ResultOptions, default_runs, exit_code, print_error, print_text, style,
+    Reporter, ResultOptions, default_runs_dir, exit_code, print_error, print_text, style,
 };
 
 const EXAMPLES: &str = "\
@@ -65,7 +65,7 @@ pub(crate) struct BisectArguments {
 }
 
 pub(crate) fn bisect(arguments: &BisectArguments) -> Result<u8, Failure> {
-    arguments.result.report("bisect", |reporter| find_build(arguments, reporter))
+    arguments.result.with_reporter("bisect", |reporter| find_build(arguments, reporter))
 }
 
 fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -79,7 +79,7 @@ fn find_build(arguments: &BisectArguments, reporter: &mut Reporter) -> Result<u8
     };
     match search(&RunSubject::new(&arguments.what, document), arguments, reporter) {
         Err(failure) if failure.error.is::<Cancelled>() => {
-            conclude(Verdict::Unknown, Err(failure.error))
+            final_exit_code(Verdict::Unknown, Err(failure.error))
         }
         result => result,
     }
@@ -93,8 +93,8 @@ fn search(
     let BisectArguments { good, between, bad, execution, times, .. } = arguments;
     let builds: Vec<_> = chain!([good], between, [bad]).collect();
     let (executor, last) = (execution.executor(arguments.network_mode)?, builds.len() - 1);
-    let seeds = execution.seeds.unwrap_or(Seeds::only(arguments.seed));
-    let runs = arguments.runs.clone().unwrap_or_else(|| default_runs().join("bisect"));
+    let seeds = execution.seeds.unwrap_or(Seeds::single(arguments.seed));
+    let runs = arguments.runs.clone().unwrap_or_else(|| default_runs_dir().join("bisect"));
     let keeps_runs = arguments.runs.is_some() || arguments.result.results.is_some();
     let kept_dir = keeps_runs.then_some(reporter.create_output_dir(&runs)?);
     let test_build = |index: usize| {
@@ -103,8 +103,8 @@ fn search(
             kept_dir.as_deref().unwrap_or(scratch.path()).join(format!("build-{}", index + 1));
         let build =
             subject.with_build(builds[index], dir.join("build.yaml")).map_err(Failure::usage)?;
-        let result =
-            BuildResult::of(&build, seeds, *times, &executor, &dir).map_err(Failure::harness)?;
+        let result = BuildResult::run_build(&build, seeds, *times, &executor, &dir)
+            .map_err(Failure::harness)?;
         print_error(&format!("{}: {result}", builds[index].display()));
         Ok(result)
     };
@@ -138,7 +138,7 @@ fn search(
     let verdict = Verdict::of(false, ambiguity.as_slice());
     let scope = executor.scope();
     print_error(scope.text(style()).trim_end());
-    let case = reporter.case(&arguments.what, "first bad build", verdict);
+    let case = reporter.new_case(&arguments.what, "first bad build", verdict);
     let (message, details) = (answer.clone(), answer.clone());
     reporter.add(Run { message, details, directory: kept_dir, scope, ..case });
     print_text(&answer).map(|()| exit_code(verdict))

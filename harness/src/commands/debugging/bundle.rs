@@ -42,8 +42,8 @@ pub(crate) fn bundle(arguments: &BundleArguments) -> Result<u8, Failure> {
     let includes: Result<Vec<_>> = includes.collect();
     let recorded = RecordedRun::open(&arguments.run, UnpackLocation::Temporarily)?;
     let name = recorded.bundle_name()?;
-    let secret_scanner = recorded.screen()?;
-    let mut bundle = recorded.files(&includes.map_err(Failure::usage)?, arguments.recording)?;
+    let secret_scanner = recorded.register_secrets()?;
+    let mut bundle = recorded.to_bundle(&includes.map_err(Failure::usage)?, arguments.recording)?;
     if !arguments.include_secrets {
         bundle.withhold_secrets(&secret_scanner).map_err(Failure::usage)?;
     }

@@ -69,10 +69,10 @@ fn parse_time(text: &str) -> Result<i64, String> {
 }
 
 pub(crate) fn logs(arguments: &LogsArguments) -> Result<u8, Failure> {
-    let run = RunDirectory::open(&results::artifact::complete_copy(&arguments.run))
+    let run = RunDirectory::open(&results::artifact::with_withheld_files(&arguments.run))
         .map_err(Failure::usage)?;
     // As a side effect, this registers the run's secrets, so that they are masked in the printed operations.
-    results::artifact::Screen::new(run.path()).map_err(Failure::usage)?;
+    results::artifact::SecretScanner::new(run.path()).map_err(Failure::usage)?;
     // A cluster that did not start has logs, but no history.
     let history = match read_history(&run.history()) {
         Err(error) if run.events().exists() => {
@@ -133,7 +133,7 @@ impl LogsArguments {
         }
         let mut filter = Filter::default();
         if let Some(number) = self.counterexample {
-            let findings: Vec<Finding> = batch::read(&run.findings())?;
+            let findings: Vec<Finding> = batch::read_json(&run.findings())?;
             let counterexamples = events.counterexamples(&findings);
             let count = counterexamples.len();
             let missing = || format!("there is no counterexample {number}: the run has {count}");

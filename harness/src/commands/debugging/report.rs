@@ -14,7 +14,7 @@ use store_cli::{Failure, bail_usage};
 
 use crate::options::{CheckerOptions, RecordedRun, UnpackLocation};
 use crate::output::{
-    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, buffer_stdout, default_runs,
+    FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, buffer_stdout, default_runs_dir,
     exit_code, print_verdict, print_with_report_path, style,
 };
 
@@ -40,22 +40,24 @@ pub(crate) fn report(arguments: &ReportArguments) -> Result<u8, Failure> {
         if arguments.snapshot.is_given() {
             buffer_stdout();
         }
-        let recorded =
-            RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs()))?;
+        let recorded = RecordedRun::open(
+            &arguments.directory,
+            UnpackLocation::KeepUnder(&default_runs_dir()),
+        )?;
         // Registers the run's secrets, so that the new reports mask them too.
-        let scanner = recorded.screen()?;
+        let scanner = recorded.register_secrets()?;
         let verdict = match recorded.findings_without_history() {
             Some(findings) => report_findings(&recorded, &findings, reporter),
             None => report_history(&recorded, &scanner, arguments, reporter),
         };
         verdict.map(exit_code)
     });
-    arguments.result.report("report", work)
+    arguments.result.with_reporter("report", work)
 }
 
 fn report_history(
     recorded: &RecordedRun,
-    scanner: &results::artifact::Screen,
+    scanner: &results::artifact::SecretScanner,
     arguments: &ReportArguments,
     reporter: &mut Reporter,
 ) -> Result<Verdict, Failure> {

@@ -10,11 +10,15 @@ use cluster::network_mode::NetworkMode;
 use plan::words::duration_or_seconds;
 use results::batch::Run;
 use results::{Bundle, shell_word};
-use search::shrink::{NoViolation, Shrink, SmallestPlan, TargetAnomaly, describe_faults, told};
+use search::shrink::{
+    NoViolation, ShrinkOptions, SmallestPlan, TargetAnomaly, describe_faults, describe_operations,
+};
 use store_cli::{Failure, OutputGuard};
 
 use crate::options::{ExecutorOptions, RecordedRun, UnpackLocation};
-use crate::output::{Reporter, ResultOptions, default_runs, print_error, print_text, program_name};
+use crate::output::{
+    Reporter, ResultOptions, default_runs_dir, print_error, print_text, program_name,
+};
 
 const AFTER_HELP: &str = "\
 The whole plan is replayed first, and no plan is saved unless it has failed.
@@ -55,56 +59,64 @@ fn parse_time_limit(text: &str) -> Result<Duration, String> {
 }
 
 pub(crate) fn shrink(arguments: &ShrinkArguments) -> Result<u8, Failure> {
-    arguments.result.report("shrink", |reporter| search(arguments, reporter))
+    arguments.result.with_reporter("shrink", |reporter| search(arguments, reporter))
 }
 
 fn search(arguments: &ShrinkArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let recorded =
-        RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs()))?;
+        RecordedRun::open(&arguments.directory, UnpackLocation::KeepUnder(&default_runs_dir()))?;
     recorded.require_shrinkable()?;
     let directory = recorded.directory()?;
-    let out = arguments.out.clone().unwrap_or_else(|| Bundle::smallest_of(&directory));
-    let out = recorded.resolve(&out)?;
+    let out = arguments.out.clone().unwrap_or_else(|| Bundle::shrunk_plan_path(&directory));
+    let out = recorded.absolute_path(&out)?;
     if arguments.out.is_some() {
         let guard = OutputGuard::new([&arguments.directory, &recorded.plan_file()]);
         let is_shrunk = || search::shrink::is_shrunk_plan(&out);
-        let allowed = guard.allow_only("--out", &out, "an earlier result of shrink", is_shrunk);
+        let allowed =
+            guard.check_overwrite("--out", &out, "an earlier result of shrink", is_shrunk);
         allowed.map_err(Failure::usage)?;
     }
-    let _dir_guard = recorded.enter()?;
+    let _dir_guard = recorded.enter_working_dir()?;
     let plan = recorded.plan()?;
-    let default_limit = Duration::from_mins(2) + plan.working_time() * 10;
+    let default_limit = Duration::from_mins(2) + plan.workload_duration() * 10;
     let start = Instant::now();
-    let shrinker = Shrink {
+    let shrinker = ShrinkOptions {
         runs_per_candidate: arguments.times.into(),
         was_replayed: false,
         deadline: start + arguments.time_limit.unwrap_or(default_limit),
-        scratch: batch::home(&out.with_file_name("shrinking")),
-        out: out.clone(),
+        scratch: batch::timestamped_dir(&out.with_file_name("shrinking")),
+        output_file: out.clone(),
         executor: ExecutorOptions::default().executor(arguments.network_mode)?,
     };
     let anomaly = TargetAnomaly { checker: arguments.checker.as_deref(), signature: None };
     let smallest = shrinker.run(plan, &directory, anomaly, &print_error);
-    let SmallestPlan { plan, kind, rate } = smallest.map_err(|error| {
+    let SmallestPlan { plan, signature: kind, rate } = smallest.map_err(|error| {
         if error.is::<NoViolation>() { Failure::usage(error) } else { Failure::harness(error) }
     })?;
-    let (size, faults) = (told(&plan), describe_faults(&plan));
+    let (size, faults) = (describe_operations(&plan), describe_faults(&plan));
     print_text(&format!("{kind}: {size}, {faults}, in {:.0?}", start.elapsed()))?;
     print_text(&format!("Fails   in {rate}"))?;
     print_text(&format!("Plan    {}", out.display()))?;
-    let repeat =
-        format!("{} replay {}{}", program_name(), shell_word(&out), arguments.network_mode.words());
+    let repeat = format!(
+        "{} replay {}{}",
+        program_name(),
+        shell_word(&out),
+        arguments.network_mode.as_argument()
+    );
     print_text(&format!("Repeat  {repeat}"))?;
     if let Some(bundle) = recorded.working_directory() {
         print_text(&format!("        in {}", bundle.display()))?;
     }
     if arguments.result.results.is_some() {
-        let copy = reporter.create_output_dir(&default_runs())?.join("smallest.yaml");
+        let copy = reporter.create_output_dir(&default_runs_dir())?.join("smallest.yaml");
         batch::write_yaml(&plan, &copy).map_err(Failure::harness)?;
     }
     // The reported test case is the shrinking itself, so it is valid although the plan fails.
-    let case =
-        reporter.case(&plan.suite.suite, &format!("reproduces {kind}"), Verdict::of(false, &[]));
+    let case = reporter.new_case(
+        &plan.suite.suite,
+        &format!("reproduces {kind}"),
+        Verdict::of(false, &[]),
+    );
     reporter.add(Run { details: format!("{size}, {faults}; fails in {rate}"), repeat, ..case });
     Ok(0)
 }

@@ -7,7 +7,7 @@ use std::os::unix::net::UnixStream;
 use std::process::Command;
 
 use itertools::Itertools as _;
-use run::nemesis::control::Attachment;
+use run::nemesis::control::ConnectionInfo;
 use sandbox::clock::find_program;
 use sandbox::isolation::attach;
 use store_cli::Failure;
@@ -28,7 +28,7 @@ pub(super) fn command_or_shell(argv: &[OsString]) -> Command {
 pub(super) fn run_attached(
     command: &mut Command,
     client: &ControlClient,
-    attachment: &Attachment,
+    attachment: &ConnectionInfo,
     connection: &UnixStream,
 ) -> Result<attach::Exit, Failure> {
     command.env(CLUSTER_ENV_VAR, &client.name).env(SOCKET_DIR_ENV_VAR, &client.sockets.path);
@@ -38,8 +38,8 @@ pub(super) fn run_attached(
     attach::run(command, attachment.network.as_ref(), connection.as_fd()).map_err(Failure::harness)
 }
 
-fn set_node_variables(command: &mut Command, attachment: &Attachment) {
-    let Attachment { nodes, serving, run_directory, .. } = attachment;
+fn set_node_variables(command: &mut Command, attachment: &ConnectionInfo) {
+    let ConnectionInfo { nodes, serving, run_directory, .. } = attachment;
     for (name, address) in nodes {
         let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
         // Nodes are named after Compose services, and must not overwrite reserved variables such as `SCHISM_CLUSTER`.

@@ -6,7 +6,7 @@ use std::os::unix::net::UnixStream;
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 use run::nemesis::control::{
-    Attachment, CallError, ControlAnswer, ControlReply, ControlRequest, PROTOCOL_VERSION,
+    CallError, ConnectionInfo, ControlAnswer, ControlReply, ControlRequest, PROTOCOL_VERSION,
 };
 use store_cli::Failure;
 
@@ -24,7 +24,7 @@ pub(super) struct ClusterOption {
 }
 
 impl ClusterOption {
-    pub(super) fn find(&self) -> Result<ControlClient> {
+    pub(super) fn find_cluster(&self) -> Result<ControlClient> {
         let sockets = SocketDirectory::open()?;
         let running = sockets.running()?;
         let wanted = self.cluster.clone().or_else(|| std::env::var(CLUSTER_ENV_VAR).ok());
@@ -72,7 +72,10 @@ impl ControlClient {
     }
 
     /// Receives the reply to [`ControlRequest::Attach`]: the addresses and network with which to reach the nodes.
-    pub(super) fn receive_attachment(&self, stream: &UnixStream) -> Result<Attachment, Failure> {
+    pub(super) fn receive_attachment(
+        &self,
+        stream: &UnixStream,
+    ) -> Result<ConnectionInfo, Failure> {
         serde_json::from_value(self.receive(stream)?.json).map_err(Failure::harness)
     }
 }

@@ -74,7 +74,7 @@ pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
 }
 
 fn call(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
-    let client = arguments.cluster.find().map_err(Failure::usage)?;
+    let client = arguments.cluster.find_cluster().map_err(Failure::usage)?;
     let request = match (arguments.call.as_str(), &arguments.arguments[..]) {
         ("status", []) => ControlRequest::Status,
         ("status", _) => bail_usage!("`status` takes no arguments"),

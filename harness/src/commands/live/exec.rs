@@ -22,7 +22,7 @@ pub(crate) struct ExecArguments {
 }
 
 pub(crate) fn exec(arguments: &ExecArguments) -> Result<u8, Failure> {
-    let client = arguments.cluster.find().map_err(Failure::usage)?;
+    let client = arguments.cluster.find_cluster().map_err(Failure::usage)?;
     let connection = client.send(&ControlRequest::Attach)?;
     let attachment = client.receive_attachment(&connection)?;
     let mut command = command_or_shell(&arguments.command);

@@ -28,7 +28,7 @@ pub(super) fn is_target(source: &str) -> bool {
 }
 
 /// Loads a target, suite or Compose file, or several targets. A built-in target comes with a workload.
-pub(super) fn load(sources: &[String], values: &VariableValues) -> Result<Suite> {
+pub(super) fn load_suite(sources: &[String], values: &VariableValues) -> Result<Suite> {
     let mut suite = match sources {
         [source] if source != BUNDLED && !is_target(source) => file_suite(source, values)?,
         _ if !values.is_empty() => bail!("--set needs a suite, not a target"),
@@ -61,13 +61,13 @@ fn parse_with(name: &str, text: &str, values: &VariableValues) -> Result<Suite> 
             format!("{text}\n{key}: {value}")
         };
     }
-    Ok(Suite::parse_cluster(name, &text, values)?)
+    Ok(Suite::parse_with_optional_workloads(name, &text, values)?)
 }
 
 /// Returns a suite for one target, with the node count, timeouts and workloads of its first embedded suite.
 fn target_suite(name: &str) -> Result<Suite> {
     let embedded = TARGET_SUITES.iter().find(|suite| suite.name.starts_with(name));
-    let Some(embedded) = embedded.filter(|_| registry::built_in(name).is_some()) else {
+    let Some(embedded) = embedded.filter(|_| registry::find_ready_made(name).is_some()) else {
         return parse(name, &format!("suite: {name}\ncluster: {{ nodes: 3, target: {name} }}"));
     };
     let mut suite = parse(name, embedded.text)?;
@@ -93,7 +93,7 @@ fn combined_suite(names: &[String]) -> Result<Suite> {
         let standalone = target_suite(name)?;
         let first = suite.cluster.nodes + 1;
         suite.cluster.nodes += standalone.cluster.nodes;
-        suite.timeouts = suite.timeouts.longest(standalone.timeouts);
+        suite.timeouts = suite.timeouts.merge_longest(standalone.timeouts);
         let nodes: Vec<_> =
             (first..=suite.cluster.nodes).map(|number| format!("n{number}")).collect();
         let role = match names[..index].iter().filter(|earlier| *earlier == name).count() {
@@ -120,7 +120,7 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
         ),
         text => text?,
     };
-    if !compose::is_in(&text) {
+    if !compose::is_compose_file(&text) {
         return parse_with(source, &text, values);
     }
     ensure!(values.is_empty(), "--set needs a suite, but {source} is a Compose file");
@@ -173,16 +173,17 @@ pub(super) fn prefix_keyspaces(suite: &mut Suite) -> Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use plan::suite::{EMBEDDED, validate};
+    use plan::suite::{STORE_SUITES, validate};
 
     use super::*;
 
     #[test]
     fn every_target_and_embedded_suite_is_valid_with_separate_keyspaces() {
-        let suites = EMBEDDED.iter().chain(TARGET_SUITES).map(|it| it.name);
-        for source in suites.chain(registry::ready_made().iter().map(|it| it.name)).chain([BUNDLED])
+        let suites = STORE_SUITES.iter().chain(TARGET_SUITES).map(|it| it.name);
+        for source in
+            suites.chain(registry::ready_made_targets().iter().map(|it| it.name)).chain([BUNDLED])
         {
-            let mut suite = load(&[source.to_owned()], &VariableValues::new()).unwrap();
+            let mut suite = load_suite(&[source.to_owned()], &VariableValues::new()).unwrap();
             prefix_keyspaces(&mut suite).unwrap();
             validate(&suite).unwrap_or_else(|error| panic!("{source}: {error}"));
         }

@@ -48,7 +48,7 @@ fn parse_event(event: &str, args: &[String]) -> Result<Value> {
 }
 
 fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
-    let fault = registry::fault(kind).with_context(|| {
+    let fault = registry::find_fault(kind).with_context(|| {
         format!(
             "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
         )

@@ -24,7 +24,7 @@ use plan::suite::{Suite, store_options};
 use plan::targets::Capability;
 use results::batch::Status;
 use results::{RunDirectory, shell_word};
-use run::nemesis::control::{Attachment, ControlRequest, LiveSession, SessionOutcome};
+use run::nemesis::control::{ConnectionInfo, ControlRequest, LiveSession, SessionOutcome};
 use run::pipeline::{run_cluster, setup};
 use run::progress::ProgressDisplay;
 use sandbox::isolation::attach::{Background, NetworkAccess};
@@ -34,8 +34,8 @@ use super::attach::{command_or_shell, run_attached};
 use super::client::ControlClient;
 use super::sockets::{SocketDirectory, parse_name};
 use super::source;
-use crate::options::single_run::{adjust_exit_code, check_run, create_directory};
-use crate::options::{CheckerOptions, VariableOptions, WaiveOption, preflight, seed};
+use crate::options::single_run::{adjust_exit_code, check_run, create_run_dir};
+use crate::options::{CheckerOptions, VariableOptions, WaiveOption, preflight, seed_or_random};
 use crate::output::invocation::{command_line_with, quote};
 use crate::output::{
     Reporter, ResultFormat, ResultOptions, Terminal, exit_code, failure_text, print_error,
@@ -106,8 +106,9 @@ struct PendingSession<'a> {
 }
 
 pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
-    arguments.result.report("up", |reporter| {
-        let (suite, plan) = arguments.resolve(seed(arguments.seed)?).map_err(Failure::usage)?;
+    arguments.result.with_reporter("up", |reporter| {
+        let (suite, plan) =
+            arguments.resolve(seed_or_random(arguments.seed)?).map_err(Failure::usage)?;
         preflight::check(&suite, arguments.network_mode)?;
         setup::prepare(&plan, &Terminal).map_err(Failure::harness)?;
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
@@ -115,7 +116,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
         let without_steps =
             Plan::resolve(LiveRecording::default().to_suite(&plan.suite), plan.seed);
-        let directory = create_directory(&without_steps, &arguments.runs, reporter)?;
+        let directory = create_run_dir(&without_steps, &arguments.runs, reporter)?;
         let session = PendingSession { arguments, suite, plan, directory };
         let Some(harness) = Background::fork().map_err(Failure::harness)? else {
             return session.run_harness(listener, reporter);
@@ -133,7 +134,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
 
 impl UpArguments {
     fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
-        let mut suite = source::load(&self.sources, &self.variables.values())?;
+        let mut suite = source::load_suite(&self.sources, &self.variables.values())?;
         suite.waive.extend_from_slice(&self.waive.waivers);
         let source = &self.sources[0];
         ensure!(!self.workload || !suite.workloads.is_empty(), "{source} has no workload");
@@ -198,7 +199,7 @@ impl PendingSession<'_> {
         }
     }
 
-    fn announce(&self, name: &str, attachment: &Attachment) {
+    fn announce(&self, name: &str, attachment: &ConnectionInfo) {
         let has_names = attachment.network.as_ref().is_some_and(NetworkAccess::guarantees_names);
         let mut nodes = attachment.nodes.iter().map(|(node, address)| match address.port() {
             port if has_names => format!("{node}:{port}"),
@@ -281,7 +282,7 @@ impl PendingSession<'_> {
             format!("run {} --seed {}", shell_word(run.join(SAVED_SUITE)), self.plan.seed)
         };
         let UpArguments { runs, network_mode, checkers, .. } = self.arguments;
-        let options = runs_flag(runs) + network_mode.words() + &checkers.flags();
+        let options = runs_flag(runs) + network_mode.as_argument() + &checkers.flags();
         format!("{} {call}{options}", program_name())
     }
 }

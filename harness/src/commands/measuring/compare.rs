@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use batch::executor::Cancelled;
 use batch::subject::{RunSubject, SubjectFile};
 use bench::compare::text::{comparison_text, headline};
-use bench::compare::{AlternatingRuns, Comparison, Conditions, conditions};
+use bench::compare::{AlternatingRuns, Comparison, RunConditions, conditions};
 use bench::definition::{Benchmark, Options};
 use checker::{Reason, Undecided, Verdict, Waiver, WaiverSyntax};
 use clap::Args;
@@ -17,7 +17,7 @@ use results::batch::{Run, Scope};
 use store_cli::{Failure, bail_usage};
 
 use crate::options::{
-    ExecutorOptions, WaiveOption, conclude, ensure_gaps_waived, load_suite, read_suite_text,
+    ExecutorOptions, WaiveOption, ensure_gaps_waived, final_exit_code, load_suite, read_suite_text,
 };
 use crate::output::profile::warn_if_unoptimized;
 use crate::output::{Reporter, ResultOptions, exit_code, print_error, print_text, style};
@@ -65,26 +65,26 @@ pub(crate) struct CompareArguments {
 }
 
 pub(crate) fn compare(arguments: &CompareArguments) -> Result<u8, Failure> {
-    arguments.result.report("compare", |reporter| compare_sides(arguments, reporter))
+    arguments.result.with_reporter("compare", |reporter| compare_sides(arguments, reporter))
 }
 
 fn compare_sides(arguments: &CompareArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     warn_if_unoptimized();
     let (before, after) = (Path::new(&arguments.before), Path::new(&arguments.after));
     if let Some(suite) = &arguments.suite {
-        let (subject, _) = load(suite)?;
+        let (subject, _) = load_side(suite)?;
         let runs = reporter.create_output_dir(&arguments.runs)?;
         let with = |build, copy| subject.with_build(build, runs.join(copy)).map_err(Failure::usage);
         let subjects = [with(before, "before.yaml")?, with(after, "after.yaml")?];
         return run_alternately(subjects, runs, arguments, reporter);
     }
-    let side = |name: &str| (!Path::new(name).is_dir()).then(|| load(name)).transpose();
+    let side = |name: &str| (!Path::new(name).is_dir()).then(|| load_side(name)).transpose();
     match [side(&arguments.before)?, side(&arguments.after)?] {
         [None, None] => {
             let (no_runs, waivers) = ((Scope::default(), None), &arguments.waive.waivers);
-            report([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
+            report_comparison([before, after], no_runs, waivers, arguments, reporter).map(exit_code)
         }
-        [Some((before, old)), Some((after, new))] if before.command() == after.command() => {
+        [Some((before, old)), Some((after, new))] if before.subcommand() == after.subcommand() => {
             let gaps = conditions::gaps(&[old], &[new], true);
             ensure_gaps_waived(gaps, &waivers(&after, arguments))?;
             let runs = reporter.create_output_dir(&arguments.runs)?;
@@ -104,7 +104,7 @@ fn waivers(after: &RunSubject, arguments: &CompareArguments) -> Vec<Waiver> {
 
 /// Compares two directories of runs, and prints and records the result. If this command has made the runs, `scope`
 /// lists what they checked and left unchecked, and `interruption` says why they stopped early.
-fn report(
+fn report_comparison(
     [before, after]: [&Path; 2],
     (mut scope, interruption): (Scope, Option<Undecided>),
     waivers: &[Waiver],
@@ -118,15 +118,19 @@ fn report(
     // `ruling` already lists the waived gaps, which must not be printed twice.
     scope.waived.clear();
     let scope_text = scope.text(style());
-    let case =
-        reporter.case(&arguments.after, &format!("against {}", arguments.before), ruling.verdict());
+    let case = reporter.new_case(
+        &arguments.after,
+        &format!("against {}", arguments.before),
+        ruling.verdict(),
+    );
     let mut case = Run { message: headline(&comparison, &ruling), ..case };
     case.apply_ruling(&ruling, WaiverSyntax::Option);
     case.scope.checked = scope.checked;
     case.scope.known = scope.known;
-    let compared = comparison.figures.iter().filter(|metric| metric.ratio.is_some());
+    let compared = comparison.metrics.iter().filter(|metric| metric.ratio.is_some());
     case.scope.checked.push("how often properties were violated".to_owned());
-    let metrics = compared.map(|change| format!("{} {}", change.figure.of, change.figure.quantity));
+    let metrics =
+        compared.map(|change| format!("{} {}", change.metric.subject, change.metric.statistic));
     case.scope.checked.extend(metrics);
     reporter.add(Run { details: comparison_text(&comparison, &ruling, Style::PLAIN), ..case });
     print_text((comparison_text(&comparison, &ruling, style()) + &scope_text).trim_end())
@@ -134,14 +138,15 @@ fn report(
 }
 
 /// Loads a suite or benchmark, with the conditions (such as its workload) that must match for a fair comparison.
-fn load(name: &str) -> Result<(RunSubject, Conditions), Failure> {
-    let Some(text) = read_suite_text(name).ok().filter(|text| Benchmark::is_in(text)) else {
+fn load_side(name: &str) -> Result<(RunSubject, RunConditions), Failure> {
+    let Some(text) = read_suite_text(name).ok().filter(|text| Benchmark::is_benchmark_file(text))
+    else {
         let suite = load_suite(name)?;
-        let conditions = Conditions::of_suite(&suite);
+        let conditions = RunConditions::from_suite(&suite);
         return Ok((RunSubject::new(name, SubjectFile::Suite(suite)), conditions));
     };
     let benchmark = Benchmark::parse(name, &text, &Options::default()).map_err(Failure::usage)?;
-    let conditions = Conditions::planned(&benchmark.description(), None);
+    let conditions = RunConditions::planned(&benchmark.description(), None);
     let file = serde_yaml::from_str(&text).map_err(Failure::usage)?;
     Ok((RunSubject::new(name, SubjectFile::Benchmark(benchmark.suite, file)), conditions))
 }
@@ -177,9 +182,12 @@ fn run_alternately(
         ))
     });
     if has_failed || completed == 0 {
-        return conclude(Verdict::Unknown, result);
+        return final_exit_code(Verdict::Unknown, result);
     }
     let (runs, waivers) =
         ((schedule.executor.scope(), interruption), waivers(&schedule.after, arguments));
-    conclude(report([&before, &after], runs, &waivers, arguments, reporter)?, result)
+    final_exit_code(
+        report_comparison([&before, &after], runs, &waivers, arguments, reporter)?,
+        result,
+    )
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use batch::read;
+use batch::read_json;
 use clap::Args;
 use results::marks::Coverage;
 use results::{RunDirectory, Summary};
@@ -56,7 +56,7 @@ fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
         let state = ExplorationState::load(directory, bundled::explore::draw_suite)?;
         coverage.merge(state.results.coverage);
     } else if summary.is_file() {
-        coverage.merge(Coverage::of(&read::<Summary>(&summary)?.marks));
+        coverage.merge(Coverage::of(&read_json::<Summary>(&summary)?.marks));
     } else {
         return Ok(false);
     }

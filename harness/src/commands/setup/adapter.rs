@@ -76,7 +76,7 @@ async fn check(arguments: &AdapterCheckArguments) -> Result<usize, Failure> {
     let connector = connector.expect("a subprocess client supports registers");
     let mut client = match connector.connect(arguments.node, TIMEOUT).await {
         Ok(client) => client,
-        Err(error) if BrokenClient::of(&error).is_some() => {
+        Err(error) if BrokenClient::from_connect_error(&error).is_some() => {
             report("starts, and answers `init`", Err(error.into()))?;
             return Ok(1);
         }
@@ -111,7 +111,7 @@ async fn invoke(
 ) -> Result<Completion> {
     let invocation = Invocation { f: f.clone(), key: key.to_owned(), value };
     let completion = client.invoke(&invocation).await;
-    client.broken().cloned().map_or(Ok(completion), |broken| Err(broken.into()))
+    client.fatal_error().cloned().map_or(Ok(completion), |broken| Err(broken.into()))
 }
 
 async fn expect_reply(

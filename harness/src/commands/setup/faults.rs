@@ -45,13 +45,17 @@ pub(crate) struct FaultsArguments {
 
 fn catalogue() -> impl Iterator<Item = &'static CatalogueEntry> {
     static ENTRIES: LazyLock<Vec<CatalogueEntry>> =
-        LazyLock::new(|| registry::faults().map(FaultKind::entry).collect());
+        LazyLock::new(|| registry::faults().map(FaultKind::catalogue_entry).collect());
     ENTRIES.iter()
 }
 
 fn requirements(entry: &CatalogueEntry) -> Option<String> {
-    let needs: Vec<_> =
-        registry::fault(entry.kind)?.info.requires.iter().map(|need| need.description()).collect();
+    let needs: Vec<_> = registry::find_fault(entry.kind)?
+        .info
+        .requires
+        .iter()
+        .map(|need| need.description())
+        .collect();
     (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
 }
 
@@ -77,10 +81,11 @@ pub(crate) fn faults(arguments: &FaultsArguments) -> Result<u8, Failure> {
 }
 
 fn describe_fault(entry: &CatalogueEntry) -> String {
-    let mut text = paragraph(entry.kind, entry.what);
+    let mut text = paragraph(entry.kind, entry.effect);
     text.extend(requirements(entry).map(|needs| paragraph("", &needs)));
     for parameter in entry.parameters {
-        let line = format!("{} ({}): {}", parameter.name, parameter.takes, parameter.means);
+        let line =
+            format!("{} ({}): {}", parameter.name, parameter.value_type, parameter.description);
         text += &paragraph("", &line);
     }
     // A custom fault has only a description.
@@ -115,19 +120,20 @@ fn is_common(parameter: &FaultParameter) -> bool {
     let mut common =
         catalogue().filter(|entry| entry.kind == "kill").flat_map(|entry| entry.parameters);
     ["nodes", "at-once"].contains(&parameter.name)
-        && common.any(|other| other.means == parameter.means)
+        && common.any(|other| other.description == parameter.description)
 }
 
 fn section(entry: &CatalogueEntry) -> String {
-    let CatalogueEntry { what, parameters, evidence, example, .. } = entry;
+    let CatalogueEntry { effect: what, parameters, evidence, example, .. } = entry;
     let kind = entry.kind;
     let first = catalogue().find(|other| other.evidence == *evidence);
     let earlier = first.map(|first| first.kind).filter(|first| *first != kind);
     let evidence =
         earlier.map_or((*evidence).to_owned(), |first| format!("as for [{first}](#{first})"));
     let what = requirements(entry).map_or((*what).to_owned(), |needs| format!("{what} {needs}"));
-    let row =
-        |key: &FaultParameter| format!("| `{}` | {} | {} |\n", key.name, key.takes, key.means);
+    let row = |key: &FaultParameter| {
+        format!("| `{}` | {} | {} |\n", key.name, key.value_type, key.description)
+    };
     let rows: String = parameters.iter().filter(|key| !is_common(key)).map(row).collect();
     let table = match &rows[..] {
         "" => String::new(),

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use ::compose::survey::{Subject, neighbouring_override};
 use anyhow::{Context, Result, ensure};
 use clap::{Args, ValueEnum};
-use plan::registry::built_in;
+use plan::registry::find_ready_made;
 use results::shell_word;
 use store_cli::{Failure, bail_usage};
 
@@ -199,7 +199,7 @@ fn tutorial_suite(suite: &str) -> String {
 
 /// Warns if this machine lacks network namespaces. Without FUSE, replaces the suite's power losses with kills.
 fn fit_to_machine(suite: String) -> String {
-    if let Ok(Some(why)) = sandbox::doctor::obstacle() {
+    if let Ok(Some(why)) = sandbox::doctor::namespace_obstacle() {
         print_error(&format!(
             "warning: the suite needs network namespaces, but schism {why}; see `schism doctor`"
         ));
@@ -240,7 +240,7 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
     for path in survey.options.overrides.iter_mut().chain([&mut survey.options.file]) {
         *path = relative_to(directory, path)?;
     }
-    let suite = compose::draft(&survey, &subject, client.suite)?;
+    let suite = compose::suite_yaml(&survey, &subject, client.suite)?;
     let mut files = vec![("suite.yaml", &*suite)];
     let next = match subject {
         Subject::UnknownServers { .. } => {
@@ -254,8 +254,8 @@ fn write_compose_suite(file: &str, directory: &Path, language: Option<Language>)
             app.service
         ),
         Subject::Database(database)
-            if let Some(package) =
-                built_in(database.target).and_then(targets::yaml::clients::missing_driver) =>
+            if let Some(package) = find_ready_made(database.target)
+                .and_then(targets::yaml::clients::missing_python_package) =>
         {
             format!("Its client needs python3 with {package}: pip install {package}")
         }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use itertools::Itertools as _;
-use plan::suite::{EMBEDDED, EmbeddedSuite, Suite, TARGET_SUITES};
+use plan::suite::{EmbeddedSuite, STORE_SUITES, Suite, TARGET_SUITES};
 use store_cli::{Failure, bail_usage};
 
 use crate::output::{print_text, style};
@@ -18,13 +18,13 @@ pub(crate) struct SuitesArguments {
 pub(crate) fn suites(arguments: &SuitesArguments) -> Result<u8, Failure> {
     if let Some(name) = &arguments.name {
         let Some(embedded) = EmbeddedSuite::named(name) else {
-            let known = EMBEDDED.iter().map(|suite| suite.name).join(", ");
+            let known = STORE_SUITES.iter().map(|suite| suite.name).join(", ");
             bail_usage!("there is no embedded suite {name:?}; there are {known}");
         };
         print_text(embedded.text.trim_end())?;
         return Ok(0);
     }
-    for embedded in EMBEDDED.iter().chain(TARGET_SUITES) {
+    for embedded in STORE_SUITES.iter().chain(TARGET_SUITES) {
         let suite = Suite::parse(embedded.name, embedded.text);
         let about = suite.map_or_default(|suite| suite.about);
         let name = embedded.name;

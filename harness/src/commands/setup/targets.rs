@@ -35,9 +35,9 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         print_text(SUPPORT_NOTE)?;
         return Ok(0);
     }
-    let in_yaml = registry::ready_made();
+    let in_yaml = registry::ready_made_targets();
     let definitions = in_yaml.iter().map(|target| (target.name, target.text));
-    let mut files = definitions.chain(clients::FILES.iter().copied());
+    let mut files = definitions.chain(clients::PYTHON_FILES.iter().copied());
     if let Some((_, text)) = files.find(|(name, _)| arguments.name.as_deref() == Some(name)) {
         print_text(text.trim_end())?;
         return Ok(0);
@@ -60,10 +60,10 @@ pub(crate) fn targets(arguments: &TargetsArguments) -> Result<u8, Failure> {
         let program = target.description().program.unwrap_or_default();
         let state = match find_program(program.as_ref()) {
             Some(path) => path.display().to_string(),
-            None => format!("not installed; {}", target.install),
+            None => format!("not installed; {}", target.install_hint),
         };
         print_text(&format!("{:<14} {state}", target.name))?;
-        if let Some(package) = clients::missing_driver(target) {
+        if let Some(package) = clients::missing_python_package(target) {
             print_text(&format!("{:<14} its client needs: pip install {package}", ""))?;
         }
         for (suite, _) in suites.iter().filter(|(_, name)| name == target.name) {

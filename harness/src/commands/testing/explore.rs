@@ -15,7 +15,7 @@ use search::explore::space::{SearchSpace, faults};
 use search::explore::{ExplorationState, Explorer, lock};
 use store_cli::{Failure, bail_usage};
 
-use crate::options::{ExecutorOptions, WaiveOption, load_suite, seed};
+use crate::options::{ExecutorOptions, WaiveOption, load_suite, seed_or_random};
 use crate::output::{
     Reporter, ResultOptions, exit_code, print_error, print_text, program_name, style,
 };
@@ -87,7 +87,7 @@ pub(crate) struct ExploreArguments {
 }
 
 pub(crate) fn explore(arguments: &ExploreArguments) -> Result<u8, Failure> {
-    arguments.result.report("explore", |reporter| search(arguments, reporter))
+    arguments.result.with_reporter("explore", |reporter| search(arguments, reporter))
 }
 
 fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -98,18 +98,18 @@ fn search(arguments: &ExploreArguments, reporter: &mut Reporter) -> Result<u8, F
     let page = dir.join("report.html");
     let executor = arguments.execution.executor(arguments.network_mode)?;
     let explorer = Explorer {
-        home: dir,
+        directory: dir,
         seeds: arguments.execution.seeds,
         fail_fast: arguments.fail_fast,
         command: program_name(),
         executor: executor.with_waivers(&arguments.waive.waivers),
-        report: print_error,
+        show_progress: print_error,
     };
     let (name, seed) = (&state.results.name, state.results.seed);
     print_error(&format!("explore {name}\nseed    {seed}\npage    {}", page.display()));
     let result = explorer.execute(&mut state, draw_suite);
     let results = state.results;
-    results.cases(&explorer.home).into_iter().for_each(|case| reporter.add(case));
+    results.cases(&explorer.directory).into_iter().for_each(|case| reporter.add(case));
     print_text(&format!(
         "\n{}{}\nReport  {}\nResume  {}",
         results.scope.text(style()),
@@ -146,7 +146,7 @@ fn open_exploration(
         (Some(path), None) => {
             let dir = locate(path).map_err(Failure::usage)?;
             let (lock, state) = (lock(&dir)?, load_state(&dir)?);
-            reporter.record_in(&dir).map(|()| (dir, lock, state))
+            reporter.write_results_to(&dir).map(|()| (dir, lock, state))
         }
         // A shard continues the exploration in `base`, but in a new directory.
         (Some(base), Some(shard)) => {
@@ -163,14 +163,14 @@ fn open_exploration(
             let space = search_space(arguments)?;
             let dir = reporter.create_output_dir(&arguments.runs)?;
             let lock = lock(&dir)?;
-            Ok((dir, lock, ExplorationState::new(space, seed(arguments.seed)?, shard)))
+            Ok((dir, lock, ExplorationState::new(space, seed_or_random(arguments.seed)?, shard)))
         }
     }
 }
 
 fn search_space(arguments: &ExploreArguments) -> Result<SearchSpace, Failure> {
     let canonical_name = |name: &String| {
-        plan::registry::fault(name).map_or(name.as_str(), |fault| fault.info.name).to_owned()
+        plan::registry::find_fault(name).map_or(name.as_str(), |fault| fault.info.name).to_owned()
     };
     let space = SearchSpace {
         suites: arguments.suites.iter().map(|name| load_suite(name)).collect::<Result<_, _>>()?,

@@ -6,8 +6,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
-use batch::home;
-use batch::runs::{BatchRecord, claim, records};
+use batch::runs::{BatchRecord, find_record_files, lock_results_dir};
+use batch::timestamped_dir;
 use clap::Args;
 use run::pipeline::format_error_chain;
 use search::explore::ExplorationShards;
@@ -15,7 +15,7 @@ use store_cli::{Failure, bail_usage};
 
 use crate::output::result::conclusion_exit_code;
 use crate::output::{
-    ResultOptions, default_runs, github, print_error, program_name, withhold_secrets,
+    ResultOptions, default_runs_dir, github, print_error, program_name, withhold_secrets,
 };
 
 const EXAMPLES: &str = "\
@@ -50,7 +50,7 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         let shard_errors = dir.flat_map(|dir| explorations.add(&Path::new(".").join(dir)));
         let errors: Vec<_> = shard_errors.map(Err).collect();
         for part in errors.into_iter().chain([file.and_then(|file| read(&file))]) {
-            merged.join(part.unwrap_or_else(|error| {
+            merged.merge_from(part.unwrap_or_else(|error| {
                 let note = format!("Not merged: {}.", format_error_chain(&error));
                 BatchRecord { unread: vec![note], ..BatchRecord::default() }
             }));
@@ -60,14 +60,17 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
         bail_usage!("there is nothing to merge\n{}", merged.unread.join("\n"));
     }
     let options = &arguments.result;
-    let directory = options.results.clone().unwrap_or_else(|| home(&default_runs().join("batch")));
-    let _lock = claim(&directory).map_err(Failure::usage)?;
-    match explorations.unite(&directory, &program_name()) {
+    let directory = options
+        .results
+        .clone()
+        .unwrap_or_else(|| timestamped_dir(&default_runs_dir().join("batch")));
+    let _lock = lock_results_dir(&directory).map_err(Failure::usage)?;
+    match explorations.merge_into(&directory, &program_name()) {
         Ok(all) => all.into_iter().for_each(|exploration| merged.add_exploration(exploration)),
         Err(error) => merged.unread.push(format!("Not united: {}.", format_error_chain(&error))),
     }
     for directory in merged.explorations.iter().map(|united| &united.home) {
-        withhold_secrets(directory, &default_runs(), options.include_secrets)?;
+        withhold_secrets(directory, &default_runs_dir(), options.include_secrets)?;
     }
     merged.save(&directory, |_| true).map_err(Failure::harness)?;
     if options.results.is_none() {
@@ -80,13 +83,13 @@ pub(crate) fn merge(arguments: &MergeArguments) -> Result<u8, Failure> {
     }
     github::publish_result(&report);
     report.runs.iter().for_each(|run| options.output().print_run_ended(run));
-    options.output().conclude(&merged, &report, Some(&directory), code).map(|()| code)
+    options.output().print_result(&merged, &report, Some(&directory), code).map(|()| code)
 }
 
 /// Returns the record files in and below `directory`, or a single error if there are none.
 fn record_files(directory: &Path) -> Vec<Result<PathBuf>> {
     let (shown, name) = (directory.display(), BatchRecord::FILE);
-    match records(directory) {
+    match find_record_files(directory) {
         Ok(files) if files.is_empty() => {
             vec![Err(anyhow!("{shown} has no {name}, which the option `--results DIR` writes"))]
         }

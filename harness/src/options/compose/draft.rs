@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use anyhow::{Context, Result};
 use compose::survey::{Application, Database, Subject, Survey};
 use itertools::Itertools as _;
-use plan::registry::built_in;
+use plan::registry::find_ready_made;
 use serde_json::{Value, json};
 use workloads::Protocol;
 
@@ -21,7 +21,7 @@ const PHASES: &str = "phases: { warm-up: 2s, faults: 30s, recovery: 10s, quiesce
 const FAULT_SECONDS: usize = 3;
 
 /// Returns the suite's YAML. `own_client` is the YAML for the user's client, which only unknown servers need.
-pub(crate) fn draft(survey: &Survey, subject: &Subject, own_client: &str) -> Result<String> {
+pub(crate) fn suite_yaml(survey: &Survey, subject: &Subject, own_client: &str) -> Result<String> {
     let mut text = cluster_yaml(survey)?;
     let nodes = survey.project.nodes();
     let killable = survey.killable_nodes(subject);
@@ -81,7 +81,7 @@ workloads:
 phases: {{ warm-up: 2s, faults: {}s, recovery: 2s, quiesce: 60s }}
 must-recover: true
 faults: # each waits until the application has recovered from the previous one",
-        flow(&json!(paths)),
+        inline_yaml(&json!(paths)),
         nodes.len(),
         10 * nodes.len() * paths.len(),
         faults.len() * (FAULT_SECONDS + 1),
@@ -95,14 +95,14 @@ faults: # each waits until the application has recovered from the previous one",
 }
 
 fn write_client(text: &mut String, database: &Database) -> Result<()> {
-    let client = built_in(database.target).and_then(|target| target.description().client);
+    let client = find_ready_made(database.target).and_then(|target| target.description().client);
     match client.with_context(|| format!("there is no client for {}", database.target))? {
         Protocol::Command(mut argv) => {
             argv.extend(database.has_replicas.then(|| "--replicas".to_owned()));
             // Only replica sets have linearizable reads.
             let is_standalone = database.target == "mongodb" && database.nodes.len() == 1;
             argv.extend(is_standalone.then(|| "--read-concern=local".to_owned()));
-            writeln!(text, "    client: {{ command: {} }}", flow(&json!(argv)))?;
+            writeln!(text, "    client: {{ command: {} }}", inline_yaml(&json!(argv)))?;
         }
         named => writeln!(text, "    client: {}", json!(named).as_str().unwrap_or_default())?,
     }
@@ -113,11 +113,11 @@ fn write_client(text: &mut String, database: &Database) -> Result<()> {
         writeln!(text, "    login:")?;
     }
     for (key, value) in &database.login {
-        writeln!(text, "      {key}: {}", flow(value))?;
+        writeln!(text, "      {key}: {}", inline_yaml(value))?;
     }
     if database.target == "rabbitmq" && database.nodes.len() > 1 {
         let count = database.nodes.len().to_string();
-        let command = flow(&json!(["{{exec}}", "rabbitmqctl", "await_online_nodes", count]));
+        let command = inline_yaml(&json!(["{{exec}}", "rabbitmqctl", "await_online_nodes", count]));
         writeln!(text, "    setup: {command} # a broker that joins later drops its messages")?;
     }
     Ok(())
@@ -163,7 +163,8 @@ fn write_random_faults(
     killable: &[String],
 ) -> Result<()> {
     let selector = |selected: &[String]| {
-        (selected.len() < nodes.len()).then(|| format!("nodes: {}, ", flow(&json!(selected))))
+        (selected.len() < nodes.len())
+            .then(|| format!("nodes: {}, ", inline_yaml(&json!(selected))))
     };
     writeln!(text, "faults: # `schism faults` lists all")?;
     if peers.len() > 1 {
@@ -180,7 +181,7 @@ fn write_random_faults(
 }
 
 /// Returns `value` as one line of YAML, with its strings quoted.
-pub(super) fn flow(value: &Value) -> String {
+pub(super) fn inline_yaml(value: &Value) -> String {
     match value {
         Value::Array(items) => format!("[{}]", items.iter().map(flow).join(", ")),
         Value::Object(fields) => {

@@ -12,12 +12,12 @@ use plan::suite::Suite;
 use results::shell_word;
 use serde_json::{Value, json};
 
-pub(crate) use self::draft::draft;
-use self::draft::flow;
+use self::draft::inline_yaml;
+pub(crate) use self::draft::suite_yaml;
 use crate::output::print_error;
 
 /// Whether `text` is a Compose file.
-pub(crate) fn is_in(text: &str) -> bool {
+pub(crate) fn is_compose_file(text: &str) -> bool {
     // This scans lines instead of parsing YAML, because Compose files may have custom tags such as `!reset`.
     let keys = || text.lines().filter_map(|line| Some(line.split_once(':')?.0.trim_end()));
     let has_key = |name: &str| keys().any(|key| key.trim_matches(['"', '\'']) == name);
@@ -42,7 +42,7 @@ pub(crate) fn default_suite(file: &str) -> Result<Suite> {
             missing.unwrap_or_default()
         );
     }
-    Ok(Suite::parse(file, &draft(&survey, &Subject::OwnTests, "")?)?)
+    Ok(Suite::parse(file, &suite_yaml(&survey, &Subject::OwnTests, "")?)?)
 }
 
 /// Surveys `file` without the override file beside it, as `docker compose --file` does.
@@ -83,13 +83,13 @@ pub(crate) fn cluster_yaml(survey: &Survey) -> Result<String> {
         ("without", &options.without, &survey.refusals.join("; ").replace('\n', " ")),
     ] {
         if !services.is_empty() {
-            writeln!(text, "      {key}: {} # {comment}", flow(&json!(services)))?;
+            writeln!(text, "      {key}: {} # {comment}", inline_yaml(&json!(services)))?;
         }
     }
     let restarted = survey.restarted_services();
     if options.may_exit.is_empty() && !restarted.is_empty() {
         let comment = "if these exit on purpose, and count on their restart policy";
-        writeln!(text, "      # may-exit: {} # {comment}", flow(&json!(restarted)))?;
+        writeln!(text, "      # may-exit: {} # {comment}", inline_yaml(&json!(restarted)))?;
     }
     Ok(text)
 }

@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use results::Bundle;
-use results::artifact::Screen;
+use results::artifact::SecretScanner;
 use store_cli::{Failure, bail_usage};
 use vm::Recording;
 
-use super::{RecordedRun, RecordedRunKind, missing_state};
+use super::{RecordedRun, RecordedRunKind, missing_state_error};
 
 impl RecordedRun {
     /// Returns the bundle's name: `SUITE-SEED`, or `SUITE-SEED-cause-N` for a crash state.
@@ -19,16 +19,16 @@ impl RecordedRun {
     }
 
     /// Registers the original run's secrets so that output masks them, and returns a scanner that finds them in files.
-    pub(crate) fn screen(&self) -> Result<Screen, Failure> {
+    pub(crate) fn register_secrets(&self) -> Result<SecretScanner, Failure> {
         if let RecordedRunKind::CrashState(Some(state)) = &self.kind {
             secrets::add_env_file(&state.working_directory.join(".env"));
         }
-        let _dir_guard = self.enter()?;
-        Screen::new(&self.path).map_err(Failure::usage)
+        let _dir_guard = self.enter_working_dir()?;
+        SecretScanner::new(&self.path).map_err(Failure::usage)
     }
 
     /// Collects the bundle's files and the absolute paths `includes`. A QEMU recording needs `with_recording`.
-    pub(crate) fn files(
+    pub(crate) fn to_bundle(
         &self,
         includes: &[PathBuf],
         with_recording: bool,
@@ -38,7 +38,7 @@ impl RecordedRun {
             RecordedRunKind::Plan | RecordedRunKind::Recording => {
                 Bundle::collect(&directory, includes).map_err(Failure::usage)?
             }
-            RecordedRunKind::CrashState(None) => return Err(missing_state()),
+            RecordedRunKind::CrashState(None) => return Err(missing_state_error()),
             RecordedRunKind::CrashState(Some(_)) if with_recording => {
                 bail_usage!("a crash state replays without --recording");
             }

@@ -12,7 +12,7 @@ use anyhow::{Context, anyhow};
 use checker::{Finding, Verdict};
 use crash::{SavedState, SubjectSpec};
 use plan::Plan;
-use results::artifact::complete_copy;
+use results::artifact::with_withheld_files;
 use results::{Bundle, RunDirectory, shell_word};
 use store_cli::{Failure, bail_usage};
 use tempfile::TempDir;
@@ -79,7 +79,7 @@ impl RecordedRun {
 
     pub(crate) fn plan(&self) -> Result<Plan, Failure> {
         // Parsing checks that the plan's relative paths exist, so it must happen in the right working directory.
-        let _dir_guard = self.enter()?;
+        let _dir_guard = self.enter_working_dir()?;
         let file = self.plan_file();
         read_plan(file.strip_prefix(env::current_dir().unwrap_or_default()).unwrap_or(&file))
     }
@@ -115,9 +115,9 @@ impl RecordedRun {
     ) -> Result<Verdict, Failure> {
         let (suite, _) = self.suite_and_seed()?;
         let verdict = Verdict::worst(findings.iter().map(Finding::verdict));
-        let mut case = reporter.case(&suite, &self.bundle_name()?, verdict);
+        let mut case = reporter.new_case(&suite, &self.bundle_name()?, verdict);
         case.explain_findings(findings);
-        reporter.collect(findings, None, false);
+        reporter.keep_for_snapshot(findings, None, false);
         case.repeat = self.replay_command();
         reporter.add(case);
         Ok(verdict)
@@ -125,7 +125,7 @@ impl RecordedRun {
 
     pub(crate) fn suite_and_seed(&self) -> Result<(String, u64), Failure> {
         if let RecordedRunKind::CrashState(Some(state)) = &self.kind {
-            let _dir_guard = self.enter()?;
+            let _dir_guard = self.enter_working_dir()?;
             return Ok(match &state.subject {
                 SubjectSpec::Commands(test, seed) => {
                     (test.suite.as_deref().unwrap_or("crash").to_owned(), *seed)
@@ -157,7 +157,7 @@ impl RecordedRun {
     pub(crate) fn working_directory(&self) -> Option<&Path> {
         match (&self.bundle, &self.kind) {
             (None, RecordedRunKind::CrashState(Some(state)))
-                if complete_copy(&state.directory) == self.path =>
+                if with_withheld_files(&state.directory) == self.path =>
             {
                 Some(state.working_directory.as_path()).filter(|dir| dir.is_dir())
             }
@@ -166,7 +166,7 @@ impl RecordedRun {
     }
 
     /// Makes a path from the command line absolute, if `enter_working_dir` would change the working directory.
-    pub(crate) fn resolve(&self, path: &Path) -> Result<PathBuf, Failure> {
+    pub(crate) fn absolute_path(&self, path: &Path) -> Result<PathBuf, Failure> {
         match self.working_directory() {
             Some(_) => std::path::absolute(path).map_err(Failure::usage),
             None => Ok(path.to_owned()),
@@ -174,7 +174,7 @@ impl RecordedRun {
     }
 
     /// Changes to `working_directory` until the guard is dropped. Make relative paths absolute first.
-    pub(crate) fn enter(&self) -> Result<Option<WorkingDirGuard>, Failure> {
+    pub(crate) fn enter_working_dir(&self) -> Result<Option<WorkingDirGuard>, Failure> {
         self.working_directory().map(WorkingDirGuard::new).transpose()
     }
 }
@@ -183,7 +183,7 @@ pub(crate) fn parse_saved_plan(plan: &str) -> Result<Plan, Failure> {
     Plan::parse("the saved plan", plan).map_err(Failure::usage)
 }
 
-pub(crate) fn missing_state() -> Failure {
+pub(crate) fn missing_state_error() -> Failure {
     Failure::usage(anyhow!(
         "this crash state lacks its crashed files, which earlier releases left out of bundles; pack the original \
          cause directory again"

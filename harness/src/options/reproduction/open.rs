@@ -24,9 +24,9 @@ pub(crate) enum UnpackLocation<'a> {
 
 impl RecordedRun {
     /// Whether `path` is a run of schism, a crash state or a bundle, as opposed to another tool's history.
-    pub(crate) fn is_at(path: &Path) -> bool {
+    pub(crate) fn exists_at(path: &Path) -> bool {
         Bundle::is_archive(path)
-            || Bundle::recorded_in(path).is_some()
+            || Bundle::run_dir_in(path).is_some()
             || SavedState::is_in(path)
             || results::artifact::has_withheld_files(path)
             || RunDirectory::open(path).is_ok_and(|run| Bundle::plan_of(&run).exists())
@@ -34,7 +34,7 @@ impl RecordedRun {
 
     pub(crate) fn open(path: &Path, unpack: UnpackLocation<'_>) -> Result<RecordedRun, Failure> {
         let opened = if path.is_dir() {
-            RecordedRun::open_directory(&results::artifact::complete_copy(path))
+            RecordedRun::open_directory(&results::artifact::with_withheld_files(path))
         } else if Bundle::is_archive(path) {
             RecordedRun::open_archive(path, unpack)
                 .with_context(|| format!("failed to unpack {}", path.display()))
@@ -45,7 +45,7 @@ impl RecordedRun {
     }
 
     fn open_directory(path: &Path) -> Result<RecordedRun> {
-        let run = RunDirectory::open(Bundle::recorded_in(path).as_deref().unwrap_or(path))?;
+        let run = RunDirectory::open(Bundle::run_dir_in(path).as_deref().unwrap_or(path))?;
         let kind = if SavedState::is_in(run.path()) {
             let state = SavedState::read(run.path())?;
             if let SubjectSpec::Commands(commands, _) = &state.subject {
@@ -75,7 +75,7 @@ impl RecordedRun {
             .with_context(|| format!("failed to create {}", parent.display()))?;
         let mut temp_dir = TempDir::with_prefix_in("bundle-", parent)?;
         let root = Bundle::unpack(path, temp_dir.path())?;
-        if !RecordedRun::is_at(&root) {
+        if !RecordedRun::exists_at(&root) {
             bail!("it is no bundle of schism");
         }
         let opened = RecordedRun::open_directory(&root)?;
@@ -89,7 +89,7 @@ impl RecordedRun {
     fn open_plan(path: &Path) -> Result<RecordedRun> {
         let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
         // The plan file of a crash state opens that state, because running the plan would crash at another point.
-        if let Some(parent) = path.parent().filter(|dir| RecordedRun::is_at(dir))
+        if let Some(parent) = path.parent().filter(|dir| RecordedRun::exists_at(dir))
             && let state @ RecordedRun { kind: RecordedRunKind::CrashState(_), .. } =
                 RecordedRun::open_directory(parent)?
             && state.plan_file() == path
@@ -102,7 +102,7 @@ impl RecordedRun {
 
 /// Fails if `run` is a directory of many runs, and suggests one of them.
 fn ensure_single_run(run: &RunDirectory) -> Result<()> {
-    if RecordedRun::is_at(run.path()) || run.history().exists() {
+    if RecordedRun::exists_at(run.path()) || run.history().exists() {
         return Ok(());
     }
     let list = |path: &Path| {
@@ -110,7 +110,7 @@ fn ensure_single_run(run: &RunDirectory) -> Result<()> {
         itertools::sorted(entries.map(|entry| entry.path()).filter(|path| path.is_dir()))
     };
     let mut below = list(run.path()).chain(list(run.path()).flat_map(|dir| list(&dir)));
-    let Some(example) = below.find(|dir| RecordedRun::is_at(dir)) else { return Ok(()) };
+    let Some(example) = below.find(|dir| RecordedRun::exists_at(dir)) else { return Ok(()) };
     let (path, example) = (run.path().display(), example.display());
     bail!("{path} is no run directory; name a result in it, such as {example}")
 }

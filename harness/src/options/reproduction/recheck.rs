@@ -36,7 +36,7 @@ impl RecordedRun {
         if is_crash_state && !crash_state::can_be_rechecked(history) {
             return Ok(self.reuse_saved_findings());
         }
-        let _dir_guard = self.enter()?;
+        let _dir_guard = self.enter_working_dir()?;
         let saved = (!run_checkers).then(|| self.command_findings(plan, history));
         let file = self.directory()?.history();
         let mut findings =
@@ -50,7 +50,7 @@ impl RecordedRun {
     /// Returns the plan's first checker command, unless saved findings can replace its result.
     pub(crate) fn required_checker_command(&self, plan: &Plan) -> Option<CheckerCommand> {
         let needs_command = matches!(self.kind, RecordedRunKind::Plan);
-        checking::commands(plan).into_iter().next().filter(|_| needs_command)
+        checking::checker_commands(plan).into_iter().next().filter(|_| needs_command)
     }
 
     /// Adds the saved violations that `findings` lack, such as those that need a larger time budget.
@@ -86,7 +86,7 @@ impl RecordedRun {
             let index = saved.iter().position(|finding| is_same_check(finding, &not_run));
             index.map_or(not_run, |index| saved.remove(index))
         };
-        checking::commands(plan).iter().map(finding_of).collect()
+        checking::checker_commands(plan).iter().map(finding_of).collect()
     }
 
     fn reuse_saved_findings(&self) -> Vec<Finding> {
@@ -98,7 +98,7 @@ impl RecordedRun {
     pub(crate) fn saved_findings(&self) -> Vec<Finding> {
         // A plan may lie in its run directory or bundle.
         let dir = self.path.parent().filter(|_| self.path.is_file()).unwrap_or(&self.path);
-        let run = RunDirectory::open(Bundle::recorded_in(dir).as_deref().unwrap_or(dir));
+        let run = RunDirectory::open(Bundle::run_dir_in(dir).as_deref().unwrap_or(dir));
         let findings = run.ok().and_then(|run| results::load_findings(&run).ok());
         let findings = findings.unwrap_or_default();
         match self.kind {

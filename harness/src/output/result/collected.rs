@@ -33,7 +33,7 @@ impl CollectedFindings {
     /// Lists what the findings left unchecked. It skips the suite's known failures, which are reported separately.
     pub(crate) fn not_checked(&self) -> Vec<String> {
         match &self.known {
-            Some(known) => Snapshot::not_checked(&known.unlisted(&self.findings)),
+            Some(known) => Snapshot::not_checked(&known.unexpected_findings(&self.findings)),
             None => Snapshot::not_checked(&self.findings),
         }
     }

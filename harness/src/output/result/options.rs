@@ -8,7 +8,7 @@ use store_cli::{Failure, bail_usage};
 
 use super::{Reporter, ResultFormat};
 use crate::output::invocation::register_secrets;
-use crate::output::{default_runs, github, withhold_secrets};
+use crate::output::{default_runs_dir, github, withhold_secrets};
 
 const HEADING: &str = "Result";
 
@@ -39,12 +39,12 @@ impl ResultOptions {
     }
 
     /// Does the `work` of `command`, and writes and prints its result, also after an error. Returns the exit code.
-    pub(crate) fn report(
+    pub(crate) fn with_reporter(
         &self,
         command: &str,
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
-        self.with_reporter_in(command, &default_runs(), work)
+        self.with_reporter_in(command, &default_runs_dir(), work)
     }
 
     /// Does what `with_reporter` does. Result files that contain secrets are moved to a private directory below `runs`.
@@ -64,7 +64,7 @@ impl ResultOptions {
             if is_silent {
                 return result;
             }
-            let results = reporter.recorder.claimed();
+            let results = reporter.recorder.results_dir();
             let protected =
                 results.map_or(Ok(()), |dir| withhold_secrets(dir, &runs, self.include_secrets));
             reporter.finish(result.and_then(|code| protected.map(|()| code)))
@@ -86,6 +86,6 @@ pub(crate) fn record_wrong_usage(message: &str) {
         register_secrets();
         let options = ResultOptions { results: Some(directory.into()), ..ResultOptions::default() };
         let reason = message.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-        let _ = options.report("schism", |_| bail_usage!("{reason}"));
+        let _ = options.with_reporter("schism", |_| bail_usage!("{reason}"));
     }
 }

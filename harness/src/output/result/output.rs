@@ -49,26 +49,34 @@ enum NdjsonEvent<'l> {
 
 impl ResultFormat {
     /// Prints a progress event of a batch of runs. Only NDJSON shows these events.
-    pub(crate) fn event(self, batch: &Batch, event: &BatchEvent<'_>) {
+    pub(crate) fn print_event(self, batch: &Batch, event: &BatchEvent<'_>) {
         let Batch { selection, directory, .. } = batch;
         match *event {
             BatchEvent::Started(runs) => {
                 let format = NDJSON_VERSION;
-                self.line(&NdjsonEvent::BatchStarted { format, selection, runs, directory });
+                self.print_json_line(&NdjsonEvent::BatchStarted {
+                    format,
+                    selection,
+                    runs,
+                    directory,
+                });
             }
             BatchEvent::RunStarted(run) => {
-                self.line(&NdjsonEvent::RunStarted { suite: &run.suite, seed: run.seed });
+                self.print_json_line(&NdjsonEvent::RunStarted {
+                    suite: &run.suite,
+                    seed: run.seed,
+                });
             }
             BatchEvent::RunEnded(run) => self.print_run_ended(run),
         }
     }
 
     pub(crate) fn print_run_ended(self, run: &Run) {
-        self.line(&NdjsonEvent::RunEnded(run));
+        self.print_json_line(&NdjsonEvent::RunEnded(run));
     }
 
     /// Prints the final result. `report` summarizes `record`, and `directory` holds the report files.
-    pub(crate) fn conclude(
+    pub(crate) fn print_result(
         self,
         record: &BatchRecord,
         report: &Report,
@@ -95,7 +103,7 @@ impl ResultFormat {
         }
     }
 
-    fn line(self, line: &NdjsonEvent<'_>) {
+    fn print_json_line(self, line: &NdjsonEvent<'_>) {
         if self == ResultFormat::Ndjson
             && let Ok(text) = serde_json::to_string(line)
         {

@@ -52,7 +52,7 @@ impl Reporter {
         }
         let mut recorder = BatchRecorder::new(&invocation::quote(std::env::args_os().skip(1)));
         if let Some(directory) = &options.results {
-            recorder.claim(directory).map_err(Failure::usage)?;
+            recorder.use_results_dir(directory).map_err(Failure::usage)?;
         }
         Ok(Reporter {
             command: command.to_owned(),
@@ -72,62 +72,66 @@ impl Reporter {
             let message = || format!("failed to create {}", dir.display());
             fs::create_dir_all(dir).with_context(message).map_err(Failure::usage)
         };
-        if let Some(results) = self.recorder.claimed() {
+        if let Some(results) = self.recorder.results_dir() {
             ensure_unused(results, &self.command).map_err(Failure::usage)?;
             let dir = results.join(&self.command);
             return create(&dir).map(|()| dir);
         }
-        let dir = batch::home(runs);
+        let dir = batch::timestamped_dir(runs);
         create(&dir)?;
-        self.record_in(&dir)?;
+        self.write_results_to(&dir)?;
         results::mark_as_latest(&dir).map_err(Failure::usage)?;
         Ok(dir)
     }
 
     /// Creates the directory of the command's only run: in `--results`, or else below `runs`.
-    pub(crate) fn run_directory(
+    pub(crate) fn create_run_dir(
         &mut self,
         runs: &Path,
         suite: &str,
         seed: u64,
     ) -> Result<RunDirectory, Failure> {
-        if self.recorder.claimed().is_some() {
+        if self.recorder.results_dir().is_some() {
             return RunDirectory::open(&self.create_output_dir(runs)?).map_err(Failure::usage);
         }
         let directory =
             RunDirectory::create(runs, suite, Timestamp::now(), seed).map_err(|error| {
                 Failure::usage(anyhow!("{error} (--runs DIR keeps runs elsewhere)"))
             })?;
-        self.record_in(directory.path())?;
+        self.write_results_to(directory.path())?;
         Ok(directory)
     }
 
     /// Makes the reporter write its result files into `directory`, beside the command's other output.
-    pub(crate) fn record_in(&mut self, directory: &Path) -> Result<(), Failure> {
-        if self.is_silent { Ok(()) } else { self.recorder.share(directory).map_err(Failure::usage) }
+    pub(crate) fn write_results_to(&mut self, directory: &Path) -> Result<(), Failure> {
+        if self.is_silent {
+            Ok(())
+        } else {
+            self.recorder.use_output_dir(directory).map_err(Failure::usage)
+        }
     }
 
     /// Returns a new case whose repro command is this command line. The caller fills it in and calls [`Reporter::add`].
-    pub(crate) fn case(&self, suite: &str, name: &str, verdict: Verdict) -> Run {
+    pub(crate) fn new_case(&self, suite: &str, name: &str, verdict: Verdict) -> Run {
         let run = Run::new(suite, 0, verdict.into(), &self.command_line);
         Run { case: Some(name.to_owned()), ..run }
     }
 
     /// Adds a summary case with the table `text` and the `scope` of all runs, unless there are no other cases.
     pub(crate) fn add_summary_case(&mut self, suite: &str, text: &str, scope: &Scope) {
-        if !self.recorder.call.runs.is_empty() {
-            self.add(self.table(suite, text, scope.clone()));
+        if !self.recorder.invocation.runs.is_empty() {
+            self.add(self.new_summary_case(suite, text, scope.clone()));
         }
     }
 
     /// Returns a summary case. It is always valid, because the other cases carry the failures.
-    pub(crate) fn table(&self, suite: &str, text: &str, scope: Scope) -> Run {
-        let case = self.case(suite, "coverage", Verdict::of(false, &[]));
+    pub(crate) fn new_summary_case(&self, suite: &str, text: &str, scope: Scope) -> Run {
+        let case = self.new_case(suite, "coverage", Verdict::of(false, &[]));
         Run { details: text.to_owned(), scope, ..case }
     }
 
     /// Keeps findings for `--snapshot`.
-    pub(crate) fn collect(
+    pub(crate) fn keep_for_snapshot(
         &mut self,
         findings: &[Finding],
         known: Option<&KnownOutcome>,
@@ -153,7 +157,7 @@ impl Reporter {
         let is_wanted = !self.is_silent || self.collected.is_some();
         let (summary, findings) = is_wanted.then(|| read_results(directory))??;
         let info = &summary.run;
-        self.collect(&findings, summary.known.as_ref(), info.interrupted);
+        self.keep_for_snapshot(&findings, summary.known.as_ref(), info.interrupted);
         let is_interrupted = info.interrupted && summary.verdict != Verdict::Invalid;
         let status = if is_interrupted { Status::CutShort } else { summary.verdict.into() };
         let mut run = Run {
@@ -187,7 +191,7 @@ impl Reporter {
     /// Returns a line for each `--waive` or `waive` entry that has kept a case from being unknown.
     pub(crate) fn waivers_used(&self) -> Vec<String> {
         let mut all = Scope::default();
-        self.recorder.call.runs.iter().for_each(|run| all.merge(&run.scope));
+        self.recorder.invocation.runs.iter().for_each(|run| all.merge(&run.scope));
         results::gaps::waived(&all.waived)
     }
 
@@ -206,7 +210,7 @@ impl Reporter {
         let is_overruled = result.as_ref().is_ok_and(|&work_code| work_code != code);
         let code = self.exit_code.filter(|_| result.is_ok()).unwrap_or(code);
         let saved = self.recorder.save_with_reports(|file| is_overruled || !file.exists());
-        if let Some(results) = self.recorder.claimed().filter(|_| code == WRONG_USAGE) {
+        if let Some(results) = self.recorder.results_dir().filter(|_| code == WRONG_USAGE) {
             // Removes the empty output directory, which would make the corrected command reject `--results` as used.
             let _ = fs::remove_dir(results.join(&self.command));
         }
@@ -217,11 +221,13 @@ impl Reporter {
             }
             _ => github::publish_result(&report),
         }
-        if !self.recorder.call.is_batch() {
+        if !self.recorder.invocation.is_batch() {
             self.print_epilogue(&report, is_overruled)?;
         }
-        if saved.is_ok() && (self.output != ResultFormat::Text || self.recorder.call.is_batch()) {
-            self.output.conclude(&record, &report, self.recorder.directory(), code)?;
+        if saved.is_ok()
+            && (self.output != ResultFormat::Text || self.recorder.invocation.is_batch())
+        {
+            self.output.print_result(&record, &report, self.recorder.directory(), code)?;
         }
         result.and(saved.map_err(Failure::harness)).map(|()| code)
     }
@@ -231,7 +237,7 @@ impl Reporter {
         if is_overruled {
             print_text(format!("\n{}", report.text(style())).trim_end())?;
         }
-        if let Some(results) = self.recorder.claimed().filter(|_| !report.runs.is_empty()) {
+        if let Some(results) = self.recorder.results_dir().filter(|_| !report.runs.is_empty()) {
             print_error(&format!("Result  {}", results.join(Report::MARKDOWN).display()));
         }
         Ok(())
@@ -239,7 +245,7 @@ impl Reporter {
 
     fn record_exit_status(&mut self, result: &Result<u8, Failure>) {
         let (code, error) = match result {
-            Ok(_) if self.recorder.call.is_batch() => return,
+            Ok(_) if self.recorder.invocation.is_batch() => return,
             Ok(code) => (*code, None),
             Err(failure) => (failure.code, Some(&failure.error)),
         };
@@ -249,7 +255,7 @@ impl Reporter {
         let is_signal = |error: &anyhow::Error| {
             error.is::<Interrupted>() || error.downcast_ref() == Some(&Cancelled::Signal)
         };
-        self.recorder.call.ending = match verdict {
+        self.recorder.invocation.ending = match verdict {
             _ if signal_count() > 0 || error.is_some_and(is_signal) => InvocationEnd::Interrupted,
             Some(_) => InvocationEnd::Complete,
             None if code == WRONG_USAGE => InvocationEnd::WrongUsage,
@@ -257,7 +263,9 @@ impl Reporter {
         };
         match verdict {
             Some(verdict) => self.ensure_case_for(verdict, message),
-            None => self.recorder.call.error = message.or(self.recorder.call.error.take()),
+            None => {
+                self.recorder.invocation.error = message.or(self.recorder.invocation.error.take())
+            }
         }
     }
 
@@ -277,7 +285,7 @@ impl Reporter {
         if !is_shown {
             let suite = report.runs.first().map_or("", |run| &run.suite);
             let message = message.unwrap_or_else(|| default_message.to_owned());
-            self.add(Run { message, ..self.case(suite, "exit code", verdict) });
+            self.add(Run { message, ..self.new_case(suite, "exit code", verdict) });
         }
     }
 }

@@ -89,7 +89,7 @@ impl SnapshotDirectory<'_> {
                 outermost.map(|dir| self.leftovers(dir, is_unused)).flatten_ok().try_collect()?;
             for (file, message) in leftovers {
                 let name = format!("snapshot {}", file.display());
-                let case = reporter.case("histories", &name, Verdict::Invalid);
+                let case = reporter.new_case("histories", &name, Verdict::Invalid);
                 reporter.add(Run { message, ..case });
                 codes.push(exit_code(Verdict::Invalid));
             }

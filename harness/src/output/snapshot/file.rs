@@ -27,7 +27,7 @@ impl SnapshotFile {
         let is_snapshot =
             || text.as_deref().is_none_or(|text| text.trim().is_empty() || Snapshot::is_in(text));
         let guard = OutputGuard::default();
-        guard.allow_only("--snapshot", path, "a snapshot of version 2", is_snapshot)?;
+        guard.check_overwrite("--snapshot", path, "a snapshot of version 2", is_snapshot)?;
         let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
         Ok(SnapshotFile { name, path, text })
     }

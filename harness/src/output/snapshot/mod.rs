@@ -95,7 +95,7 @@ impl SnapshotOptions {
         work: impl FnOnce(&mut Reporter) -> Result<u8, Failure>,
     ) -> Result<u8, Failure> {
         let file = SnapshotFile::open(path).map_err(Failure::usage)?;
-        let earlier = reporter.recorder.call.runs.len();
+        let earlier = reporter.recorder.invocation.runs.len();
         reporter.collected = Some(CollectedFindings::default());
         let code = work(reporter);
         let collected = reporter.collected.take().unwrap_or_default();
@@ -114,9 +114,10 @@ impl SnapshotOptions {
             return Ok(if code == 0 { exit_code(Verdict::Unknown) } else { code });
         };
         print_error(&comparison.text());
-        let runs = reporter.recorder.call.runs.split_off(earlier);
+        let runs = reporter.recorder.invocation.runs.split_off(earlier);
         let suite = runs.first().map_or("", |run| &run.suite);
-        let mut case = reporter.case(suite, &format!("snapshot {}", file.name), comparison.verdict);
+        let mut case =
+            reporter.new_case(suite, &format!("snapshot {}", file.name), comparison.verdict);
         for mut run in runs {
             comparison.apply_to(&mut run);
             reporter.add(run);

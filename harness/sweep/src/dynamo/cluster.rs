@@ -130,8 +130,9 @@ impl DynamoTable {
 /// Sets an external target's replicas per key to `requested` if its templates use `replicas`. Returns the resulting N.
 fn set_replicas(suite: &mut Suite, requested: Option<usize>) -> Result<usize> {
     let spec = suite.cluster.target_overrides();
-    let base = spec.like.as_deref().and_then(registry::built_in).map(ReadyMadeTarget::description);
-    let templates = serde_json::to_string(&spec.over(base.unwrap_or_default()))?;
+    let base =
+        spec.like.as_deref().and_then(registry::find_ready_made).map(ReadyMadeTarget::description);
+    let templates = serde_json::to_string(&spec.merged_over(base.unwrap_or_default()))?;
     let reference = regex_lite::Regex::new(r"\{[{%][^}]*\breplicas").expect("the pattern is valid");
     if requested.is_some() && reference.is_match(&templates) {
         let target = Description { replicas: requested, ..spec };

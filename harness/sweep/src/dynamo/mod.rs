@@ -17,7 +17,7 @@ use clap::{Args, value_parser};
 use itertools::{Itertools as _, iproduct};
 use plan::suite::variables::VariableValues;
 use plan::targets::Quorums;
-use plan::words::{duration_or_seconds, named};
+use plan::words::{duration_or_seconds, parse_variant};
 use results::sweep::dynamo::{Experiment, Keyspace, Setup, TargetFacts};
 use run::quiesce::SETTLE_TIME;
 use settings::Quorum;
@@ -35,7 +35,7 @@ const RATE: u32 = 100;
 const EXTERNAL_RATE: u32 = 16;
 const EXTERNAL_TOTAL_RATE_MAX: u32 = 144;
 /// The bundled store sends a read to a further replica (hedges) after its timeout divided by this.
-const HEDGE_SHARE: u32 = 100;
+const HEDGE_DIVISOR: u32 = 100;
 const FAULT_DURATION: Duration = Duration::from_millis(3500);
 /// The default and the shortest time that a fault continues after an external target has detected it.
 const AFTER_DETECTION: Duration = Duration::from_secs(15);
@@ -111,7 +111,7 @@ struct Experiments<'a> {
 
 impl DynamoTable {
     /// Returns the description of the experiments for the report, and the suites to run.
-    pub fn compose(&self, subject: &SweepSubject) -> Result<(Setup, Grid)> {
+    pub fn plan_experiments(&self, subject: &SweepSubject) -> Result<(Setup, Grid)> {
         let (quorum_control, quorums) =
             subject.quorum_control(&subject.parse(&VariableValues::new())?)?;
         let cluster = self.cluster(subject, VariableValues::new())?;
@@ -125,7 +125,7 @@ impl DynamoTable {
 
 impl Experiments<'_> {
     /// Whether the suite's keyspaces set the quorums and the conflict policy.
-    fn has_keyspaces(&self) -> bool {
+    fn uses_store_keyspaces(&self) -> bool {
         self.quorum_control == QuorumControl::Keyspace
     }
 
@@ -139,8 +139,8 @@ impl Experiments<'_> {
         for (name, levels) in [("--r", r), ("--w", w)] {
             for level in self.selected_levels(levels) {
                 ensure!(level.of(n.into()).is_some(), "{name} is at most N, which is {n}");
-                let refusal = self.quorums.refuse(level, n.into());
-                if let Some(why) = refusal.filter(|_| !self.has_keyspaces()) {
+                let refusal = self.quorums.unsupported_reason(level, n.into());
+                if let Some(why) = refusal.filter(|_| !self.uses_store_keyspaces()) {
                     bail!("{name} {why}");
                 }
             }
@@ -150,7 +150,7 @@ impl Experiments<'_> {
             "--fault takes partition and kill here; `schism sweep --policy lww` has the others"
         );
         ensure!(
-            self.has_keyspaces() || quorum.is_empty(),
+            self.uses_store_keyspaces() || quorum.is_empty(),
             "--quorum is an option of the bundled store"
         );
         let detection_timeout = self.quorums.failure_detection.filter(|_| !self.is_lightweight());
@@ -168,13 +168,13 @@ impl Experiments<'_> {
         let mut setup = Setup::default();
         let name =
             if self.subject.is_user_suite { &self.cluster.suite.suite } else { &self.subject.name };
-        setup.target = (!self.has_keyspaces()).then(|| name.clone());
+        setup.target = (!self.uses_store_keyspaces()).then(|| name.clone());
         setup.facts = TargetFacts {
-            has_known_placement: self.has_keyspaces(),
+            has_known_placement: self.uses_store_keyspaces(),
             batches_writes: self.is_lightweight(),
             detects_faults_quickly: self.is_lightweight(),
-            has_policies: self.has_keyspaces(),
-            reports_convergence: self.has_keyspaces(),
+            has_policies: self.uses_store_keyspaces(),
+            reports_convergence: self.uses_store_keyspaces(),
         };
         setup.n = self.cluster.n();
         setup.nodes = self.cluster.suite.client_nodes().len() as u8;
@@ -186,7 +186,7 @@ impl Experiments<'_> {
         setup.tail_ms = milliseconds(lan.tail);
         setup.tail_shape = lan.tail_shape;
         setup.detection_ms = self.quorums.failure_detection.map(|it| it.as_millis() as u64);
-        let divisor = if self.has_keyspaces() { HEDGE_SHARE } else { 1 };
+        let divisor = if self.uses_store_keyspaces() { HEDGE_DIVISOR } else { 1 };
         setup.hedge_ms = milliseconds(self.timeout(Fault::None) / divisor);
         setup.settle = SETTLE_TIME;
         setup.keyspaces = self.keyspaces(&setup);
@@ -215,7 +215,7 @@ impl Experiments<'_> {
     /// Returns the request timeout of the store's coordinator. Without a fault it is so long that few reads are hedged.
     fn timeout(&self, fault: Fault) -> Duration {
         let lan = self.cluster.lan_delay().max(Duration::from_millis(10));
-        let delays = if fault == Fault::None { 3 * HEDGE_SHARE } else { 30 };
+        let delays = if fault == Fault::None { 3 * HEDGE_DIVISOR } else { 30 };
         lan * delays + self.cluster.wan_delay().unwrap_or_default() * 4
     }
 
@@ -225,11 +225,11 @@ impl Experiments<'_> {
             return requested.iter().copied().sorted().dedup().collect();
         }
         let n = usize::from(self.cluster.n());
-        let is_supported = |level: &Level| self.quorums.refuse(*level, n).is_none();
+        let is_supported = |level: &Level| self.quorums.unsupported_reason(*level, n).is_none();
         let local = [Level::LocalOne, Level::LocalQuorum, Level::Quorum];
         let global = [Level::One, Level::Quorum, Level::All];
         let has_datacentres = self.cluster.replicas.len() > 1;
-        if has_datacentres && (self.has_keyspaces() || local.iter().all(is_supported)) {
+        if has_datacentres && (self.uses_store_keyspaces() || local.iter().all(is_supported)) {
             local.into()
         } else if global.iter().all(is_supported) {
             global.into()
@@ -270,7 +270,7 @@ impl Experiments<'_> {
             let keyspace =
                 |experiment, levels, rate| self.keyspace(experiment, levels, is_sloppy, rate);
             keyspaces.extend(levels.iter().map(|&it| keyspace(Experiment::Availability, it, rate)));
-            if self.has_keyspaces() {
+            if self.uses_store_keyspaces() {
                 let count = Level::Count(usize::from(setup.n) / 2 + 1);
                 let majority =
                     [if setup.datacentres.is_empty() { count } else { Level::Quorum }; 2];
@@ -299,7 +299,7 @@ impl Experiments<'_> {
 
     fn selects_quorum(&self, is_sloppy: bool, setup: &Setup) -> bool {
         if self.options.quorum.is_empty() {
-            return !is_sloppy || self.has_keyspaces() && setup.nodes > setup.n;
+            return !is_sloppy || self.uses_store_keyspaces() && setup.nodes > setup.n;
         }
         self.options.quorum.iter().any(|it| (*it == Quorum::Sloppy) == is_sloppy)
     }

@@ -29,7 +29,7 @@ pub(super) enum QuorumControl {
 
 impl SweepSubject {
     /// Returns the built-in target `name` in a minimal suite, whose timeouts allow for servers that start slowly.
-    pub fn target(name: &str) -> SweepSubject {
+    pub fn from_target(name: &str) -> SweepSubject {
         let text = serde_json::json!({
             "suite": "dynamo",
             "cluster": { "nodes": 3, "target": name },
@@ -41,7 +41,7 @@ impl SweepSubject {
     }
 
     /// Returns the cluster of the user's suite `text`. `file` is the name shown in errors.
-    pub fn suite(file: &str, text: &str) -> SweepSubject {
+    pub fn from_suite(file: &str, text: &str) -> SweepSubject {
         SweepSubject { name: file.to_owned(), text: text.to_owned(), is_user_suite: true }
     }
 
@@ -50,7 +50,7 @@ impl SweepSubject {
     }
 
     pub(super) fn parse(&self, values: &VariableValues) -> Result<Suite> {
-        Ok(Suite::parse_cluster(&self.name, &self.text, values)?)
+        Ok(Suite::parse_with_optional_workloads(&self.name, &self.text, values)?)
     }
 
     /// Returns where R and W are set in `suite`, and which quorum settings its target supports.

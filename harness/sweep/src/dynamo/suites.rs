@@ -20,7 +20,7 @@ use super::{Experiments, QuorumControl};
 use crate::faults::Column;
 use crate::grid::heading;
 use crate::prediction::Prediction;
-use crate::{Fault, Faults, Grid};
+use crate::{Fault, FaultSelection, Grid};
 
 /// The freshness experiment lasts this many fault durations, on the bundled store and on external targets.
 const FRESHNESS_FACTOR: u32 = 8;
@@ -51,11 +51,11 @@ impl Experiments<'_> {
                 // Two settings must not give equal clusters.
                 let same_cluster =
                     clusters.iter().find(|(_, other)| other.cluster == suite.cluster);
-                let label = same_cluster.map_or(setting.sizes(), |(label, _)| label.clone());
+                let label = same_cluster.map_or(setting.quorum_label(), |(label, _)| label.clone());
                 ensure!(
-                    label == setting.sizes(),
+                    label == setting.quorum_label(),
                     "{label} and {} give the same cluster; select its settings with --r and --w",
-                    setting.sizes()
+                    setting.quorum_label()
                 );
                 clusters.push((label, suite.clone()));
             }
@@ -72,7 +72,7 @@ impl Experiments<'_> {
                         cell.suite.phases.warm_up / if fault == Fault::None { 1 } else { 2 };
                 }
                 // With a preset fault, `crate::theory` derives the expected verdicts. Otherwise they are listed here.
-                if self.has_keyspaces() && setup.datacentres.is_empty() {
+                if self.uses_store_keyspaces() && setup.datacentres.is_empty() {
                     cell.preset = Some(fault);
                 } else {
                     let predictions = row.keyspaces.iter().flat_map(|it| predict(setup, *it));
@@ -91,7 +91,11 @@ impl Experiments<'_> {
                 _ => "carts",
             };
             let is_own_row = self.quorum_control == QuorumControl::Variables;
-            if is_own_row { format!("{experiment} {}", it.sizes()) } else { experiment.to_owned() }
+            if is_own_row {
+                format!("{experiment} {}", it.quorum_label())
+            } else {
+                experiment.to_owned()
+            }
         };
         let rows =
             keyspaces.iter().sorted_by_key(|it| it.is_cart()).map(name).unique().map(|row| Row {
@@ -110,7 +114,8 @@ impl Experiments<'_> {
         let values: VariableValues =
             ["r", "w"].map(str::to_owned).into_iter().zip(levels).collect();
         let cluster = self.options.cluster(self.subject, values);
-        let cluster = cluster.map_err(|error| anyhow!("with {}: {error}", keyspace.sizes()))?;
+        let cluster =
+            cluster.map_err(|error| anyhow!("with {}: {error}", keyspace.quorum_label()))?;
         ensure!(cluster.replicas == self.cluster.replicas, "N must not depend on `r` or `w`");
         Ok(cluster.suite)
     }
@@ -124,7 +129,7 @@ impl Experiments<'_> {
             Experiment::Availability => (self.options.fault.clone(), self.fault_duration()),
             _ => (self.options.fault[..1].to_vec(), self.fault_duration()),
         };
-        let faults = Faults { kinds, lasting: Some(lasting) };
+        let faults = FaultSelection { kinds, lasting: Some(lasting) };
         let mut columns = Vec::new();
         for (name, column) in faults.columns(&[], &[])? {
             let build = |kind: &str, mut options: Value, about: &str| -> Result<Column> {
@@ -170,7 +175,7 @@ impl Experiments<'_> {
         if fault == Fault::None && setup.probed_nodes.is_none() && setup.nodes > setup.n {
             suite.cluster.nodes = setup.n.into();
         }
-        suite.phases.warm_up = if self.has_keyspaces() {
+        suite.phases.warm_up = if self.uses_store_keyspaces() {
             self.add_keyspaces(&mut suite, &row.keyspaces, fault)?;
             // Some carts must be finished before the fault.
             Duration::from_millis(if row.keyspaces[0].is_cart() { 3000 } else { 1500 })
@@ -217,7 +222,7 @@ impl Experiments<'_> {
     fn workload_entry(&self, keyspace: Keyspace, fault: Fault, nodes: u32, setup: &Setup) -> Value {
         let suite_timeout = self.cluster.suite.workloads.first().map(|it| it.timeout);
         // The bundled store times out before its client does. An external server may never answer.
-        let (timeout, longest_wait) = if self.has_keyspaces() {
+        let (timeout, longest_wait) = if self.uses_store_keyspaces() {
             (self.timeout(fault) * 3, self.timeout(Fault::Partition))
         } else {
             let timeout =

@@ -21,7 +21,7 @@ phases: { warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s }
 ";
 
 fn compose(options: &str) -> Result<(Setup, Grid)> {
-    grid_of(&SweepSubject::target("schism"), options)
+    grid_of(&SweepSubject::from_target("schism"), options)
 }
 
 /// Returns the keyspaces in which theory guarantees fresh reads under faults.
@@ -34,13 +34,13 @@ fn guaranteed(setup: &Setup, grid: &Grid) -> String {
             .filter(|cell| cell.suite.workloads.iter().any(|it| it.workload.keyspace() == name));
         cells.all(|it| it.expected(name, "stale-reads") == Some(Expected::Holds))
     };
-    keyspaces.filter(|it| is_guaranteed(&it.name())).map(|it| it.sizes()).join(", ")
+    keyspaces.filter(|it| is_guaranteed(&it.name())).map(|it| it.quorum_label()).join(", ")
 }
 
 fn grid_of(subject: &SweepSubject, options: &str) -> Result<(Setup, Grid)> {
     let command = DynamoTable::augment_args(clap::Command::new("dynamo").no_binary_name(true));
     DynamoTable::from_arg_matches(&command.try_get_matches_from(options.split_whitespace())?)?
-        .compose(subject)
+        .plan_experiments(subject)
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn extreme_options_give_valid_suites_or_name_the_option() {
 
 #[test]
 fn quorums_of_requests_share_a_cluster_whose_faults_outlast_failure_detection() {
-    let (setup, grid) = grid_of(&SweepSubject::target("cassandra"), "").unwrap();
+    let (setup, grid) = grid_of(&SweepSubject::from_target("cassandra"), "").unwrap();
     let workloads = grid.cells.iter().map(|it| it.suite.workloads.len()).collect_vec();
     assert_eq!(workloads, [9; 3]);
     assert_eq!(
@@ -110,14 +110,15 @@ fn quorums_of_requests_share_a_cluster_whose_faults_outlast_failure_detection() 
 
 #[test]
 fn a_target_that_does_not_declare_strict_quorums_gets_no_guarantee() {
-    let (setup, grid) = grid_of(&SweepSubject::target("couchdb"), "").unwrap();
+    let (setup, grid) = grid_of(&SweepSubject::from_target("couchdb"), "").unwrap();
     assert_eq!(guaranteed(&setup, &grid), "");
 }
 
 #[test]
 fn with_two_data_centres_only_global_quorums_are_guaranteed() {
     for target in ["schism", "cassandra"] {
-        let (setup, grid) = grid_of(&SweepSubject::target(target), "--datacentres 3,2").unwrap();
+        let (setup, grid) =
+            grid_of(&SweepSubject::from_target(target), "--datacentres 3,2").unwrap();
         assert_eq!(setup.replicas(), [3, 2]);
         assert_eq!(guaranteed(&setup, &grid), "R=QUORUM W=QUORUM");
         let faults = grid.faults.iter().map(|it| &it.name).join(", ");
@@ -128,7 +129,8 @@ fn with_two_data_centres_only_global_quorums_are_guaranteed() {
 #[test]
 fn variables_give_each_setting_a_cluster_of_its_own() {
     let (setup, grid) =
-        grid_of(&SweepSubject::suite("s.yaml", SUITE), "--n 4 --r 1,3 --w 2 --fault kill").unwrap();
+        grid_of(&SweepSubject::from_suite("s.yaml", SUITE), "--n 4 --r 1,3 --w 2 --fault kill")
+            .unwrap();
     assert_eq!((setup.n, setup.nodes), (4, 5));
     assert_eq!(guaranteed(&setup, &grid), "R=3 W=2");
     let commands =
@@ -138,16 +140,16 @@ fn variables_give_each_setting_a_cluster_of_its_own() {
 
 #[test]
 fn a_subject_that_would_ignore_n_r_or_w_is_refused() {
-    let suite = |from, to| SweepSubject::suite("s.yaml", &SUITE.replace(from, to));
+    let suite = |from, to| SweepSubject::from_suite("s.yaml", &SUITE.replace(from, to));
     let other_client =
         "{ suite: s, workloads: [], phases: { warm-up: 1s, faults: 1s, recovery: 1s, quiesce: 1s },
         cluster: { nodes: 3, target: { like: cassandra, client: { command: [mine] } } } }";
     for (subject, options, reason) in [
-        (SweepSubject::target("etcd"), "", "does not say how"),
-        (SweepSubject::suite("s.yaml", other_client), "", "does not say how"),
-        (SweepSubject::target("couchdb"), "--r QUORUM", "--r cannot be QUORUM"),
-        (SweepSubject::target("cassandra"), "--lasting 10s", "outlast"),
-        (SweepSubject::target("cassandra"), "--quorum sloppy", "bundled store"),
+        (SweepSubject::from_target("etcd"), "", "does not say how"),
+        (SweepSubject::from_suite("s.yaml", other_client), "", "does not say how"),
+        (SweepSubject::from_target("couchdb"), "--r QUORUM", "--r cannot be QUORUM"),
+        (SweepSubject::from_target("cassandra"), "--lasting 10s", "outlast"),
+        (SweepSubject::from_target("cassandra"), "--quorum sloppy", "bundled store"),
         (suite("replicas: '{{n}}'", ""), "", "holds each key on 5 nodes"),
         (suite("'{{w}}'", "'{{w > 1}}'"), "", "give the same cluster"),
     ] {

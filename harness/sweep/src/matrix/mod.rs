@@ -17,7 +17,7 @@ use super::prediction::Prediction;
 use super::{CellTally, Grid};
 
 /// The table embedded in the binary.
-pub const EMBEDDED: &str = include_str!("../../../../ci/suites/matrix.yaml");
+pub const DEFAULT_TABLE: &str = include_str!("../../../../ci/suites/matrix.yaml");
 
 /// Runs the cells of `grid` at `indexes`, and calls `print` with a line for each. Returns the results of
 /// the finished cells by index, together with the error that stopped the others, if any.
@@ -30,10 +30,14 @@ pub fn run_cells<'g>(
     let mut tallies = BTreeMap::new();
     let work = |&index: &usize| {
         let cell = &grid.cells[index];
-        search.repeat(&cell.suite, &cell.write_suite(&search.runs)?, CellTally::new(cell))
+        search.run_until_done(
+            &cell.suite,
+            &cell.write_suite(&search.runs_dir)?,
+            CellTally::new(cell),
+        )
     };
     let result = search.executor.for_each(indexes.iter().copied(), work, |index, tally| {
-        print(&format!("{}/{}  {}", tallies.len() + 1, indexes.len(), text::progress(&tally)));
+        print(&format!("{}/{}  {}", tallies.len() + 1, indexes.len(), text::progress_line(&tally)));
         tallies.insert(index, tally);
         Ok(())
     });
@@ -67,7 +71,7 @@ impl SearchProgress for CellTally<'_> {
             if prediction.holds() {
                 runs < search.seeds.count() && !self.is_conclusive()
             } else {
-                self.took < search.timeout && !self.is_violated(prediction)
+                self.total_time < search.timeout && !self.is_violated(prediction)
             }
         };
         let seed = search.seeds.first.wrapping_add(runs);

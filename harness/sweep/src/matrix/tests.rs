@@ -31,7 +31,7 @@ columns:
 ";
 
 fn parse(text: &str) -> Result<Grid> {
-    Table::parse("matrix.yaml", text)?.compose_predicted()
+    Table::parse("matrix.yaml", text)?.to_predicted_grid()
 }
 
 /// Returns the error for the small table with `from` replaced by `to`.
@@ -92,7 +92,7 @@ fn a_row_and_a_column_make_a_suite_that_can_be_run_by_itself() {
 
 #[test]
 fn the_embedded_table_is_valid_and_nothing_may_be_found_in_its_sound_rows() {
-    let matrix = parse(EMBEDDED);
+    let matrix = parse(DEFAULT_TABLE);
     let matrix = matrix.unwrap_or_else(|error| panic!("{error}"));
     for row in ["abd", "read-all", "dots"] {
         let mut cells = matrix.cells.iter().filter(|cell| cell.configuration == row).peekable();
@@ -169,7 +169,7 @@ fn a_violation_is_searched_until_the_timeout_and_a_property_that_holds_gets_ever
     let search = SeedSearch {
         seeds: "2".parse().unwrap(),
         timeout: Duration::from_secs(12),
-        runs: "runs".into(),
+        runs_dir: "runs".into(),
         executor: Executor::default(),
     };
     for (prediction, verdict, faults, expected) in [
@@ -196,7 +196,7 @@ fn a_run_that_finds_a_violation_is_never_inconclusive() {
         tally.add(seed, &outcome(&[("linearizability", verdict), ("faults", faults)]));
     }
     let expected = "weak, cut: NOT AS PREDICTED, 3 runs of which 1 had no verdict in 12.0s";
-    assert_eq!(text::progress(&tally), expected);
+    assert_eq!(text::progress_line(&tally), expected);
 }
 
 #[test]

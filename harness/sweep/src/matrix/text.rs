@@ -22,7 +22,7 @@ pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
     let mut lines = vec![["row"].into_iter().chain(columns).map(str::to_owned).collect_vec()];
     for row in grid.cells.iter().enumerate().collect_vec().chunks(grid.faults.len()) {
         if row.iter().any(|(number, _)| tallies.contains_key(number)) {
-            let cells = row.iter().map(|(number, cell)| marks(cell, tallies.get(number)));
+            let cells = row.iter().map(|(number, cell)| format_cell(cell, tallies.get(number)));
             lines.push([row[0].1.configuration.clone()].into_iter().chain(cells).collect());
         }
     }
@@ -31,16 +31,18 @@ pub fn render(grid: &Grid, tallies: &BTreeMap<usize, CellTally<'_>>) -> String {
     text.trim_end().to_owned()
 }
 
-fn marks(cell: &Cell, tally: Option<&CellTally<'_>>) -> String {
+fn format_cell(cell: &Cell, tally: Option<&CellTally<'_>>) -> String {
     match tally {
         None if cell.predictions.is_empty() => "~".to_owned(),
         None => "·".to_owned(),
-        Some(tally) => cell.predictions.iter().map(|prediction| mark(tally, prediction)).join(" "),
+        Some(tally) => {
+            cell.predictions.iter().map(|prediction| format_property(tally, prediction)).join(" ")
+        }
     }
 }
 
 /// Formats the result of one property: `LIN✗`, or `!!LIN✓` if a violation was predicted.
-fn mark(tally: &CellTally<'_>, prediction: &Prediction) -> String {
+fn format_property(tally: &CellTally<'_>, prediction: &Prediction) -> String {
     let property = &prediction.property;
     let mark = if tally.is_violated(prediction) { '✗' } else { '✓' };
     match tally.agreement_with(prediction) {
@@ -57,7 +59,10 @@ pub fn describe_mismatches(tally: &CellTally<'_>) -> Vec<String> {
             (Verdict::Valid, _) => return None,
             (Verdict::Unknown, _) => "unknown in every run".to_owned(),
             (Verdict::Invalid, Expected::Breaks(reason)) => {
-                format!("predicted to be violated ({reason}), but held in {}", count_runs(tally))
+                format!(
+                    "predicted to be violated ({reason}), but held in {}",
+                    format_run_count(tally)
+                )
             }
             (Verdict::Invalid, _) => {
                 format!("predicted to hold, but {}", first_violation(tally, prediction)?)
@@ -80,17 +85,22 @@ fn first_violation(tally: &CellTally<'_>, prediction: &Prediction) -> Option<Str
     })
 }
 
-pub(super) fn progress(tally: &CellTally<'_>) -> String {
+pub(super) fn progress_line(tally: &CellTally<'_>) -> String {
     let agreement = match tally.agreement() {
         Verdict::Valid => "as predicted",
         Verdict::Unknown => "UNKNOWN",
         Verdict::Invalid => "NOT AS PREDICTED",
     };
-    format!("{}: {agreement}, {} in {:.1?}", tally.cell.title(), count_runs(tally), tally.took)
+    format!(
+        "{}: {agreement}, {} in {:.1?}",
+        tally.cell.title(),
+        format_run_count(tally),
+        tally.total_time
+    )
 }
 
 /// Formats the number of runs: `1 run`, `3 runs`, `3 runs of which 1 had no verdict`.
-fn count_runs(tally: &CellTally<'_>) -> String {
+fn format_run_count(tally: &CellTally<'_>) -> String {
     let runs = format!("{} {}", tally.run_count(), pluralize("run", tally.run_count()));
     let inconclusive = tally.runs.values().filter(|run| {
         tally.cell.predictions.iter().any(|it| run.verdict(None, &it.checkers) == Verdict::Unknown)

@@ -26,7 +26,7 @@ macro_rules! files {
 }
 
 /// The name and source code of each Python client file.
-pub const FILES: &[(&str, &str)] = files!("adapter.py" "cassandra_client.py" "consul_client.py" "couchdb_client.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
+pub const PYTHON_FILES: &[(&str, &str)] = files!("adapter.py" "cassandra_client.py" "consul_client.py" "couchdb_client.py" "mongodb_admin.py" "mongodb_client.py" "mysql_client.py" "rabbitmq_client.py" "zookeeper_client.py");
 
 static CLIENTS_VARIABLE: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(r"\{\{\s*clients\s*(\|\s*quote\s*)?\}\}").expect("the pattern is valid")
@@ -47,12 +47,12 @@ pub(super) fn uses_python_clients(target: &ReadyMadeTarget) -> bool {
 }
 
 /// Returns the shell-quoted pip package that the target's client needs, or `None` if it is installed.
-pub fn missing_driver(target: &ReadyMadeTarget) -> Option<&'static str> {
+pub fn missing_python_package(target: &ReadyMadeTarget) -> Option<&'static str> {
     missing_package(target, target.name == "mysql")
 }
 
 fn missing_package(target: &ReadyMadeTarget, needs_rsa: bool) -> Option<&'static str> {
-    let package = target.driver?;
+    let package = target.python_package?;
     let module = package.trim_end_matches("-driver");
     let script = format!("import importlib.util as it; exit(not it.find_spec('{module}'))");
     let is_present = runs_in_python(&script);
@@ -78,13 +78,13 @@ impl YamlTarget {
     }
 
     /// Returns the pip package to install, if the client is a built-in Python one whose package is missing.
-    pub(crate) fn missing_driver(&self) -> Option<&'static str> {
+    pub(crate) fn missing_client_package(&self) -> Option<&'static str> {
         let Protocol::Command(argv) = &self.client else { return None };
         let [python, file, ..] = &argv[..] else { return None };
         let is_built_in = python == "python3" && CLIENTS_VARIABLE.is_match(file);
         let target = file.rsplit('/').next()?.strip_suffix("_client.py").filter(|_| is_built_in)?;
         let has_password = self.description.login.as_ref().is_some_and(LoginSpec::has_password);
-        missing_package(registry::built_in(target)?, has_password && !self.runs_mariadb())
+        missing_package(registry::find_ready_made(target)?, has_password && !self.runs_mariadb())
     }
 
     /// Whether an image or a program is named MariaDB. Follows links, because Debian's `mysqld` links to `mariadbd`.
@@ -125,7 +125,7 @@ impl YamlTarget {
         let templates = format!("{:?} {:?}", self.description, plan.faults);
         let is_needed = CLIENTS_VARIABLE.is_match(&templates)
             || self.role_bases.iter().flatten().any(uses_python_clients);
-        let files = if is_needed { FILES } else { &[] };
+        let files = if is_needed { PYTHON_FILES } else { &[] };
         files.iter().map(|(name, text)| (format!("{CLIENTS_DIRECTORY}/{name}"), (*text).to_owned()))
     }
 

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use itertools::Itertools as _;
 use minijinja::context;
 use minijinja::value::Serde;
-use plan::suite::{ValidationError, ValidationResult, steps};
+use plan::suite::{ValidationError, ValidationResult, yaml_path};
 
 use super::{TemplateVariables, Templates, YamlTarget};
 
@@ -62,7 +62,7 @@ impl YamlTarget {
     ) -> ValidationResult<Strings> {
         if let Some(name) = templates.keys().find(|name| !is_variable(name)) {
             let message = "must consist of letters, digits and `_`, and not begin with a digit";
-            let path = steps!["target", "connection", name.as_str()];
+            let path = yaml_path!["target", "connection", name.as_str()];
             return Err(ValidationError::at(path, message));
         }
         let nodes = variables.members.iter().chain(&variables.support_nodes);
@@ -80,7 +80,9 @@ impl YamlTarget {
         };
         let variables = TemplateVariables { node: first.node.clone(), ..variables.clone() };
         let groups = self.node_groups(std::slice::from_ref(&first.node));
-        Templates::new(&groups, variables).with(address_variables).map("connection", templates)
+        Templates::new(&groups, variables)
+            .with_variables(address_variables)
+            .render_map("connection", templates)
     }
 }
 

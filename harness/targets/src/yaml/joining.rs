@@ -3,20 +3,21 @@
 
 use std::net::SocketAddr;
 
-use plan::suite::store_options::TARGET as BUNDLED;
-use plan::suite::{ValidationError, ValidationResult, steps};
+use plan::suite::store_options::BUNDLED_STORE_NAME;
+use plan::suite::{ValidationError, ValidationResult, yaml_path};
 use plan::targets::{DEFAULT_PORT, Description};
 use workloads::Protocol;
 
 use super::{Addresses, TemplateVariables, YamlTarget};
 
-const JOINING: &str = include_str!("built-in/schism.yaml");
+const JOINING_NODE_YAML: &str = include_str!("built-in/schism.yaml");
 
 impl YamlTarget {
     /// Builds the target for joining nodes from the user's `overrides`. `program` is the default binary.
     pub fn joining(overrides: &Description, program: &str) -> ValidationResult<YamlTarget> {
-        if overrides.like.as_deref().is_some_and(|like| like != BUNDLED) {
-            let why = format!("only nodes of the bundled store can join and leave: {BUNDLED}");
+        if overrides.like.as_deref().is_some_and(|like| like != BUNDLED_STORE_NAME) {
+            let why =
+                format!("only nodes of the bundled store can join and leave: {BUNDLED_STORE_NAME}");
             return Err(ValidationError::new("target.like", why));
         }
         let Description { port, ready, leader, setup, promote, client, schism, .. } = overrides;
@@ -44,18 +45,18 @@ impl YamlTarget {
         ];
         if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
             let message = "has no effect on a node that joins a cluster";
-            return Err(ValidationError::at(steps!["target", field], message));
+            return Err(ValidationError::at(yaml_path!["target", field], message));
         }
         let base: Description =
-            serde_yaml::from_str(JOINING).expect("a test parses every built-in target");
+            serde_yaml::from_str(JOINING_NODE_YAML).expect("a test parses every built-in target");
         let base = Description { program: Some(program.to_owned()), ..base };
-        let (name, client) = (BUNDLED.to_owned(), Protocol::Resp);
+        let (name, client) = (BUNDLED_STORE_NAME.to_owned(), Protocol::Resp);
         let definition = YamlTarget {
             name,
             client,
             compose: None,
             base: None,
-            description: overrides.over(base),
+            description: overrides.merged_over(base),
             role_descriptions: Vec::new(),
             role_bases: Vec::new(),
         };
@@ -96,7 +97,7 @@ mod tests {
             ("{ start: ['{{ipp}}'] }", "start"),
         ] {
             let refused = YamlTarget::joining(&description(yaml), "schism").expect_err("a mistake");
-            assert_eq!(refused.path, steps!["target", field], "{refused}");
+            assert_eq!(refused.path, yaml_path!["target", field], "{refused}");
         }
     }
 }

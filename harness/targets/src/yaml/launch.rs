@@ -3,7 +3,7 @@
 
 use cluster::http::Endpoint;
 use minijinja::context;
-use plan::suite::{ValidationError, ValidationResult, spread_replicas, steps};
+use plan::suite::{ValidationError, ValidationResult, spread_replicas, yaml_path};
 use plan::targets::templates::{TemplateVariables, Templates};
 use plan::targets::{Check, Description, Launch, MayExit, RestartPolicy};
 use sandbox::image::ENTRYPOINT;
@@ -23,9 +23,9 @@ impl YamlTarget {
         let datacentre = own.map_or("", |(name, _)| name);
         let replicas_by_datacentre = spread_replicas(&variables.datacentres, replicas);
         let placement = context! { replicas, datacentre, replicas_by_datacentre };
-        let templates = Templates::new(&groups, variables).with(placement);
+        let templates = Templates::new(&groups, variables).with_variables(placement);
         match connection {
-            Some(Ok(connection)) => templates.with(context! { connection }),
+            Some(Ok(connection)) => templates.with_variables(context! { connection }),
             _ => templates,
         }
     }
@@ -44,7 +44,7 @@ impl YamlTarget {
         let description = self.description_of(&variables.node);
         let templates = self.templates(variables);
         let Some(program) = program else { return render(&templates, description) };
-        let launch = render(&templates.with(context! { program }), description)?;
+        let launch = render(&templates.with_variables(context! { program }), description)?;
         Ok(Launch { program: Some(program.to_owned()), ..launch })
     }
 
@@ -60,8 +60,8 @@ impl YamlTarget {
             })?;
         }
         let templates = self.templates(self.example_variables("n1"));
-        templates.command("repair", self.repair_command())?;
-        templates.command("setup", &self.description.setup).map(drop)
+        templates.render_command("repair", self.repair_command())?;
+        templates.render_command("setup", &self.description.setup).map(drop)
     }
 
     /// Whether the launch of `node` depends on the variable `{{program}}`, so that its binary can be replaced.
@@ -84,21 +84,25 @@ fn render(templates: &Templates, target: &Description) -> ValidationResult<Launc
     if restart == RestartPolicy::Never && may_exit != MayExit::Any(false) {
         return Err(ValidationError::new("target.may-exit", "needs a `restart` policy"));
     }
-    let mut command = templates.command("start", &target.start)?;
+    let mut command = templates.render_command("start", &target.start)?;
     if command.is_empty() {
         command.push(ENTRYPOINT.to_owned());
     }
     for (field, check) in [("ready", &target.ready), ("leader", &target.leader)] {
         check.as_ref().map(|check| render_check(templates, field, check)).transpose()?;
     }
-    templates.command("setup", &target.setup)?;
-    templates.command("promote", &target.promote)?;
+    templates.render_command("setup", &target.setup)?;
+    templates.render_command("promote", &target.promote)?;
     Ok(Launch {
-        environment: templates.map("environment", &target.environment)?,
-        files: templates.map("files", &target.files)?,
-        metrics: target.metrics.as_ref().map(|url| templates.text("metrics", url)).transpose()?,
+        environment: templates.render_map("environment", &target.environment)?,
+        files: templates.render_map("files", &target.files)?,
+        metrics: target
+            .metrics
+            .as_ref()
+            .map(|url| templates.render_text("metrics", url))
+            .transpose()?,
         program: target.program.clone(),
-        version: templates.command("version", &target.version)?,
+        version: templates.render_command("version", &target.version)?,
         stop_signal: target.stop_signal,
         stop_timeout: target.stop_timeout,
         stop_exit_code: target.stop_exit_code,
@@ -106,8 +110,8 @@ fn render(templates: &Templates, target: &Description) -> ValidationResult<Launc
         fail_on_log: target.fail_on_log.clone(),
         restart,
         may_exit,
-        after_start: templates.command("after-start", &target.after_start)?,
-        host_names: templates.command("host-names", &target.host_names)?,
+        after_start: templates.render_command("after-start", &target.after_start)?,
+        host_names: templates.render_command("host-names", &target.host_names)?,
         ..Launch::new(command)
     })
 }
@@ -119,13 +123,14 @@ pub(super) fn render_check(
     check: &Check,
 ) -> ValidationResult<Check> {
     Ok(match check {
-        Check::Tcp(address) => Check::Tcp(templates.text(field, address)?),
+        Check::Tcp(address) => Check::Tcp(templates.render_text(field, address)?),
         Check::Http(url) => {
-            let url = templates.text(field, url)?;
-            Endpoint::parse(&url)
-                .map_err(|error| ValidationError::at(steps!["target", field], error.to_string()))?;
+            let url = templates.render_text(field, url)?;
+            Endpoint::parse(&url).map_err(|error| {
+                ValidationError::at(yaml_path!["target", field], error.to_string())
+            })?;
             Check::Http(url)
         }
-        Check::Command(command) => Check::Command(templates.command(field, command)?),
+        Check::Command(command) => Check::Command(templates.render_command(field, command)?),
     })
 }

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use minijinja::context;
 use minijinja::value::Serde;
 use plan::suite::{ValidationError, ValidationResult};
-use plan::targets::membership::{Change, ChangeError, MembershipApi, View};
+use plan::targets::membership::{Change, ChangeError, MembershipApi, MembershipView};
 use plan::targets::{MembershipCommands, NodeContext};
 
 use super::{TemplateVariables, Templates, YamlTarget};
@@ -33,15 +33,15 @@ impl YamlTarget {
             return invalid("`min-members` must be at least 1");
         }
         let templates = self.templates(self.example_variables(node));
-        templates.command("membership", list)?;
+        templates.render_command("membership", list)?;
         let templates = with_subject(templates, "n2", 2, [10, 0, 0, 2].into());
-        templates.command("membership", &[&add[..], remove, leave].concat()).map(drop)
+        templates.render_command("membership", &[&add[..], remove, leave].concat()).map(drop)
     }
 
-    async fn list_members(&self, node: &NodeContext) -> Result<View> {
+    async fn list_members(&self, node: &NodeContext) -> Result<MembershipView> {
         let command =
-            self.templates(node.into()).command("membership", &self.commands(node)?.list)?;
-        let output = node.machine.run(&command, node.timeouts.command()).await?;
+            self.templates(node.into()).render_command("membership", &self.commands(node)?.list)?;
+        let output = node.shell.run(&command, node.timeouts.command()).await?;
         // Names may contain hyphens, but servers also add prefixes, as in `etcd-n1`. So only unknown tokens are split.
         let tokens = output.split(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c));
         let is_node = |word: &str| node.nodes.iter().any(|peer| peer.name == word);
@@ -53,7 +53,10 @@ impl YamlTarget {
             words.contains(&peer.name.as_str())
                 || words.contains(&peer.address.ip().to_string().as_str())
         });
-        let view = View { lacks_epoch: true, ..View::new(0, listed.map(|peer| peer.name.clone())) };
+        let view = MembershipView {
+            lacks_epoch: true,
+            ..MembershipView::new(0, listed.map(|peer| peer.name.clone()))
+        };
         ensure!(
             view.has_member(&node.name),
             "`membership.list` does not print the node's own name or IP address"
@@ -67,7 +70,7 @@ impl YamlTarget {
 
         let view = self.list_members(via).await?;
         let (command, subject) = match change {
-            _ if change.is_in(&view) => return Ok(Vec::new()),
+            _ if change.has_begun_in(&view) => return Ok(Vec::new()),
             Change::Join { replaces: Some(lost), .. } if view.has_member(lost) => (remove, lost),
             Change::Join { node, .. } => (add, node),
             Change::Leave { node } if !leave.is_empty() => (leave, node),
@@ -81,17 +84,17 @@ impl YamlTarget {
         let number = variables.scoped_to_own_cluster(&via.groups).number;
         let ip = via.nodes[index].address.ip();
         let templates = with_subject(self.templates(via.into()), subject, number, ip);
-        Ok(templates.command("membership", command)?)
+        Ok(templates.render_command("membership", command)?)
     }
 }
 
 fn with_subject(templates: Templates, node: &str, number: usize, ip: IpAddr) -> Templates {
-    templates.with(context! { subject => context! { node, number, ip => Serde(ip) } })
+    templates.with_variables(context! { subject => context! { node, number, ip => Serde(ip) } })
 }
 
 #[async_trait]
 impl MembershipApi for YamlTarget {
-    async fn view(&self, node: &NodeContext, _: Duration) -> Result<View> {
+    async fn view(&self, node: &NodeContext, _: Duration) -> Result<MembershipView> {
         self.list_members(node).await
     }
 

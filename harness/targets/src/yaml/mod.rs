@@ -22,7 +22,7 @@ use cluster::http;
 use itertools::Itertools as _;
 use plan::Plan;
 use plan::fault::FaultSpec;
-use plan::suite::{NODES_MAX, Suite, ValidationError, ValidationResult, steps};
+use plan::suite::{NODES_MAX, Suite, ValidationError, ValidationResult, yaml_path};
 use plan::targets::membership::MembershipApi;
 pub(crate) use plan::targets::templates::Templates;
 pub use plan::targets::templates::{Addresses, TemplateNode, TemplateVariables};
@@ -62,7 +62,8 @@ impl YamlTarget {
             return Err(ValidationError::new("cluster.target.roles", message));
         }
         let name = overrides.like.as_ref().or(server_name(overrides));
-        let mut description = overrides.over(base.map_or_default(ReadyMadeTarget::description));
+        let mut description =
+            overrides.merged_over(base.map_or_default(ReadyMadeTarget::description));
         let invalid = |message| Err(ValidationError::new("cluster.target", message));
         if !description.has_command() && description.roles.is_empty() {
             return invalid(
@@ -91,13 +92,13 @@ impl YamlTarget {
         let role_descriptions = ready_made::describe_roles(&description, &role_bases);
         let tested = description.roles.iter().position(|role| role.kind() == NodeKind::Tested);
         let name = name.or(tested.and_then(|index| server_name(&role_descriptions[index])));
-        let name = ready_made::name(&description).or(name.cloned()).unwrap_or_default();
+        let name = ready_made::cluster_name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (overrides.compose.clone(), base.copied());
         Ok(YamlTarget { name, client, compose, base, description, role_descriptions, role_bases })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
-        let reports_position = self.client.has_standing();
+        let reports_position = self.client.can_query_role();
         let has_program = self.node_descriptions().iter().any(|keys| keys.program.is_some());
         let capabilities = [
             (Capability::Failover, !self.description.promote.is_empty()),
@@ -115,7 +116,7 @@ impl YamlTarget {
     }
 
     /// Runs `check` against `node`. `field` is its YAML key, for error messages.
-    async fn passes(&self, node: &NodeContext, field: &str, check: &Check) -> Result<()> {
+    async fn run_check(&self, node: &NodeContext, field: &str, check: &Check) -> Result<()> {
         let check = launch::render_check(&self.templates(node.into()), field, check)?;
         match check {
             Check::Tcp(address) => {
@@ -136,8 +137,8 @@ impl YamlTarget {
             None if !has_client(node) => {
                 TcpStream::connect(node.address).await.map(drop).with_context(failed)
             }
-            None => self.client_of(node).greet(node.address).await.with_context(failed),
-            Some(check) => self.passes(node, "ready", check).await,
+            None => self.client_of(node).ping(node.address).await.with_context(failed),
+            Some(check) => self.run_check(node, "ready", check).await,
         }
     }
 }
@@ -148,7 +149,8 @@ fn has_client(node: &NodeContext) -> bool {
 }
 
 fn validate_replicas(description: &Description, client: &Protocol) -> ValidationResult {
-    let fail = |key: &str, message| ValidationError::at(steps!["cluster", "target", key], message);
+    let fail =
+        |key: &str, message| ValidationError::at(yaml_path!["cluster", "target", key], message);
     let is_per_request = description.quorums.as_ref().is_some_and(|quorums| quorums.per_request);
     match (description.replicas, description.isolated_reads) {
         _ if is_per_request && !matches!(client, Protocol::Command(_)) => {
@@ -173,19 +175,22 @@ impl Target for YamlTarget {
         let other_ports = self.node_descriptions().iter().flat_map(|keys| &keys.other_ports);
         let mut groups = self.node_groups(nodes);
         for group in &mut groups {
-            group.uses_program = group.nodes.first().is_some_and(|node| self.starts_program(node));
+            group.can_replace_program =
+                group.nodes.first().is_some_and(|node| self.starts_program(node));
         }
         let Description { program, actions, marks, replicas, quorums, .. } = &self.description;
         TargetInfo {
             protocol: Some(self.client.clone()),
-            environment: Some(Arc::new(self.clone())),
+            client_environment: Some(Arc::new(self.clone())),
             ports: own_ports.chain(other_ports.copied()).unique().collect(),
-            uses_program: groups.iter().any(|it| it.uses_program && it.program == *program),
+            can_replace_program: groups
+                .iter()
+                .any(|it| it.can_replace_program && it.program == *program),
             groups,
             capabilities: self.list_capabilities(),
             actions: actions.clone(),
-            marks: marks.clone().into_iter().chain(self.marks_of_roles()).collect(),
-            relaunches: true,
+            coverage_marks: marks.clone().into_iter().chain(self.marks_of_roles()).collect(),
+            relaunches_on_upgrade: true,
             is_always_caught_up: true,
             declared_replicas: *replicas,
             isolated_reads: self.description.isolated_reads,
@@ -202,9 +207,12 @@ impl Target for YamlTarget {
         let base = self.role_base(&node.name);
         if base.is_none() && self.has_ready_made_roles() {
             launch.environment =
-                self.connection(node)?.into_iter().chain(launch.environment).collect();
+                self.connection_strings(node)?.into_iter().chain(launch.environment).collect();
         }
-        Ok(Launch { install: base.or(self.base).map(|base| base.install.to_owned()), ..launch })
+        Ok(Launch {
+            install_hint: base.or(self.base).map(|base| base.install_hint.to_owned()),
+            ..launch
+        })
     }
 
     fn validate(&self, suite: &Suite) -> ValidationResult {
@@ -212,7 +220,7 @@ impl Target for YamlTarget {
         self.validate_roles()
             .and_then(|()| self.validate_templates())
             .and_then(|()| self.example_nodes().try_for_each(|node| self.validate_membership(node)))
-            .map_err(|error| error.below("cluster"))?;
+            .map_err(|error| error.prefixed_with("cluster"))?;
         let marks = self.description.validate_marks();
         marks.map_err(|message| ValidationError::new("cluster.target.marks", message))
     }
@@ -242,7 +250,7 @@ impl Target for YamlTarget {
     fn leader(&self) -> Option<&dyn Leader> {
         let has_check =
             self.node_descriptions().iter().any(|it| it.leader.is_some() || !it.promote.is_empty());
-        (has_check || self.client.has_standing() || self.has_role_reporting_leader())
+        (has_check || self.client.can_query_role() || self.has_role_reporting_leader())
             .then_some(self)
     }
 
@@ -256,44 +264,46 @@ impl Target for YamlTarget {
 }
 
 impl ClientEnvironment for YamlTarget {
-    fn connection(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
+    fn connection_strings(&self, node: &NodeContext) -> Result<BTreeMap<String, String>> {
         Ok(self.render_connection(&node.into())?)
     }
 
     fn driver(&self, node: &NodeContext) -> Option<Arc<dyn Driver>> {
-        Some(self.restrict_operations(self.client_for_node_dir(&node.local_home)))
+        Some(self.restrict_operations(self.client_for_node_dir(&node.local_directory)))
     }
 
     fn check_prerequisites(&self) -> Result<()> {
         self.login().map_err(anyhow::Error::msg)?;
         let mut bases =
             self.role_bases.iter().flatten().filter(|base| clients::uses_python_clients(base));
-        let missing = bases.find_map(clients::missing_driver);
-        let Some(package) = missing.or_else(|| self.missing_driver()) else { return Ok(()) };
+        let missing = bases.find_map(clients::missing_python_package);
+        let Some(package) = missing.or_else(|| self.missing_client_package()) else {
+            return Ok(());
+        };
         bail!("the client needs python3 with {package}: pip install {package}")
     }
 }
 
 #[async_trait]
 impl Leader for YamlTarget {
-    async fn role(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
+    async fn leadership(&self, node: &NodeContext, timeout: Duration) -> Result<Leadership> {
         let role = if !has_client(node) {
             None
         } else if self.description_of(&node.name).promote.is_empty() {
-            self.client_of(node).standing(node.address, timeout).await?
+            self.client_of(node).leadership(node.address, timeout).await?
         } else {
-            self.client_of(node).candidate_standing(node.address, timeout).await?
+            self.client_of(node).failover_leadership(node.address, timeout).await?
         };
         let role = role.unwrap_or_default();
         let Some(check) = &self.description_of(&node.name).leader else { return Ok(role) };
         let timeout = timeout.max(node.timeouts.command());
-        let leads = tokio::time::timeout(timeout, self.passes(node, "leader", check)).await?;
+        let leads = tokio::time::timeout(timeout, self.run_check(node, "leader", check)).await?;
         Ok(Leadership { leads: leads.is_ok(), ..role })
     }
 
     async fn promote(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
         let promote = &self.description_of(&node.name).promote;
-        let command = self.templates(node.into()).command("promote", promote)?;
+        let command = self.templates(node.into()).render_command("promote", promote)?;
         node.run(&command, timeout).await
     }
 }
@@ -310,13 +320,13 @@ impl Replicas for YamlTarget {
         {
             return Err(error);
         }
-        let replica = self.client_of(node).replica_standing(node.address, timeout).await?;
+        let replica = self.client_of(node).replica_progress(node.address, timeout).await?;
         let position = replica.as_ref().map(|state| state.received);
         let digests = replica.into_iter().map(|state| (state.group, state.progress)).collect();
         Ok(ReplicaState { busy: None, digests, position })
     }
 
-    fn count(&self, suite: &Suite, _: &str) -> usize {
+    fn replication_factor(&self, suite: &Suite, _: &str) -> usize {
         if suite.cluster.spares > 0 || suite.faults.iter().any(FaultSpec::changes_members) {
             return 0;
         }
@@ -332,14 +342,15 @@ impl Replicas for YamlTarget {
 #[async_trait]
 impl Repairer for YamlTarget {
     async fn repair(&self, node: &NodeContext, timeout: Duration) -> Result<()> {
-        let command = self.templates(node.into()).command("repair", self.repair_command())?;
+        let command =
+            self.templates(node.into()).render_command("repair", self.repair_command())?;
         node.run(&command, timeout).await
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use cluster::probe::Probe;
+    use cluster::probe::NodeProbe;
 
     use super::*;
 
@@ -350,8 +361,8 @@ mod tests {
                 "{{ start: [x], client: redis, ready: {{ command: [sh, -c, '{script}'] }} }}"
             );
             let target = YamlTarget::new(&serde_yaml::from_str(&yaml).unwrap(), None).unwrap();
-            let probe = Probe::at(Arc::new(target), ([127, 0, 0, 1], 1).into());
-            probe.answers(Duration::from_secs(10)).await
+            let probe = NodeProbe::for_address(Arc::new(target), ([127, 0, 0, 1], 1).into());
+            probe.check_ready(Duration::from_secs(10)).await
         };
         ready("exit 0").await.unwrap();
         let error = ready("echo not yet >&2; exit 3").await.unwrap_err();

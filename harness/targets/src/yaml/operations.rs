@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::Function;
-use plan::suite::{ValidationError, ValidationResult, steps};
+use plan::suite::{ValidationError, ValidationResult, yaml_path};
 use workloads::{Connector, Datatype, Driver, LoginDriver, Operations};
 
 use super::YamlTarget;
@@ -30,7 +30,7 @@ pub(super) fn validate(operations: &BTreeMap<String, Vec<String>>) -> Validation
     let Some(name) = operations.keys().find(|name| !known.contains(&name.as_str())) else {
         return Ok(());
     };
-    let path = steps!["cluster", "target", "operations", name.as_str()];
+    let path = yaml_path!["cluster", "target", "operations", name.as_str()];
     Err(ValidationError::at(path, "is not a datatype")
         .help(format!("there are: {}", known.join(", "))))
 }

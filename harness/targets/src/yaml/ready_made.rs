@@ -7,7 +7,7 @@
 
 use itertools::Itertools as _;
 use plan::registry;
-use plan::suite::{ValidationError, ValidationResult, steps};
+use plan::suite::{ValidationError, ValidationResult, yaml_path};
 use plan::targets::{Description, MarkSource, NodeKind, NodeRole};
 use workloads::Protocol;
 
@@ -16,7 +16,9 @@ use super::{ReadyMadeTarget, YamlTarget};
 /// Returns the target that each role names in `like`.
 pub(super) fn find_bases(target: &Description) -> ValidationResult<Vec<Option<ReadyMadeTarget>>> {
     let roles = target.roles.iter().enumerate();
-    roles.map(|(index, role)| find_base(role).map_err(|why| refuse(index, "like", why))).collect()
+    roles
+        .map(|(index, role)| find_base(role).map_err(|why| role_error(index, "like", why)))
+        .collect()
 }
 
 fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
@@ -34,7 +36,7 @@ fn find_base(role: &NodeRole) -> Result<Option<ReadyMadeTarget>, String> {
 /// Returns the built-in target `name`, or the reason why it cannot be the base of a role.
 pub fn find_role_base(name: &str) -> Result<ReadyMadeTarget, String> {
     let has_no_roles = |target: &&ReadyMadeTarget| target.description().roles.is_empty();
-    let why = match registry::built_in(name) {
+    let why = match registry::find_ready_made(name) {
         Some(base) if has_no_roles(&base) => return Ok(*base),
         Some(_) => format!("{name} has roles of its own"),
         None if registry::target_names().iter().any(|known| known == name) => {
@@ -42,13 +44,16 @@ pub fn find_role_base(name: &str) -> Result<ReadyMadeTarget, String> {
         }
         None => format!("there is no target `{name}`"),
     };
-    let known =
-        registry::ready_made().iter().filter(has_no_roles).map(|target| target.name).join(", ");
+    let known = registry::ready_made_targets()
+        .iter()
+        .filter(has_no_roles)
+        .map(|target| target.name)
+        .join(", ");
     Err(format!("{why}; these can share a cluster: {known}"))
 }
 
-fn refuse(role: usize, key: &str, message: impl Into<String>) -> ValidationError {
-    ValidationError::at(steps!["cluster", "target", "roles", role, key], message.into())
+fn role_error(role: usize, key: &str, message: impl Into<String>) -> ValidationError {
+    ValidationError::at(yaml_path!["cluster", "target", "roles", role, key], message.into())
 }
 
 /// Picks the role with a base that serves clients, if any. `target` inherits that base's client and replica settings.
@@ -76,18 +81,26 @@ pub(super) fn select_client_role(
             "`{}` serves clients too, and a checker would take both for one database",
             other.name
         );
-        return Err(refuse(index, "clients", message).help("set `clients: false` in one of them"));
+        return Err(
+            role_error(index, "clients", message).help("set `clients: false` in one of them")
+        );
     }
     if !target.promote.is_empty() {
         let message =
             "cannot serve clients, because the target's `promote` applies to those that do";
-        return Err(refuse(index, "like", message));
+        return Err(role_error(index, "like", message));
     }
     let Description { client, operations, replicas, isolated_reads, repair, .. } =
         bases[index].map_or_default(|base| base.description());
     let rest = Description::default();
-    *target =
-        target.over(Description { replicas, isolated_reads, repair, client, operations, ..rest });
+    *target = target.merged_over(Description {
+        replicas,
+        isolated_reads,
+        repair,
+        client,
+        operations,
+        ..rest
+    });
     for (position, role) in target.roles.iter_mut().enumerate() {
         role.clients = Some(position == index);
     }
@@ -101,15 +114,15 @@ pub(super) fn describe_roles(
 ) -> Vec<Description> {
     let describe = |(role, base): (&NodeRole, &Option<ReadyMadeTarget>)| match base {
         Some(base) => {
-            role.over(&Description { private_tmp: target.private_tmp, ..base.description() })
+            role.merged_over(&Description { private_tmp: target.private_tmp, ..base.description() })
         }
-        None => role.over(target),
+        None => role.merged_over(target),
     };
     target.roles.iter().zip(bases).map(describe).collect()
 }
 
 /// Returns the name of a cluster with ready-made roles, such as `postgres + api`.
-pub(super) fn name(target: &Description) -> Option<String> {
+pub(super) fn cluster_name(target: &Description) -> Option<String> {
     let tested = target.roles.iter().filter(|role| role.kind() == NodeKind::Tested);
     let names = || tested.map(|role| role.like.as_ref().unwrap_or(&role.name)).unique().join(" + ");
     target.roles.iter().any(|role| role.like.is_some()).then(names)
@@ -134,7 +147,7 @@ impl YamlTarget {
     pub(super) fn has_role_reporting_leader(&self) -> bool {
         self.ready_made_roles().any(|(role, description)| {
             role.kind() == NodeKind::Tested
-                && description.client.as_ref().is_some_and(Protocol::has_standing)
+                && description.client.as_ref().is_some_and(Protocol::can_query_role)
         })
     }
 
@@ -188,7 +201,7 @@ mod tests {
         for (node, expected) in
             [("n4", "2 of n3 n4"), ("cache", "1 of cache"), ("n5", "1 of n5"), ("n1", "1 of n1 n2")]
         {
-            let rendered = shop.templates(variables(node)).text("", text).unwrap();
+            let rendered = shop.templates(variables(node)).render_text("", text).unwrap();
             assert_eq!(rendered, format!("{expected}, 10.0.0.2"));
         }
     }
@@ -218,7 +231,7 @@ mod tests {
 
     #[test]
     fn every_ready_made_target_has_a_connection_string() {
-        for base in registry::ready_made() {
+        for base in registry::ready_made_targets() {
             let alone = YamlTarget::new(&Description::like(base.name), Some(base)).unwrap();
             let strings = alone.render_connection(&alone.example_variables("n1")).unwrap();
             assert!(strings.values().any(|it| it.contains("10.0.0.1")), "{}", base.name);

@@ -1,7 +1,7 @@
 //! Resolves the *roles* of a YAML target: named groups of nodes, such as routers and shards, that override the target's
 //! keys. Looks up the effective settings (`Description`) of a node, and validates the roles.
 
-use plan::suite::{ValidationError, ValidationResult, steps};
+use plan::suite::{ValidationError, ValidationResult, yaml_path};
 use plan::targets::{
     DEFAULT_PORT, Dependencies, Description, NodeGroup, NodeKind, NodeRole, ReadyMadeRole,
     resolve_dependencies,
@@ -22,14 +22,17 @@ impl YamlTarget {
                 kind: role.map_or(NodeKind::Tested, NodeRole::kind),
                 port: Some(description.port.unwrap_or(DEFAULT_PORT)),
                 serves_clients: role.is_none_or(NodeRole::serves_clients),
-                changes_members: membership.is_some(),
+                has_membership_commands: membership.is_some(),
                 min_members: membership.and_then(|commands| commands.min_members).unwrap_or(2),
                 image: description.image.clone(),
                 volume: description.volume.clone(),
-                uses_program: true,
+                can_replace_program: true,
                 program: description.program.clone(),
                 ready_made: role.and_then(|role| role.like.as_ref()).map(|_| ReadyMadeRole {
-                    has_standing: description.client.as_ref().is_some_and(Protocol::has_standing),
+                    can_query_role: description
+                        .client
+                        .as_ref()
+                        .is_some_and(Protocol::can_query_role),
                     has_promote_command: !description.promote.is_empty(),
                 }),
             }
@@ -66,12 +69,12 @@ impl YamlTarget {
     pub(super) fn validate_roles(&self) -> ValidationResult {
         if let Some(index) = self.role_descriptions.iter().position(|keys| !keys.has_command()) {
             let message = "needs `start`, because the target has none";
-            return Err(ValidationError::at(steps!["target", "roles", index], message));
+            return Err(ValidationError::at(yaml_path!["target", "roles", index], message));
         }
         let roles = &self.description.roles;
         for (index, role) in roles.iter().enumerate() {
             if let Some(key) = role.misplaced_key() {
-                let path = steps!["target", "roles", index, key];
+                let path = yaml_path!["target", "roles", index, key];
                 let message = "cannot be combined with `job` or `faults: false`";
                 return Err(ValidationError::at(path, message));
             }

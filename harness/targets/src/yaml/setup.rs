@@ -27,7 +27,7 @@ const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
 const EXPORT_PREFIX: &str = "schism-export ";
 
 async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration) -> Result<()> {
-    let output = node.machine.run(command, limit).await.map_err(|error| {
+    let output = node.shell.run(command, limit).await.map_err(|error| {
         // The error quotes the command's output, so exported values, which may be secrets, must be masked.
         let message = format!("{error:#}");
         for (_, variable) in message.lines().filter_map(|line| line.split_once(EXPORT_PREFIX)) {
@@ -72,7 +72,7 @@ impl YamlTarget {
         nodes: &[NodeContext],
     ) -> Result<()> {
         let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
-        let command = self.templates(node.into()).command("setup", setup)?;
+        let command = self.templates(node.into()).render_command("setup", setup)?;
         let may_be_early = nodes.iter().any(|node| {
             self.description_of(&node.name).ready.is_none()
                 && (matches!(self.protocol_of(&node.name), Protocol::Command(_))
@@ -97,13 +97,13 @@ impl YamlTarget {
     /// Waits until the client's `init` succeeds on every node that serves clients, or the client itself is broken.
     async fn await_init(&self, suite: &Suite, nodes: &[NodeContext]) {
         let Some(config) = suite.workloads.first() else { return };
-        let client = self.client_for_node_dir(&nodes[0].local_home);
+        let client = self.client_for_node_dir(&nodes[0].local_directory);
         let Ok(connector) = workloads::connector(&*config.workload.build(), &client, &[]) else {
             return;
         };
         for node in nodes.iter().filter(|node| node.group().serves_clients) {
             while let Err(error) = connector.connect(node.address, suite.connect_timeout()).await
-                && BrokenClient::of(&error).is_none()
+                && BrokenClient::from_connect_error(&error).is_none()
             {
                 sleep(RETRY_PAUSE).await;
             }

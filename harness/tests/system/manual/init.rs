@@ -38,7 +38,7 @@ fn the_leader_scenarios_run_undisturbed_and_only_with_a_leader_check() {
         let suite = Suite::parse("suite.yaml", &template.replace("# leader:", key)).unwrap();
         for seed in 0..20 {
             let plan = Plan::resolve(suite.clone(), seed);
-            assert_eq!(plan.left_out(), [""; 0]);
+            assert_eq!(plan.unscheduled_faults(), [""; 0]);
             let (exclusive, random): (Vec<_>, Vec<_>) =
                 plan.faults.iter().partition(|it| it.act.kind() == "scenario");
             assert_eq!(exclusive.len(), scenarios);
@@ -54,7 +54,11 @@ fn the_suite_for_leaderless_stores_has_room_for_every_fault() {
         let text = template.replace("CONFLICTS", "session").replace("nodes: 5", nodes);
         let suite = Suite::parse("suite.yaml", &text).unwrap();
         for seed in 0..100 {
-            assert_eq!(Plan::resolve(suite.clone(), seed).left_out(), [""; 0], "{nodes}, {seed}");
+            assert_eq!(
+                Plan::resolve(suite.clone(), seed).unscheduled_faults(),
+                [""; 0],
+                "{nodes}, {seed}"
+            );
         }
     }
 }

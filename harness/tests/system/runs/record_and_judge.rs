@@ -142,11 +142,11 @@ async fn record(workload: &dyn Workload, lie: Lie, path: &Path) {
         slot: ClientSlot::new(nodes.clone(), number as usize, connector.clone(), TIMEOUT),
         generator: generator.clone(),
         recorder: recorder.clone(),
-        pacing: Pacing::AtOnce,
+        pacing: Pacing::BackToBack,
         stop: stop.subscribe(),
     };
     let workers: Vec<_> = (0..WORKERS).map(|number| tokio::spawn(worker(number).run())).collect();
-    while recorder.tally().invoked < 3000 {
+    while recorder.counts().invoked < 3000 {
         tokio::task::yield_now().await;
     }
     stop.send_replace(true);

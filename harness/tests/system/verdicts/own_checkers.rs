@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use checker::{
-    AwaitedData, Budget, Checker, Finding, History, Needs, Property, Terms, Value, Verdict,
+    AwaitedData, Budget, CheckSettings, Checker, Finding, History, Needs, Property, Value, Verdict,
 };
 use plan::Plan;
 use plan::suite::Suite;
@@ -80,7 +80,7 @@ impl Checker for Mailbox {
     }
 
     fn check(&self, history: &History) -> Finding {
-        let mut finding = Property::AtLeastOnce.checker(&Terms::default()).check(history);
+        let mut finding = Property::AtLeastOnce.checker(&CheckSettings::default()).check(history);
         for anomaly in &mut finding.anomalies {
             "undelivered letter".clone_into(&mut anomaly.name);
         }

@@ -15,7 +15,7 @@ use super::channel::Channel;
 use super::processes::Processes;
 use super::uploads::Uploads;
 use super::{COMMAND, ENDING_FILE, JOB_FILE, OUTPUT_FILE, root};
-use crate::protocol::{Ending, Job, POLL_INTERVAL, Reply, Request};
+use crate::protocol::{Job, POLL_INTERVAL, Reply, Request, RunEnd};
 
 /// The hard limit under systemd. The kernel's own is 4,096.
 const OPEN_FILES_MAX: u64 = 1 << 19;
@@ -35,9 +35,9 @@ pub fn run_init() -> Result<Infallible> {
     uploads.send_directory("".as_ref())?;
     let ending = match fs::read(ENDING_FILE) {
         Ok(text) => serde_json::from_slice(&text)?,
-        Err(_) => Ending {
+        Err(_) => RunEnd {
             error: Some(format!("the harness in the guest ended early ({status})")),
-            ..Ending::default()
+            ..RunEnd::default()
         },
     };
     channel.call(&Request::Exit(ending), &serde_json::to_vec(&processes.finish())?)?;

@@ -18,7 +18,7 @@ use sandbox::image::Image;
 
 use self::hardware::Markers;
 pub use self::init::run_init;
-use crate::protocol::{Ending, Job, STATUS_PREFIX};
+use crate::protocol::{Job, RunEnd, STATUS_PREFIX};
 
 /// The hidden command of the guest's harness.
 pub const COMMAND: &str = "guest";
@@ -65,6 +65,6 @@ pub fn status_prefix(silence: Duration) -> Option<String> {
 }
 
 /// Leaves the result for the host. The harness then exits.
-pub fn finish(ending: &Ending) -> Result<()> {
+pub fn finish(ending: &RunEnd) -> Result<()> {
     Ok(fs::write(ENDING_FILE, serde_json::to_vec(ending)?)?)
 }

@@ -32,7 +32,7 @@ impl Tradeoffs {
     }
 
     fn recommend(&self, need: &'static str, keyspace: Keyspace, reason: String) -> Recommendation {
-        let mut choice = keyspace.sizes();
+        let mut choice = keyspace.quorum_label();
         if self.setup.facts.has_policies {
             choice =
                 format!("{choice}, {} quorums, {}", keyspace.quorum(), keyspace.policy_in_words());
@@ -155,7 +155,7 @@ impl Tradeoffs {
     }
 
     fn cost(&self, keyspace: Keyspace) -> Option<&Cost> {
-        self.costs.iter().find(|it| it.keyspace.sizes() == keyspace.sizes())
+        self.costs.iter().find(|it| it.keyspace.quorum_label() == keyspace.quorum_label())
     }
 
     /// Returns the availability of the same quorums under each fault.

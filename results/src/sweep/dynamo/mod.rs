@@ -198,7 +198,7 @@ impl Tradeoffs {
             self.gaps.push(format!(
                 "{} was answered where no quorum was reachable (fault: {}). Either the quorums are not \
                  strict, or R and W do not reach the servers.",
-                it.keyspace.sizes(),
+                it.keyspace.quorum_label(),
                 it.fault
             ));
         }
@@ -206,7 +206,7 @@ impl Tradeoffs {
             self.gaps.push(format!(
                 "{} was mostly refused where its quorum was reachable (fault: {}). Either the servers \
                  had not noticed the fault, or R and W do not reach them.",
-                it.keyspace.sizes(),
+                it.keyspace.quorum_label(),
                 it.fault
             ));
         }

@@ -73,7 +73,7 @@ impl Share {
 fn cost_chart(results: &Tradeoffs) -> String {
     let points = results.costs.iter().filter(|it| it.stale.total > 0).filter_map(|cost| {
         let class = if results.setup.overlaps(cost.keyspace) { "overlapping" } else { "partial" };
-        Some(cost.stale.at(cost.total_us()? as f64 / 1e3, class, cost.keyspace.sizes()))
+        Some(cost.stale.at(cost.total_us()? as f64 / 1e3, class, cost.keyspace.quorum_label()))
     });
     let points = points.collect_vec();
     // The last point needs room for its label.
@@ -100,7 +100,7 @@ fn freshness_chart(cost: &Cost) -> Chart {
     let x = Axis::linear("ms after the write was acknowledged", points.iter().map(|it| it.x));
     let y = Axis::linear("fresh reads, %", [100.0].into_iter());
     Chart {
-        title: cost.keyspace.sizes(),
+        title: cost.keyspace.quorum_label(),
         remark: cost
             .model_error()
             .map_or_default(|it| format!("at most {it:.1} points from the model")),

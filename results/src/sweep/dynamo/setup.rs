@@ -221,7 +221,7 @@ impl Keyspace {
     }
 
     /// Returns its levels in words: `R=1 W=QUORUM`.
-    pub fn sizes(self) -> String {
+    pub fn quorum_label(self) -> String {
         let [r, w] = self.levels();
         format!("R={r} W={w}")
     }

@@ -52,7 +52,7 @@ impl Tradeoffs {
                 let stale = faults.iter().map(|it| it.stale).filter(|it| it.total > 0);
                 let stale = stale.max_by(|a, b| a.value().total_cmp(&b.value()));
                 ServedRow {
-                    name: keyspace.sizes(),
+                    name: keyspace.quorum_label(),
                     answered: places.iter().map(tiles).collect(),
                     stale: stale.unwrap_or(Share::UNKNOWN),
                 }
@@ -71,7 +71,7 @@ impl Tradeoffs {
                 let (_, latencies) = cost.places().into_iter().find(|it| it.0 == place)?;
                 // Probes cross data centres, so their staleness belongs to none.
                 let stale = if place.is_none() { cost.stale } else { Share::UNKNOWN };
-                Some(LatencyRow { name: cost.keyspace.sizes(), latencies, stale })
+                Some(LatencyRow { name: cost.keyspace.quorum_label(), latencies, stale })
             });
             latency_table(place.unwrap_or("no fault"), &rows.collect_vec())
         });
@@ -83,7 +83,7 @@ impl Tradeoffs {
         let milliseconds = |ms: Option<f64>| ms.map_or(DASH.to_owned(), |it| format!("{it:.0}"));
         let rows = self.costs.iter().filter(|it| !it.freshness.is_empty()).map(|it| {
             let times = [it.predicted_fresh_after_ms, it.latest_stale_ms].map(milliseconds);
-            [it.keyspace.sizes()].into_iter().chain(times).collect()
+            [it.keyspace.quorum_label()].into_iter().chain(times).collect()
         });
         let headings = ["99.9% fresh, by the model", "latest stale read"];
         filled(&["ms after the write"], &headings, rows.collect())
@@ -93,7 +93,7 @@ impl Tradeoffs {
         let rows = self.costs.iter().flat_map(|cost| {
             cost.freshness.iter().map(|it| {
                 vec![
-                    cost.keyspace.sizes(),
+                    cost.keyspace.quorum_label(),
                     format!("{} to {}", it.after_ms.start, it.after_ms.end),
                     count(it.fresh.total),
                     it.fresh.to_string(),
@@ -133,7 +133,11 @@ impl Tradeoffs {
         let rows = self.carts.iter().map(|cart| {
             [cart.label()].into_iter().chain(cart.shares().map(|it| it.to_string())).collect()
         });
-        filled(&[&first.keyspace.sizes()], &headings.each_ref().map(String::as_str), rows.collect())
+        filled(
+            &[&first.keyspace.quorum_label()],
+            &headings.each_ref().map(String::as_str),
+            rows.collect(),
+        )
     }
 }
 

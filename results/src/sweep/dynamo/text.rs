@@ -116,7 +116,7 @@ impl Tradeoffs {
         let faults = self.losses.iter().map(|it| &it.fault).unique();
         let mut faults = faults.map(|fault| {
             let losses = self.losses.iter().filter(|it| it.fault == *fault);
-            format!("{} ({fault})", losses.map(|it| it.keyspace.sizes()).join(", "))
+            format!("{} ({fault})", losses.map(|it| it.keyspace.quorum_label()).join(", "))
         });
         Some(match faults.join("; ").as_str() {
             "" => "No acknowledged write was lost in these runs, which had no power loss and no \

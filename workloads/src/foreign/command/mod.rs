@@ -63,7 +63,7 @@ impl BrokenClient {
     }
 
     /// Returns the failed client behind an error of [`Connector::connect`], if it is one.
-    pub fn of(error: &io::Error) -> Option<&BrokenClient> {
+    pub fn from_connect_error(error: &io::Error) -> Option<&BrokenClient> {
         error.get_ref()?.downcast_ref()
     }
 }
@@ -325,11 +325,11 @@ impl Client for CommandClient {
         self.is_usable
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn should_switch_node(&self) -> bool {
         self.is_elsewhere
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
     }
 }

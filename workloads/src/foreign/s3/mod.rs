@@ -97,7 +97,7 @@ impl Client for S3Client {
         self.is_usable
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         self.broken.as_ref()
     }
 }

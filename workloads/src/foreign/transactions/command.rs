@@ -52,7 +52,9 @@ impl CommandSession {
         let reply = self.program.request(name, fields).await.map_err(|it| self.give_up(it))?;
         match reply.error() {
             None => Ok(reply),
-            Some((error, true)) if self.program.is_elsewhere() => Err(Failure::NotPrimary(error)),
+            Some((error, true)) if self.program.should_switch_node() => {
+                Err(Failure::NotPrimary(error))
+            }
             Some((error, true)) if reply.reconnect => Err(Failure::Disconnected(error)),
             Some((said, true)) => Err(Failure::Aborted(said)),
             Some((said, false)) => Err(Failure::Unknown(said)),

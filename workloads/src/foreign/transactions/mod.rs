@@ -192,7 +192,7 @@ impl<S: Session> Client for TransactionClient<S> {
         self.is_usable
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn should_switch_node(&self) -> bool {
         self.is_elsewhere
     }
 
@@ -200,7 +200,7 @@ impl<S: Session> Client for TransactionClient<S> {
         self.replica_reads && self.session.is_replica()
     }
 
-    fn broken(&self) -> Option<&BrokenClient> {
+    fn fatal_error(&self) -> Option<&BrokenClient> {
         self.session.broken()
     }
 }

@@ -22,7 +22,7 @@ use crate::foreign::command::BrokenClient;
 use crate::foreign::redirection::refuse_shards;
 use crate::foreign::redis::{ELSEWHERE, REPLICA, UNCONFIRMED, is_primary, open};
 use crate::foreign::{Protocol, definite};
-use crate::request_error::{RequestError, garbled};
+use crate::request_error::{RequestError, unexpected_reply};
 use crate::transactions::Transfer;
 use crate::transactions::micro_op::{Action, MicroOp};
 
@@ -168,14 +168,14 @@ fn executed(replies: &[Reply], steps: usize) -> Result<&[Reply], Failure> {
                 cause => Failure::Aborted(cause.map_or_else(|| text.clone(), |it| it.to_string())),
             })
         }
-        other => Err(unknown(&garbled(other.unwrap_or(&Reply::Nil)))),
+        other => Err(unknown(&unexpected_reply(other.unwrap_or(&Reply::Nil)))),
     }
 }
 
 /// Fills in the result of a read. An error of one command does not undo the others, so it leaves the
 /// transaction unknown.
 fn complete(op: &mut MicroOp, result: &Reply) -> Result<(), Failure> {
-    let unexpected = || unknown(&garbled(result));
+    let unexpected = || unknown(&unexpected_reply(result));
     let element = |reply: &Reply| match reply {
         Reply::Bulk(text) => Ok(integer(text)),
         _ => Err(unexpected()),

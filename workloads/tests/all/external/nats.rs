@@ -83,7 +83,7 @@ async fn a_follower_that_its_leader_calls_current_reports_its_own_progress() {
     let server = start([(INFO, info(Some("n2"), "n1", 9)), (CREATE, consumers)]).await;
     let standing = Protocol::Nats
         .with_login(workloads::Login::default())
-        .replica_standing(server, TIMEOUT)
+        .replica_progress(server, TIMEOUT)
         .await
         .unwrap()
         .unwrap();

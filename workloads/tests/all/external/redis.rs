@@ -51,7 +51,7 @@ async fn a_demoted_primary_answers_no_reads() {
         .await;
         let mut client = connect(Protocol::Redis, workload, server.address).await;
         assert_eq!(invoke(&mut *client, f).await, "fail READONLY it is a replica");
-        assert!(client.is_elsewhere());
+        assert!(client.should_switch_node());
     }
 }
 
@@ -157,6 +157,6 @@ async fn a_redirection_that_cannot_be_followed_is_a_failure_of_the_client() {
         let mut client = connect(protocol, workload, server.address).await;
         let outcome = invoke(&mut *client, f).await;
         assert!(outcome.starts_with("fail"), "{outcome}");
-        assert_eq!(client.broken().is_some(), is_broken, "{workload}: {outcome}");
+        assert_eq!(client.fatal_error().is_some(), is_broken, "{workload}: {outcome}");
     }
 }

@@ -185,6 +185,6 @@ async fn a_redirection_is_a_failure_of_the_client() {
         let server = Server::start(vec![error(status, "Elsewhere")]).await;
         let mut client = connect(Protocol::S3, "register", server.address).await;
         invoke(&mut *client, Read).await;
-        assert_eq!(client.broken().is_some(), is_broken, "{status}");
+        assert_eq!(client.fatal_error().is_some(), is_broken, "{status}");
     }
 }

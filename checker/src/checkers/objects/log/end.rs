@@ -58,7 +58,9 @@ fn nodes_reach_the_end(
         let rounds = Rounds::of(report.history);
         let is_due = |it: &ShortRead<'_>| {
             let key = report.history.ledger().key(it.poll.entry);
-            rounds.at(key, it.poll.entry.invoked as usize).is_some_and(RecordedRound::is_due)
+            rounds
+                .at(key, it.poll.entry.invoked as usize)
+                .is_some_and(RecordedRound::is_past_deadline)
         };
         if let Some(overdue) = short.iter().find(|it| is_due(it)) {
             overdue.report(report, contents, "after its node had had time to catch up");

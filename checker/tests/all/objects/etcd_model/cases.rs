@@ -121,6 +121,6 @@ fn a_counterexample_has_both_requests() {
 #[test]
 fn a_report_without_an_acknowledged_delete_is_valid() {
     let history = super::parse(&report("put a > 2; revoke > 3; list 0 > 3"));
-    let checkers = checker::for_history(&history, &checker::Terms::default());
+    let checkers = checker::for_history(&history, &checker::CheckSettings::default());
     assert_eq!(outcome(&checker::check_all(&history, &checkers)), "valid");
 }

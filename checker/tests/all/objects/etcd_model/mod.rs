@@ -4,7 +4,7 @@
 mod cases;
 mod server;
 
-use checker::{Finding, Terms, Verdict};
+use checker::{CheckSettings, Finding, Verdict};
 
 use self::server::{Call, DEFECTS, Etcd};
 use super::orders::{final_states, only_if};
@@ -28,7 +28,7 @@ fn report(ops: &[Op<Call>]) -> String {
 
 fn check_model(report: &str) -> Finding {
     let history = parse(report);
-    let checkers = checker::for_history(&history, &Terms::default());
+    let checkers = checker::for_history(&history, &CheckSettings::default());
     checkers.iter().find(|checker| checker.name() == "etcd-model").unwrap().check(&history)
 }
 
@@ -65,7 +65,7 @@ fn a_correct_server_is_valid_with_and_without_watches() {
         let report = report(&ops) + &watch.unwrap_or_default();
         let history = parse(&report);
         for finding in
-            checker::check_all(&history, &checker::for_history(&history, &Terms::default()))
+            checker::check_all(&history, &checker::for_history(&history, &CheckSettings::default()))
         {
             assert_eq!(finding.verdict(), Verdict::Valid, "seed {seed}: {finding:#?}\n{report}");
         }

@@ -1,6 +1,6 @@
 //! Tests which errors count as reports of a corrupt value.
 
-use checker::{CorruptValues, History, Terms, check_all, for_history};
+use checker::{CheckSettings, CorruptValues, History, check_all, for_history};
 
 fn failed_read(error: &str) -> History {
     let lines = format!(
@@ -16,6 +16,8 @@ fn a_reported_value_is_a_violation_and_an_error_of_the_server_is_none() {
     let finding = CorruptValues::violation(&history).unwrap();
     assert_eq!(finding.anomalies[0].witness, history.operations());
     assert!(finding.anomalies[0].because.ends_with("written: #junk"));
-    assert!(check_all(&history, &for_history(&history, &Terms::default())).contains(&finding));
+    assert!(
+        check_all(&history, &for_history(&history, &CheckSettings::default())).contains(&finding)
+    );
     assert_eq!(CorruptValues::violation(&failed_read("error 13: CORRUPT_VALUE in page 7")), None);
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use checker::notes::{self, RunNote};
 use checker::{
-    Checker, Crashes, Event, Finding, History, Keys, MalformedNotes, Options, Recovery, Terms,
-    Verdict,
+    CheckSettings, Checker, Crashes, Event, Finding, History, Keys, MalformedNotes, Options,
+    Recovery, Verdict,
 };
 
 /// Returns the lines of the nemesis that earlier releases have written.
@@ -40,7 +40,8 @@ fn history(notes: &[&str]) -> History {
 }
 
 fn finding(history: &History, checker: &str) -> Option<Finding> {
-    let findings = checker::check_all(history, &checker::for_history(history, &Terms::default()));
+    let findings =
+        checker::check_all(history, &checker::for_history(history, &CheckSettings::default()));
     findings.into_iter().find(|it| it.checker == checker)
 }
 

@@ -28,7 +28,7 @@ fn call(second: i64, shard: &str, ending: InvocationEnd, statuses: &[Status]) ->
 fn merged(calls: &[Invocation]) -> Report {
     let mut whole = BatchRecord { merged: true, ..BatchRecord::default() };
     for call in calls {
-        whole.join(BatchRecord { calls: vec![call.clone()], ..BatchRecord::default() });
+        whole.merge_from(BatchRecord { calls: vec![call.clone()], ..BatchRecord::default() });
     }
     whole.report()
 }

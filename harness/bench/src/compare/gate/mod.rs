@@ -41,7 +41,7 @@ struct Limit {
 
 impl GateRounds<'_> {
     /// Returns the verdict. Metrics are checked only if the sides are comparable, or `waivers` accept the mismatch.
-    pub fn judge(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
+    pub fn evaluate(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
         let [old, new] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
         let gaps = conditions::gaps(&old, &new, self.are_paired).into_iter();
         let mut conclusion =
@@ -73,7 +73,7 @@ impl GateRounds<'_> {
 
     fn limits(&self, tolerances: &[Tolerance]) -> Vec<Limit> {
         let limits = self.steps().iter().enumerate().flat_map(|(step, results)| {
-            let metrics = Tolerance::of_step(tolerances, results).into_iter();
+            let metrics = Tolerance::for_step(tolerances, results).into_iter();
             metrics.map(move |(metric, percent)| Limit { step, metric, percent })
         });
         limits.collect()

@@ -35,7 +35,7 @@ fn round(us: f64) -> BenchRound {
 }
 
 fn judge(rounds: &GateRounds<'_>, tolerance: &str, waivers: &[Waiver]) -> Gate {
-    rounds.judge(&[tolerance.parse().unwrap()], waivers, rounds.candidate[0].bench.run.clone())
+    rounds.evaluate(&[tolerance.parse().unwrap()], waivers, rounds.candidate[0].bench.run.clone())
 }
 
 /// Draws alternating rounds on a machine whose speed drifts by 10 %, with this `noise` in each. Returns the result of a

@@ -49,7 +49,7 @@ impl Tolerance {
     }
 
     /// Returns each metric of `step` with its tolerance in percent. A named metric overrides an unnamed tolerance.
-    pub(super) fn of_step(tolerances: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
+    pub(super) fn for_step(tolerances: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
         let defaults = match step.asked_per_second {
             Some(_) => {
                 &[Metric::Latency(None, Percentile::P50), Metric::Latency(None, Percentile::P99)][..]
@@ -86,7 +86,9 @@ impl Metric {
                 let rate = Some(step.throughput()).filter(|rate| *rate > 0.0)?;
                 return Some(if is_undelayed { step.undelayed_throughput(rate) } else { rate });
             }
-            Metric::Latency(None, percentile) => (step.plotted_us(), step.undelayed_us, percentile),
+            Metric::Latency(None, percentile) => {
+                (step.latency_with_estimates_us(), step.undelayed_us, percentile)
+            }
             Metric::Latency(Some(period), percentile) => {
                 let results = step.periods.iter().find(|part| part.period == period)?;
                 (results.latency_us, results.undelayed_us, percentile)

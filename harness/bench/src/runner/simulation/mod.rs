@@ -84,12 +84,12 @@ impl Simulation<'_> {
                     };
                     source.complete(in_flight, response, now);
                 } else if let Some((in_flight, _)) =
-                    connection.take_if(|it| now - it.0.sent > self.timeout)
+                    connection.take_if(|it| now - it.0.sent_at > self.timeout)
                 {
                     source.abandon(in_flight, "no reply", now);
                 }
                 if connection.is_none() {
-                    let in_flight = source.take(index % NODES, now, now);
+                    let in_flight = source.next_operation(index % NODES, now, now);
                     *connection = in_flight.map(|it| (it, reply_time(it, self.now_ms)));
                 }
             }
@@ -119,8 +119,8 @@ fn session(file: &str, seed: u64) -> BenchSession {
         skip_load: true,
         seed: Seed(seed),
         origin: Instant::now(),
-        report: |_| {},
-        steps: std::sync::mpsc::channel().0,
+        show_progress: |_| {},
+        finished_steps: std::sync::mpsc::channel().0,
     }
 }
 

@@ -20,7 +20,7 @@ const OTHER_CONFIGURATION: &str = "another one";
 const UNKNOWN: &str = "unknown: it does not answer";
 
 /// Polls each node in a background task until it reports the configuration `next`. Dropping this stops the tasks.
-pub(super) struct Adoption {
+pub(super) struct AdoptionWatch {
     next: Configuration,
     nodes: BTreeMap<String, SocketAddr>,
     /// Each task returns the name of its node once that node has adopted the configuration.
@@ -28,36 +28,40 @@ pub(super) struct Adoption {
     adopted: BTreeSet<String>,
 }
 
-impl Adoption {
-    pub(super) fn watch(next: Configuration, nodes: BTreeMap<String, SocketAddr>) -> Adoption {
+impl AdoptionWatch {
+    pub(super) fn start(next: Configuration, nodes: BTreeMap<String, SocketAddr>) -> AdoptionWatch {
         let mut tasks = JoinSet::default();
         for (node, address) in nodes.clone() {
             let next = next.clone();
             tasks.spawn(async move {
-                while poll(&next, &node, address).await != NEW_CONFIGURATION {
+                while query_configuration(&next, &node, address).await != NEW_CONFIGURATION {
                     sleep(POLL_INTERVAL).await;
                 }
                 node
             });
         }
-        Adoption { next, nodes, tasks, adopted: BTreeSet::new() }
+        AdoptionWatch { next, nodes, tasks, adopted: BTreeSet::new() }
     }
 
     /// Returns which configuration each node has. Those that have not shown the new one yet are asked once more.
     pub(super) async fn by_node(&mut self) -> BTreeMap<String, &'static str> {
-        let Adoption { next, nodes, tasks, adopted } = self;
+        let AdoptionWatch { next, nodes, tasks, adopted } = self;
         adopted.extend(std::iter::from_fn(|| tasks.try_join_next()?.ok()));
         let polls = nodes.iter().map(|(node, address)| async {
             if adopted.contains(node) {
                 return (node.clone(), NEW_CONFIGURATION);
             }
-            (node.clone(), poll(next, node, *address).await)
+            (node.clone(), query_configuration(next, node, *address).await)
         });
         join_all(polls).await.into_iter().collect()
     }
 }
 
-async fn poll(next: &Configuration, node: &str, address: SocketAddr) -> &'static str {
+async fn query_configuration(
+    next: &Configuration,
+    node: &str,
+    address: SocketAddr,
+) -> &'static str {
     match has_adopted(next, node, address).await {
         Ok(true) => NEW_CONFIGURATION,
         Ok(false) => OTHER_CONFIGURATION,
@@ -105,7 +109,7 @@ mod tests {
     }
 
     /// Returns the first thing that is known of `n1`. On a busy machine questions time out.
-    async fn known(adoption: &mut Adoption) -> &'static str {
+    async fn known(adoption: &mut AdoptionWatch) -> &'static str {
         for _ in 0..200 {
             match adoption.by_node().await["n1"] {
                 UNKNOWN => sleep(POLL_INTERVAL).await,
@@ -120,7 +124,8 @@ mod tests {
         let (before, after) = before_and_after();
         for (has, reported) in [(&before, OTHER_CONFIGURATION), (&after, NEW_CONFIGURATION)] {
             let (address, _node) = n1_with(has).await;
-            let mut adoption = Adoption::watch(after.clone(), [("n1".to_owned(), address)].into());
+            let mut adoption =
+                AdoptionWatch::start(after.clone(), [("n1".to_owned(), address)].into());
             assert_eq!(known(&mut adoption).await, reported);
         }
     }
@@ -129,7 +134,7 @@ mod tests {
     async fn a_node_that_has_shown_the_new_configuration_may_go_down() {
         let (_, after) = before_and_after();
         let (address, node) = n1_with(&after).await;
-        let mut adoption = Adoption::watch(after, [("n1".to_owned(), address)].into());
+        let mut adoption = AdoptionWatch::start(after, [("n1".to_owned(), address)].into());
         for _ in 0..1_000 {
             if adoption.by_node().await["n1"] == NEW_CONFIGURATION && !adoption.adopted.is_empty() {
                 break;

@@ -22,7 +22,7 @@ use plan::schedule::PlannedFault;
 use plan::suite::require_keyspace;
 use plan::targets::keyspaces::ConfigEdit;
 
-use self::adoption::{Adoption, NEW_CONFIGURATION};
+use self::adoption::{AdoptionWatch, NEW_CONFIGURATION};
 
 fault_options! {
     /// Parameters of a change of every node's configuration.
@@ -45,7 +45,7 @@ impl ReconfigureSpec {
     }
 
     /// Returns the configuration before this change: the initial one, with all changes that have an earlier fixed time.
-    fn base(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
+    fn configuration_before(&self, suite: &Suite) -> Result<Configuration, InvalidConfiguration> {
         let others = suite.faults.iter().filter_map(FaultSpec::options::<Reconfigure>);
         let others = others.filter(|spec| spec.at.is_some() && spec.at < self.at);
         let mut earlier = others.sorted_by_key(|spec| spec.at);
@@ -64,7 +64,7 @@ pub struct Reconfigure {
     /// The new configuration, until the nodes are started. `None` if the change was impossible.
     next: Option<Configuration>,
     /// Which nodes have shown the new configuration since they were started.
-    adoption: Option<Adoption>,
+    adoption: Option<AdoptionWatch>,
 }
 
 impl Fault for Reconfigure {
@@ -82,7 +82,7 @@ impl Fault for Reconfigure {
             and w",
         example: "reconfigure: { keyspaces: { register: { n: 5, r: 3, w: 3 } }, weights: { n5: 2 }, at: 4s, lasting: 500ms }",
         requires: &[Capability::Placement],
-        selects: NodeSelection::Nothing(
+        node_selection: NodeSelection::Nothing(
             "has no effect, because all nodes must get the same configuration",
         ),
         tags: &[FaultTag::ReservesNodes, FaultTag::ChangesPlacement, FaultTag::AssumesFixedMembers],
@@ -117,9 +117,9 @@ impl Fault for Reconfigure {
             return Err(ValidationError::at(&weights_path, message).help("use `reweigh` instead"));
         }
         // An impossible earlier change is reported at its own entry.
-        if let Ok(base) = spec.base(suite) {
+        if let Ok(base) = spec.configuration_before(suite) {
             let next = base.after(&spec.change(suite));
-            next.map_err(|error| error.below(&keyspaces_path))?;
+            next.map_err(|error| error.into_validation_error(&keyspaces_path))?;
         }
         Ok(())
     }
@@ -204,7 +204,7 @@ impl Nemesis for Reconfigure {
         let healed = Healed::restart(&self.stopped, cx.cluster).await?;
         let mut members = cx.cluster.addresses();
         members.retain(|node, _| self.members.contains(node));
-        self.adoption = self.next.take().map(|next| Adoption::watch(next, members));
+        self.adoption = self.next.take().map(|next| AdoptionWatch::start(next, members));
         Ok(healed)
     }
 

@@ -41,8 +41,8 @@ fn the_configuration_of_a_node_lists_it_beside_the_members() {
     let addresses =
         Some(Addresses { client: address(7000).to_string(), peer: address(7001).to_string() });
     let member = TemplateNode { node: "n1".to_owned(), ip: address(0).ip(), addresses };
-    let variables = variables("n4", 1, address(7030), Path::new("/nodes"), vec![member]);
-    let definition = policy.definition().expect("no mistake");
+    let variables = template_variables("n4", 1, address(7030), Path::new("/nodes"), vec![member]);
+    let definition = policy.launch_template().expect("no mistake");
     let launch = definition.render_launch(variables, None).expect("no mistake");
     assert_eq!(launch.command[1..], ["node", "--config", "/nodes/n4/node.yaml"]);
     let config: store::Config =

@@ -27,7 +27,11 @@ pub(super) struct Admitted {
 }
 
 /// Reserves the host, checks its ports, and enters namespaces if the server needs them. *Requires* a single thread.
-pub(super) fn admit(hello: &Hello, home: &Path, ssh_connection: &str) -> Result<Admitted> {
+pub(super) fn check_and_reserve(
+    hello: &Hello,
+    home: &Path,
+    ssh_connection: &str,
+) -> Result<Admitted> {
     let lock = reserve()?;
     let (ssh_address, ssh_port) = parse_server_endpoint(ssh_connection);
     let address = choose_address(hello.address, ssh_address, &own_addresses()?)?;

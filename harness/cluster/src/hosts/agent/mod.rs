@@ -27,7 +27,9 @@ use sandbox::network::nftables::{Firewall, LEASE};
 use serde_json::{Value, json};
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
-use super::protocol::{AgentCall, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, line};
+use super::protocol::{
+    AgentCall, FirewallCall, FromAgent, Hello, NodeCall, READY, ToAgent, to_json_line,
+};
 
 /// Handles the harness's calls until it disconnects. `home` is an empty directory for the node, which is removed at the
 /// end. `ssh_connection` is the variable `SSH_CONNECTION`, or empty. *Requires* a single-threaded process.
@@ -36,10 +38,11 @@ pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     let Some((id, hello)) = await_hello()? else { return Ok(()) };
     // The sandbox forks, and the parent would keep the alarm.
     alarm::cancel();
-    let Admitted { welcome, _lock } = match admission::admit(&hello, home, ssh_connection) {
-        Ok(admitted) => admitted,
-        Err(refusal) => return Ok(print(&FromAgent::reply(id, Err(refusal)))?),
-    };
+    let Admitted { welcome, _lock } =
+        match admission::check_and_reserve(&hello, home, ssh_connection) {
+            Ok(admitted) => admitted,
+            Err(refusal) => return Ok(print(&FromAgent::reply(id, Err(refusal)))?),
+        };
     print(&FromAgent::reply(id, Ok(serde_json::to_value(&welcome)?)))?;
     let (outbox, messages) = channel();
     std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
@@ -79,7 +82,7 @@ fn receive() -> Result<ToAgent> {
 }
 
 fn print(message: &FromAgent) -> io::Result<()> {
-    io::stdout().write_all(&line(message))
+    io::stdout().write_all(&to_json_line(message))
 }
 
 /// Answers heartbeats and firewall calls, and forwards node calls to the supervisor thread.

@@ -112,7 +112,7 @@ impl Supervisor {
     fn send_status(&mut self) {
         let Some(instance) = &mut self.instance else { return };
         // If the process cannot be inspected, the next command fails and reports the cause.
-        let exit = instance.exit().unwrap_or_default();
+        let exit = instance.exit_status().unwrap_or_default();
         let status = ProcessStatus { exit, waited: instance.cpu_wait() };
         // After a read error, the remaining output is sent with a later status.
         let length = self.log.metadata().map_or(0, |file| file.len());

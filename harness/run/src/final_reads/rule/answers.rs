@@ -8,7 +8,7 @@ use checker::{AwaitedData, Operation, Reason, RecordedRound, Undecided, Value};
 use itertools::Itertools as _;
 use workloads::Invocation;
 
-use super::differences::differences;
+use super::differences::compare_replies;
 use super::{CheckedWorkload, RuleContext};
 use crate::clients::local_reads::{NOT_A_REPLICA, NOT_SUPPORTED};
 use crate::evidence::workload_history::WorkloadHistory;
@@ -22,7 +22,7 @@ pub(super) struct RoundAnswers<'a> {
     pub(super) keys: BTreeSet<String>,
     /// The nodes that answered no read, each with one of its errors. If the round read only a sample, which consists of
     /// keys that have failed before, a node must also have been silent in the previous round.
-    pub(super) silent: BTreeMap<String, String>,
+    pub(super) silent_nodes: BTreeMap<String, String>,
     pub(super) missing_answers: Vec<MissingAnswer>,
     /// Whether a required node is silent, and so may still be starting.
     pub(super) awaits_recovery: bool,
@@ -49,7 +49,7 @@ pub struct MissingAnswer {
 }
 
 /// The nodes whose answers a round needs.
-enum Quorum<'a> {
+enum RequiredAnswers<'a> {
     Nobody,
     /// This many replicas. With 0, every node that does not answer that it is no replica of the key.
     Replicas(usize),
@@ -60,14 +60,14 @@ enum Quorum<'a> {
 }
 
 impl<'a> RoundAnswers<'a> {
-    pub(super) fn of(
+    pub(super) fn evaluate(
         cx: &RuleContext<'_>,
         workload: &CheckedWorkload,
         round: &'a RecordedRound,
         previous: Option<&RoundAnswers<'_>>,
     ) -> RoundAnswers<'a> {
         let kind = round.note.reads;
-        let quorum = Quorum::of(cx, workload, kind);
+        let quorum = RequiredAnswers::for_round(cx, workload, kind);
         let operations = round.operations(cx.history);
         // A drain sends many operations for one key, of which the last shows how far it got.
         let request = |read: &Operation| match kind {
@@ -76,21 +76,22 @@ impl<'a> RoundAnswers<'a> {
         };
         let mut reads = BTreeMap::<_, BTreeMap<_, _>>::new();
         for read in &operations {
-            reads.entry((&read.key, request(read))).or_default().insert(node(read), read);
+            reads.entry((&read.key, request(read))).or_default().insert(node_of(read), read);
         }
-        let mut silent: BTreeMap<_, _> = operations.iter().rev().map(|it| (node(it), it)).collect();
+        let mut silent: BTreeMap<_, _> =
+            operations.iter().rev().map(|it| (node_of(it), it)).collect();
         for answer in operations.iter().filter(|read| is_answered(read)) {
-            silent.remove(node(answer));
+            silent.remove(node_of(answer));
         }
         if let Some(previous) = previous.filter(|_| round.note.is_sample) {
-            silent.retain(|node, _| previous.silent.contains_key(*node));
+            silent.retain(|node, _| previous.silent_nodes.contains_key(*node));
         }
-        let is_silent = |read: &Operation| silent.contains_key(node(read));
+        let is_silent = |read: &Operation| silent.contains_key(node_of(read));
         let missing_answers: Vec<_> =
             reads.values().flat_map(|attempts| quorum.missing(attempts, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
             // A node that has served before may hold the missing messages.
-            let workload_history = WorkloadHistory::new(&*workload.workload, cx.history);
+            let workload_history = WorkloadHistory::new(&*workload.inner, cx.history);
             silent.keys().any(|node| workload_history.was_served_by(node))
         } else {
             missing_answers.iter().any(|read| is_silent(read))
@@ -99,16 +100,16 @@ impl<'a> RoundAnswers<'a> {
         let comparison =
             (kind == RoundKind::Transactions && cx.must_compare_replicas()).then(|| {
                 let reads = reads.values().filter_map(replies);
-                differences(&*workload.workload, cx.history, reads)
+                compare_replies(&*workload.inner, cx.history, reads)
             });
-        let silent = silent.into_values().map(MissingAnswer::of);
+        let silent = silent.into_values().map(MissingAnswer::from_read);
         let mut answers = RoundAnswers {
             comparison,
             round,
             ended: operations.iter().filter_map(|read| read.ended).max().unwrap_or(round.began),
             keys: operations.iter().filter_map(|read| read.key.clone()).collect(),
-            silent: silent.map(|answer| (answer.node, answer.error)).collect(),
-            missing_answers: missing_answers.into_iter().map(MissingAnswer::of).collect(),
+            silent_nodes: silent.map(|answer| (answer.node, answer.error)).collect(),
+            missing_answers: missing_answers.into_iter().map(MissingAnswer::from_read).collect(),
             awaits_recovery,
             copies: copies.max().unwrap_or_default(),
             has_unsupported_error: operations.iter().any(|read| has_error(read, NOT_SUPPORTED)),
@@ -119,12 +120,14 @@ impl<'a> RoundAnswers<'a> {
     }
 
     /// Returns a reason for the verdict Unknown for each node with missing answers.
-    pub(super) fn undecided(&self) -> impl Iterator<Item = Undecided> {
+    pub(super) fn unknown_reasons(&self) -> impl Iterator<Item = Undecided> {
         let first_of_each_node = self.missing_answers.iter().unique_by(|answer| &answer.node);
         first_of_each_node.map(|MissingAnswer { node, key, error, .. }| {
             let others = self.missing_answers.iter().filter(|it| it.node == *node).count() - 1;
             let (reason, keys) = match others {
-                _ if self.silent.contains_key(node) => (Reason::UnansweredFinalReads, key.clone()),
+                _ if self.silent_nodes.contains_key(node) => {
+                    (Reason::UnansweredFinalReads, key.clone())
+                }
                 0 => (Reason::UnreadableKeys, key.clone()),
                 _ => (Reason::UnreadableKeys, format!("{key} and {others} more")),
             };
@@ -134,15 +137,15 @@ impl<'a> RoundAnswers<'a> {
     }
 
     /// A `Comparison` round records a summary note instead of its reads, so this takes the answers from that note.
-    fn add_comparison(&mut self, quorum: &Quorum<'_>) {
+    fn add_comparison(&mut self, quorum: &RequiredAnswers<'_>) {
         let Some((ended, comparison)) = &self.round.comparison else { return };
         self.ended = *ended;
         self.comparison = Some(comparison.clone());
-        self.silent =
+        self.silent_nodes =
             comparison.silent.iter().map(|node| (node.clone(), NO_REPLY.to_owned())).collect();
         self.copies = if comparison.has_compared { 2 } else { 0 };
-        let Quorum::Nodes(needed) = quorum else { return };
-        let missing = needed.iter().filter(|node| self.silent.contains_key(*node));
+        let RequiredAnswers::Nodes(needed) = quorum else { return };
+        let missing = needed.iter().filter(|node| self.silent_nodes.contains_key(*node));
         self.missing_answers.extend(missing.map(|node| MissingAnswer {
             node: node.clone(),
             function: "read".to_owned(),
@@ -153,30 +156,36 @@ impl<'a> RoundAnswers<'a> {
     }
 }
 
-impl<'a> Quorum<'a> {
+impl<'a> RequiredAnswers<'a> {
     /// Returns who must answer a round of this `kind`.
-    fn of(cx: &'a RuleContext<'_>, workload: &CheckedWorkload, kind: RoundKind) -> Quorum<'a> {
+    fn for_round(
+        cx: &'a RuleContext<'_>,
+        workload: &CheckedWorkload,
+        kind: RoundKind,
+    ) -> RequiredAnswers<'a> {
         let is_awaited =
             workload.has_obligations(kind) || workload.checkers_awaiting(kind).next().is_some();
         let replaces_local_reads =
             kind == RoundKind::Ordinary && cx.rounds.lacks_local_reads(workload.keyspace());
         let has_transactions = matches!(kind, RoundKind::Comparison | RoundKind::Transactions);
         match kind {
-            RoundKind::Local if cx.isolated_reads.is_some() => Quorum::Replicas(0),
-            RoundKind::Local if workload.needs_all_replicas => Quorum::Replicas(workload.replicas),
+            RoundKind::Local if cx.isolated_reads.is_some() => RequiredAnswers::Replicas(0),
+            RoundKind::Local if workload.needs_all_replicas => {
+                RequiredAnswers::Replicas(workload.replicas)
+            }
             RoundKind::Local if cx.expects_recovery() && !cx.is_crash_state() => {
-                Quorum::Responding(workload.replicas)
+                RequiredAnswers::Responding(workload.replicas)
             }
-            RoundKind::Local if workload.has_ordinary_reads => Quorum::Nobody,
-            _ if cx.is_crash_state() => Quorum::Nodes(&[]),
-            RoundKind::Local => Quorum::Nobody,
+            RoundKind::Local if workload.has_ordinary_reads => RequiredAnswers::Nobody,
+            _ if cx.is_crash_state() => RequiredAnswers::Nodes(&[]),
+            RoundKind::Local => RequiredAnswers::Nobody,
             // Any node may deliver a message, and the checkers know whether one has.
-            RoundKind::Drain if workload.awaits(AwaitedData::Messages) => Quorum::Nobody,
+            RoundKind::Drain if workload.awaits(AwaitedData::Messages) => RequiredAnswers::Nobody,
             _ if cx.expects_recovery() && (is_awaited || has_transactions) => {
-                Quorum::Nodes(workload.peers(&cx.facts))
+                RequiredAnswers::Nodes(workload.peers(&cx.cluster_state))
             }
-            _ if replaces_local_reads && is_awaited => Quorum::Nodes(&[]),
-            _ => Quorum::Nobody,
+            _ if replaces_local_reads && is_awaited => RequiredAnswers::Nodes(&[]),
+            _ => RequiredAnswers::Nobody,
         }
     }
 
@@ -190,28 +199,30 @@ impl<'a> Quorum<'a> {
         let failures = reads.values().copied().filter(|it| !is_answered(it));
         let are_too_few = |count: usize| count == 0 || answers < count;
         match *self {
-            Quorum::Replicas(count) if are_too_few(count) => failures.collect(),
-            Quorum::Responding(count) if are_too_few(count) => {
+            RequiredAnswers::Replicas(count) if are_too_few(count) => failures.collect(),
+            RequiredAnswers::Responding(count) if are_too_few(count) => {
                 failures.filter(|it| !is_silent(it)).collect()
             }
-            Quorum::Nodes(nodes) => {
+            RequiredAnswers::Nodes(nodes) => {
                 let (needed, others): (Vec<_>, Vec<_>) =
-                    failures.partition(|it| nodes.iter().any(|name| name == node(it)));
+                    failures.partition(|it| nodes.iter().any(|name| name == node_of(it)));
                 if needed.is_empty() && answers == 0 {
                     // Report one failure, preferably of a node that answers other keys: its error says more.
                     return Vec::from_iter(others.into_iter().min_by_key(|it| is_silent(it)));
                 }
                 needed
             }
-            Quorum::Nobody | Quorum::Replicas(_) | Quorum::Responding(_) => Vec::new(),
+            RequiredAnswers::Nobody
+            | RequiredAnswers::Replicas(_)
+            | RequiredAnswers::Responding(_) => Vec::new(),
         }
     }
 }
 
 impl MissingAnswer {
-    fn of(read: &Operation) -> MissingAnswer {
+    fn from_read(read: &Operation) -> MissingAnswer {
         MissingAnswer {
-            node: node(read).to_owned(),
+            node: node_of(read).to_owned(),
             function: read.f.name().to_owned(),
             key: read.key.clone().unwrap_or_default(),
             error: read.error.clone().unwrap_or_else(|| NO_REPLY.to_owned()),
@@ -226,7 +237,7 @@ fn replies<'o>(reads: &BTreeMap<&str, &'o Operation>) -> Option<(Invocation, Vec
     Some((read, reads.values().filter_map(|it| it.reply()).collect()))
 }
 
-fn node(read: &Operation) -> &str {
+fn node_of(read: &Operation) -> &str {
     read.node.as_deref().unwrap_or_default()
 }
 

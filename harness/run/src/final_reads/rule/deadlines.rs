@@ -20,8 +20,8 @@ const NANOS_PER_MS: u64 = 1_000_000;
 pub(super) struct Deadlines {
     pub(super) start: u64,
     /// The stall time since the final reads began.
-    stalled: u64,
-    target: TargetState,
+    stall_time: u64,
+    target_state: TargetState,
     /// How long an update may take to reach every replica.
     quiesce: u64,
     /// How long a message may take to be delivered again.
@@ -29,7 +29,7 @@ pub(super) struct Deadlines {
     /// How long nodes may take to become available again.
     recovery: u64,
     /// How long a read may go unanswered, whatever the other deadlines are.
-    pub(super) silence: u64,
+    pub(super) silence_timeout: u64,
     /// The end of the suite's `background-work`. Rounds that pass before this time do not end a stage.
     pub(super) background_end: u64,
 }
@@ -37,9 +37,9 @@ pub(super) struct Deadlines {
 /// When data that a stage misses becomes a violation.
 #[derive(Clone, Copy)]
 pub(super) struct StageDeadlines {
-    pub(super) time: u64,
+    pub(super) deadline: u64,
     /// When the stage is abandoned, if stalls keep postponing `deadline`.
-    pub(super) limit: u64,
+    pub(super) give_up_at: u64,
 }
 
 impl Deadlines {
@@ -56,21 +56,24 @@ impl Deadlines {
         let quiesce = nanos(suite.phases.quiesce);
         let base = Deadlines {
             start,
-            stalled: nanos(stalled),
-            target: facts.target,
+            stall_time: nanos(stalled),
+            target_state: facts.target,
             quiesce,
             redelivery: quiesce + facts.backoff_ms * NANOS_PER_MS,
             recovery: 0,
-            silence: nanos(suite.final_reads_timeout()),
+            silence_timeout: nanos(suite.final_reads_timeout()),
             background_end: start + background,
         };
         // After an unplanned crash the run is invalid anyway, so nodes get no time to recover.
         let may_recover = suite.expects_recovery() && !history.has_note::<Crash>();
         match facts.target {
             // A single server on a crash state replicates nothing, and there are too many states to wait on each.
-            TargetState::Restarted => {
-                Deadlines { quiesce: background, redelivery: recovery, silence: recovery, ..base }
-            }
+            TargetState::Restarted => Deadlines {
+                quiesce: background,
+                redelivery: recovery,
+                silence_timeout: recovery,
+                ..base
+            },
             TargetState::Unsettled => Deadlines { quiesce: 0, background_end: start, ..base },
             _ if may_recover => Deadlines { recovery, ..base },
             _ => base,
@@ -89,28 +92,28 @@ impl Deadlines {
 
     /// Returns the earliest time at which the `quiesce` period that ends at `due` may have begun.
     pub(super) fn quiesce_start(&self, due: u64) -> u64 {
-        due.saturating_sub(self.quiesce + self.stalled)
+        due.saturating_sub(self.quiesce + self.stall_time)
     }
 
     /// Returns until when nodes that were isolated at `began` may leave reads unanswered.
     pub(super) fn isolation_deadline(&self, began: u64) -> u64 {
-        let limit = self.recovery.max(self.silence);
-        began + limit + self.stalled.min(limit * EXTENSIONS_MAX)
+        let limit = self.recovery.max(self.silence_timeout);
+        began + limit + self.stall_time.min(limit * EXTENSIONS_MAX)
     }
 
     /// Returns a deadline so far after `time` that a round planned for `time` precedes it, even if it begins late.
     pub(super) fn unreachable_deadline(&self, time: u64) -> u64 {
-        time + self.quiesce.max(self.silence).max(self.recovery)
+        time + self.quiesce.max(self.silence_timeout).max(self.recovery)
     }
 
     /// Returns the deadline for local reads, assuming that all nodes have answered from the start.
     pub(super) fn local_read_deadline(&self) -> StageDeadlines {
-        self.due(RoundKind::Local, Some(self.start))
+        self.for_stage(RoundKind::Local, Some(self.start))
     }
 
     /// Returns the deadline for a stage of this `kind`, given since when all its nodes answer, if they do.
-    pub(super) fn due(&self, kind: RoundKind, recovered_at: Option<u64>) -> StageDeadlines {
-        let wait = match (kind, self.target) {
+    pub(super) fn for_stage(&self, kind: RoundKind, recovered_at: Option<u64>) -> StageDeadlines {
+        let wait = match (kind, self.target_state) {
             // The target's report that it is idle says nothing about messages that await redelivery.
             (RoundKind::Drain, _) => self.redelivery,
             // Nor does it cover the routing of client reads: a busy coordinator may still ask a fallback replica.
@@ -119,23 +122,26 @@ impl Deadlines {
             _ => self.quiesce,
         };
         if wait == 0 {
-            return StageDeadlines { time: self.start, limit: self.start };
+            return StageDeadlines { deadline: self.start, give_up_at: self.start };
         }
         let planned = match recovered_at {
             Some(time) => time.max(self.start) + wait,
             None => self.start + wait.max(self.recovery),
         };
-        StageDeadlines { time: planned + self.stalled, limit: planned + wait * EXTENSIONS_MAX }
+        StageDeadlines {
+            deadline: planned + self.stall_time,
+            give_up_at: planned + wait * EXTENSIONS_MAX,
+        }
     }
 
     /// Returns until when nodes that do not answer may still be recovering.
     pub(super) fn recovery_deadline(&self) -> u64 {
-        self.start + self.recovery + self.stalled.min(self.recovery * EXTENSIONS_MAX)
+        self.start + self.recovery + self.stall_time.min(self.recovery * EXTENSIONS_MAX)
     }
 
     pub(super) fn starvation_note(&self, end: u64) -> StarvedDeadline {
         let mut note = StarvedDeadline::default();
-        note.waited_ms = self.stalled / NANOS_PER_MS;
+        note.waited_ms = self.stall_time / NANOS_PER_MS;
         note.elapsed_ms = (end - self.start) / NANOS_PER_MS;
         note
     }

@@ -16,7 +16,7 @@ use crate::evidence::workload_history::WorkloadHistory;
 
 /// Compares the replies to each of `reads`, given the `history` of the updates. The result's `spreading` lists the
 /// groups of effects that have reached only some nodes. `split` parses a reply into one part for each object.
-pub(crate) fn differences<'v>(
+pub(crate) fn compare_replies<'v>(
     workload: &dyn Workload,
     history: &History,
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
@@ -75,14 +75,15 @@ pub(super) fn propagation_deadline(
     for RoundAnswers { round, ended, comparison, .. } in rounds {
         let known = deadlines.len();
         for effect in comparison.iter().flat_map(|result| result.spreading.iter().flatten()) {
-            deadlines.entry(effect).or_insert_with(|| last.round.due_after_sight(round, *ended));
+            deadlines
+                .entry(effect)
+                .or_insert_with(|| last.round.deadline_after_sighting(round, *ended));
         }
-        late_observations += usize::from(round.is_due() && deadlines.len() > known);
+        late_observations += usize::from(round.is_past_deadline() && deadlines.len() > known);
     }
     // In a reply that cannot be parsed, any new value looks like an effect. But an update changes a node only once.
-    let updates =
-        WorkloadHistory::new(&*workload.workload, cx.history).count_indeterminate_updates();
-    let is_plausible = updates > 0 && late_observations <= updates * cx.facts.members.len();
+    let updates = WorkloadHistory::new(&*workload.inner, cx.history).count_indeterminate_updates();
+    let is_plausible = updates > 0 && late_observations <= updates * cx.cluster_state.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
     groups.filter_map(|effects| effects.iter().map(|effect| deadlines[effect]).max()).min()
 }

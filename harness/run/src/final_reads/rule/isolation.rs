@@ -20,7 +20,7 @@ use super::stage::ReadStage;
 use super::{FinalReadAction, RuleContext, WaitRequest};
 
 /// The pause before unanswered reads are repeated.
-const PAUSE: u64 = nanos(Duration::from_millis(500));
+const RETRY_PAUSE: u64 = nanos(Duration::from_millis(500));
 
 /// One period of isolation, in nanoseconds since the run began.
 #[derive(Clone, Copy)]
@@ -28,16 +28,20 @@ pub(super) struct Isolation {
     began: u64,
     pub(super) ended: Option<u64>,
     /// Whether it began after the deadline for convergence, so that a miss is a violation.
-    is_due: bool,
+    is_past_deadline: bool,
 }
 
 impl Isolation {
-    pub(super) fn all(notes: &[Event]) -> Vec<Isolation> {
+    pub(super) fn from_notes(notes: &[Event]) -> Vec<Isolation> {
         let mut all = Vec::new();
         for event in notes {
             match (ReadIsolation::from_event(event), all.last_mut()) {
                 (Some(ReadIsolation { is_active: true, is_due, .. }), _) => {
-                    all.push(Isolation { began: event.time, ended: None, is_due });
+                    all.push(Isolation {
+                        began: event.time,
+                        ended: None,
+                        is_past_deadline: is_due,
+                    });
                 }
                 (Some(_), Some(last)) => last.ended = Some(event.time),
                 _ => {}
@@ -48,7 +52,7 @@ impl Isolation {
 }
 
 /// Returns the next action, or `None` when done. `stages` has the state of each workload's local reads.
-pub(super) fn next(
+pub(super) fn next_action(
     cx: &RuleContext<'_>,
     stages: &[ReadStage<'_>],
     time: u64,
@@ -59,7 +63,7 @@ pub(super) fn next(
     };
     let (awaited, until, is_due) = match cx.isolations[..] {
         [.., active @ Isolation { ended: None, .. }] => {
-            return Some(read(cx, stages, active, time));
+            return Some(next_while_isolated(cx, stages, active, time));
         }
         [] if !stages.is_empty() => {
             ("the end of `background-work`", cx.deadlines.background_end, false)
@@ -70,7 +74,7 @@ pub(super) fn next(
             }
             let due = cx.deadlines.local_read_deadline();
             let awaited = "the replicas to converge (`phases.quiesce`)";
-            (awaited, due.time.min(due.limit), time >= due.time)
+            (awaited, due.deadline.min(due.give_up_at), time >= due.deadline)
         }
         _ => return None,
     };
@@ -89,7 +93,7 @@ fn set_isolation(is_active: bool, is_due: bool) -> FinalReadAction {
 }
 
 /// Returns the next action while the nodes are isolated: read, wait for a retry, or heal.
-fn read(
+fn next_while_isolated(
     cx: &RuleContext<'_>,
     stages: &[ReadStage<'_>],
     active: Isolation,
@@ -97,20 +101,24 @@ fn read(
 ) -> FinalReadAction {
     let deadline = cx.deadlines.isolation_deadline(active.began);
     let is_first = cx.isolations.len() == 1;
-    let next_round = |stage: &ReadStage<'_>| match stage.last() {
+    let next_round = |stage: &ReadStage<'_>| match stage.last_round() {
         Some(last) if last.round.began >= active.began => {
             let is_complete = last.missing_answers.is_empty() && !last.round.note.is_sample;
             let is_given_up = !last.missing_answers.is_empty() && last.ended >= deadline;
-            let pause = if last.missing_answers.is_empty() { 0 } else { PAUSE };
+            let pause = if last.missing_answers.is_empty() { 0 } else { RETRY_PAUSE };
             (!is_complete && !is_given_up).then_some(last.ended + pause)
         }
         _ => (is_first || stage.has_misses()).then_some(0),
     };
     let unfinished: Vec<_> =
         stages.iter().filter_map(|stage| Some((next_round(stage)?, stage))).collect();
-    let due = if active.is_due { active.began } else { cx.deadlines.unreachable_deadline(time) };
+    let due = if active.is_past_deadline {
+        active.began
+    } else {
+        cx.deadlines.unreachable_deadline(time)
+    };
     let ready = unfinished.iter().filter(|(until, _)| *until <= time);
-    let requests: Vec<_> = ready.map(|(_, stage)| stage.isolated_request(due)).collect();
+    let requests: Vec<_> = ready.map(|(_, stage)| stage.next_isolated_round(due)).collect();
     match unfinished.iter().map(|(until, _)| *until).min() {
         None => set_isolation(false, false),
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),

@@ -15,18 +15,18 @@ use super::{CheckedWorkload, RuleContext};
 #[derive(Default)]
 pub(super) struct MissedObligations {
     /// The keys whose obligations are pending, each with its deadline.
-    pub(super) keys: Vec<(String, u64)>,
+    pub(super) pending_keys: Vec<(String, u64)>,
     /// Whether the latest round lacks data, according to a checker that does not name keys.
     pub(super) lacks_data: bool,
     pub(super) is_violated: bool,
     /// Whether data has regressed: one round returned it and a later one did not, which is not yet a violation.
-    pub(super) went_back: bool,
+    pub(super) has_regressed: bool,
     /// A key whose copies have different values.
-    pub(super) differing: Option<String>,
+    pub(super) differing_key: Option<String>,
 }
 
 impl MissedObligations {
-    pub(super) fn of(
+    pub(super) fn evaluate(
         cx: &RuleContext<'_>,
         workload: &CheckedWorkload,
         rounds: &[RoundAnswers<'_>],
@@ -37,30 +37,32 @@ impl MissedObligations {
         let of_checker = |required| undecided_obligations(cx, required, note.reads);
         let mut obligations: Vec<_> = workload.obligations().flat_map(of_checker).collect();
         // Whichever checkers the workload has, reads must show that replicas converge if the target cannot.
-        if note.reads == RoundKind::Local && cx.facts.target == TargetState::Ready {
+        if note.reads == RoundKind::Local && cx.cluster_state.target == TargetState::Ready {
             let equal = Convergence::new(workload.keyspace()).obligations_of_values(cx.history);
             // Isolated reads may end before the deadline, so a pending difference does not count for them.
             let mut differing = equal.iter().filter(|obligation| match obligation.status {
                 Status::Pending { .. } => cx.isolated_reads.is_none(),
                 status => status == Status::Violated,
             });
-            misses.differing = differing.next().map(|obligation| obligation.key.clone());
+            misses.differing_key = differing.next().map(|obligation| obligation.key.clone());
             obligations.extend(equal);
         }
         for Obligation { key, status, went_back, .. } in obligations {
             misses.is_violated |= status == Status::Violated;
-            misses.went_back |= went_back && status != Status::Violated;
+            misses.has_regressed |= went_back && status != Status::Violated;
             // A round that reads only a sample says nothing new about the other keys, and a full round follows it.
             if let Status::Pending { due } = status
                 && last.keys.contains(&key)
             {
-                misses.keys.push((key, due));
+                misses.pending_keys.push((key, due));
             }
         }
         if let Some(comparison) = &last.comparison {
-            misses.differing.clone_from(&comparison.differing);
+            misses.differing_key.clone_from(&comparison.differing);
             match propagation_deadline(cx, workload, rounds).filter(|due| *due > last.round.began) {
-                Some(due) => misses.keys.extend(comparison.differing.clone().map(|key| (key, due))),
+                Some(due) => {
+                    misses.pending_keys.extend(comparison.differing.clone().map(|key| (key, due)))
+                }
                 None => misses.lacks_data = comparison.differing.is_some(),
             }
         }
@@ -76,7 +78,7 @@ impl MissedObligations {
             };
             is_missing && needs.is_missing_data(&finding)
         });
-        misses.went_back |= note.went_back || misses.lacks_data && note.held > 0;
+        misses.has_regressed |= note.went_back || misses.lacks_data && note.held > 0;
         misses
     }
 }

@@ -33,7 +33,7 @@ use workloads::Invocation;
 pub use self::answers::MissingAnswer;
 use self::answers::RoundAnswers;
 use self::deadlines::{Deadlines, nanos};
-pub(super) use self::differences::differences;
+pub(super) use self::differences::compare_replies;
 use self::isolation::Isolation;
 use self::stage::ReadStage;
 pub(crate) use self::subject::CheckedWorkload;
@@ -56,7 +56,7 @@ pub struct FinalReadRule<'p> {
     isolated_reads: Option<IsolatedRead>,
     has_repair: bool,
     /// Whether queues and logs are drained. A crash state that will crash again must keep its messages.
-    pub drains: bool,
+    pub should_drain: bool,
 }
 
 /// The current time, on the clock of the history.
@@ -65,7 +65,7 @@ pub struct CurrentTime {
     /// In nanoseconds since the run began.
     pub time: u64,
     /// The stall time since the final reads began: how long an overloaded machine has kept the nodes from running.
-    pub lost: Duration,
+    pub stall_time: Duration,
 }
 
 pub(crate) enum FinalReadAction {
@@ -85,14 +85,14 @@ pub(crate) enum FinalReadAction {
 /// A request to send one round of one workload's reads.
 pub struct RoundRequest {
     /// The index of the workload.
-    pub load: usize,
+    pub workload_index: usize,
     /// The note that announces the round in the history.
     pub round: Round,
     /// The reads, each of which goes to every node.
     pub invocations: Vec<Invocation>,
     pub(crate) nodes: Vec<String>,
     /// The nodes that are no longer asked because they stayed silent, each with the error to record for its reads.
-    pub(crate) abandoned: BTreeMap<String, String>,
+    pub(crate) skipped_nodes: BTreeMap<String, String>,
     /// The nodes whose ordinary reads are recorded as replica reads, with the `version` that marks them. Only checkers
     /// of the final state see replica reads, which suits a node that may lag or that clients never use.
     pub(crate) replica_read_markers: BTreeMap<String, &'static str>,
@@ -121,7 +121,7 @@ struct RuleContext<'a> {
     history: &'a History,
     rounds: Rounds,
     /// The state of the cluster when the final reads began.
-    facts: FinalReadsBegin,
+    cluster_state: FinalReadsBegin,
     deadlines: Deadlines,
     /// `None`: local reads need no isolation.
     isolated_reads: Option<IsolatedRead>,
@@ -140,11 +140,11 @@ impl<'p> FinalReadRule<'p> {
             (0..suite.workloads.len()).map(|index| CheckedWorkload::new(&suite, index)).collect();
         let isolated_reads = suite.cluster.target().info.isolated_reads;
         let has_repair = suite.cluster.supports(Capability::Repair);
-        FinalReadRule { plan, workloads, isolated_reads, has_repair, drains: true }
+        FinalReadRule { plan, workloads, isolated_reads, has_repair, should_drain: true }
     }
 
     /// Returns what to do next. *Panics* unless `history` has the note that begins the final reads.
-    pub(crate) fn next(&self, history: &History, now: CurrentTime) -> FinalReadAction {
+    pub(crate) fn next_action(&self, history: &History, now: CurrentTime) -> FinalReadAction {
         let cx = RuleContext::new(self, history, now);
         let mut kinds = if cx.is_quiescent.is_none() { CONVERGENCE_STAGES } else { STAGES };
         if cx.isolated_reads.is_some() {
@@ -165,13 +165,13 @@ impl<'p> FinalReadRule<'p> {
                     return FinalReadAction::Repair;
                 }
                 if !stage.is_finished() {
-                    unfinished.push((stage.wait(), stage));
+                    unfinished.push((stage.next_wait(), stage));
                     break;
                 }
             }
         }
         let ready = unfinished.iter().filter(|(wait, _)| wait.until <= now.time);
-        let requests: Vec<_> = ready.map(|(_, stage)| stage.request(now.time)).collect();
+        let requests: Vec<_> = ready.map(|(_, stage)| stage.next_round(now.time)).collect();
         match unfinished.into_iter().map(|(wait, _)| wait).min_by_key(|it| it.until) {
             Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
             Some(wait) => FinalReadAction::Wait(wait),
@@ -191,7 +191,7 @@ impl<'p> FinalReadRule<'p> {
         let stages = self.all_stages(cx, &[RoundKind::Local]);
         match stages.iter().find_map(ReadStage::local_read_fallback) {
             Some(note) => Some(FinalReadAction::Record(vec![note.to_event(0)])),
-            None => isolation::next(cx, &stages, now.time),
+            None => isolation::next_action(cx, &stages, now.time),
         }
     }
 
@@ -202,8 +202,8 @@ impl<'p> FinalReadRule<'p> {
         checked: &'a CheckedWorkload,
         kinds: impl IntoIterator<Item = &'a RoundKind>,
     ) -> impl Iterator<Item = ReadStage<'a>> {
-        let kinds = kinds.into_iter().filter(|it| self.drains || **it != RoundKind::Drain);
-        kinds.filter_map(|kind| ReadStage::assess(cx, checked, *kind))
+        let kinds = kinds.into_iter().filter(|it| self.should_drain || **it != RoundKind::Drain);
+        kinds.filter_map(|kind| ReadStage::evaluate(cx, checked, *kind))
     }
 
     fn all_stages<'a>(
@@ -223,7 +223,7 @@ impl<'p> FinalReadRule<'p> {
             Quiesce { compared: is_only_ready.then_some(false), ..quiesce_note(differing) };
         let mut notes = starvation_notes(cx, &stages);
         notes.push(quiesce.to_event(0));
-        if is_only_ready && cx.facts.members.len() > 1 {
+        if is_only_ready && cx.cluster_state.members.len() > 1 {
             let gap = "whether replicas agree: no two nodes were read and compared";
             notes.push(gap_event(Gap::scope(gap)));
         }
@@ -237,12 +237,12 @@ impl<'p> FinalReadRule<'p> {
         let is_needed = |stage: &ReadStage<'_>| {
             stage.kind != RoundKind::Local
                 || cx.isolated_reads.is_some()
-                || cx.is_crash_state() && !stage.checked.has_ordinary_reads
+                || cx.is_crash_state() && !stage.workload.has_ordinary_reads
         };
         let needed = stages.iter().filter(|it| is_needed(it));
         let unanswered: Vec<_> = needed.filter_map(ReadStage::missing_answer).cloned().collect();
         for stage in &stages {
-            for why in stage.last().into_iter().flat_map(RoundAnswers::undecided) {
+            for why in stage.last_round().into_iter().flat_map(RoundAnswers::unknown_reasons) {
                 let partly_readable =
                     why.node.clone().filter(|_| why.reason == Reason::UnreadableKeys);
                 if is_needed(stage) || partly_readable.is_some() {
@@ -259,8 +259,8 @@ impl<'p> FinalReadRule<'p> {
         }
         let undelivered =
             || stages.iter().filter(|it| it.kind == RoundKind::Drain && it.lacks_data());
-        for ReadStage { checked, .. } in undelivered().filter(|_| cx.expects_recovery()) {
-            let followers = checked.followers(&cx.facts, cx.history);
+        for ReadStage { workload: checked, .. } in undelivered().filter(|_| cx.expects_recovery()) {
+            let followers = checked.followers(&cx.cluster_state, cx.history);
             let note = Followers { keyspace: checked.keyspace().to_owned(), nodes: followers };
             notes.push(note.to_event(0));
         }
@@ -283,11 +283,11 @@ impl<'p> FinalReadRule<'p> {
 
 impl RoundRequest {
     /// Returns the note that starts the round `now`. A stall since the round was `decided` postpones its deadline.
-    pub(crate) fn note(&self, decided: CurrentTime, now: CurrentTime) -> Event {
+    pub(crate) fn start_event(&self, decided: CurrentTime, now: CurrentTime) -> Event {
         let mut round = self.round.clone();
-        round.lost_ms = now.lost.as_millis() as u64;
+        round.lost_ms = now.stall_time.as_millis() as u64;
         if decided.time < round.due {
-            round.due += nanos(now.lost.saturating_sub(decided.lost));
+            round.due += nanos(now.stall_time.saturating_sub(decided.stall_time));
         }
         round.to_event(0)
     }
@@ -307,8 +307,8 @@ impl<'a> RuleContext<'a> {
             }
             state => Some(state != TargetState::Unsettled),
         };
-        let mut deadlines = Deadlines::new(plan, history, &facts, notes[0].time, now.lost);
-        let isolations = Isolation::all(notes);
+        let mut deadlines = Deadlines::new(plan, history, &facts, notes[0].time, now.stall_time);
+        let isolations = Isolation::from_notes(notes);
         if !isolations.is_empty() {
             let healed = isolations.iter().rev().find_map(|it| it.ended);
             deadlines = deadlines.with_recovery(plan.suite.recovery_timeout()).not_before(healed);
@@ -321,7 +321,7 @@ impl<'a> RuleContext<'a> {
             plan,
             history,
             rounds: Rounds::of(history),
-            facts,
+            cluster_state: facts,
             deadlines: deadlines.not_before(repaired_at),
             isolated_reads: rule.isolated_reads.filter(|_| has_peers),
             isolations,
@@ -337,17 +337,18 @@ impl<'a> RuleContext<'a> {
 
     /// Whether replicas must be compared by reading them, because the target cannot compare them itself.
     fn must_compare_replicas(&self) -> bool {
-        self.facts.target == TargetState::Ready && self.facts.members.len() > 1
+        self.cluster_state.target == TargetState::Ready && self.cluster_state.members.len() > 1
     }
 
     fn is_crash_state(&self) -> bool {
-        self.facts.target == TargetState::Restarted
+        self.cluster_state.target == TargetState::Restarted
     }
 
     /// Whether the cluster must answer ordinary reads.
     fn expects_recovery(&self) -> bool {
         self.is_crash_state()
-            || self.plan.suite.expects_recovery() && self.facts.target != TargetState::Unsettled
+            || self.plan.suite.expects_recovery()
+                && self.cluster_state.target != TargetState::Unsettled
     }
 }
 

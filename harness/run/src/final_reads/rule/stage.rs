@@ -34,7 +34,7 @@ const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
 pub(super) struct ReadStage<'a> {
     cx: &'a RuleContext<'a>,
-    pub(super) checked: &'a CheckedWorkload,
+    pub(super) workload: &'a CheckedWorkload,
     pub(super) kind: RoundKind,
     invocations: Vec<Invocation>,
     /// The workload's rounds so far, in this stage and the earlier ones.
@@ -46,7 +46,7 @@ pub(super) struct ReadStage<'a> {
 
 impl<'a> ReadStage<'a> {
     /// Evaluates the stage from the history. Returns `None` if the workload has no reads of this `kind`.
-    pub(super) fn assess(
+    pub(super) fn evaluate(
         cx: &'a RuleContext<'a>,
         checked: &'a CheckedWorkload,
         kind: RoundKind,
@@ -54,14 +54,14 @@ impl<'a> ReadStage<'a> {
         let invocations = Some(checked.invocations(cx, kind)).filter(|reads| !reads.is_empty())?;
         let mut rounds = Vec::new();
         for round in cx.rounds_of(checked).filter(|round| round.note.reads <= kind) {
-            let answers = RoundAnswers::of(cx, checked, round, rounds.last());
+            let answers = RoundAnswers::evaluate(cx, checked, round, rounds.last());
             rounds.push(answers);
         }
         let must_compare_replicas =
-            cx.facts.target == TargetState::Ready && kind <= RoundKind::Comparison;
+            cx.cluster_state.target == TargetState::Ready && kind <= RoundKind::Comparison;
         let mut stage = ReadStage {
             cx,
-            checked,
+            workload: checked,
             kind,
             invocations,
             rounds,
@@ -71,7 +71,7 @@ impl<'a> ReadStage<'a> {
                 || checked.checkers_awaiting(kind).next().is_some(),
             misses: MissedObligations::default(),
         };
-        stage.misses = MissedObligations::of(cx, checked, stage.own_rounds());
+        stage.misses = MissedObligations::evaluate(cx, checked, stage.own_rounds());
         Some(stage)
     }
 
@@ -79,14 +79,14 @@ impl<'a> ReadStage<'a> {
         &self.rounds[self.rounds.partition_point(|answers| answers.round.note.reads < self.kind)..]
     }
 
-    pub(super) fn last(&self) -> Option<&RoundAnswers<'a>> {
+    pub(super) fn last_round(&self) -> Option<&RoundAnswers<'a>> {
         self.own_rounds().last()
     }
 
     /// Returns the stage's deadline. Once a round has begun after it, the deadline no longer moves.
-    fn due(&self) -> StageDeadlines {
-        if let Some(last) = self.last().filter(|last| last.round.is_due()) {
-            return StageDeadlines { time: last.round.note.due, limit: u64::MAX };
+    fn deadlines(&self) -> StageDeadlines {
+        if let Some(last) = self.last_round().filter(|last| last.round.is_past_deadline()) {
+            return StageDeadlines { deadline: last.round.note.due, give_up_at: u64::MAX };
         }
         let mut recovered_at = Some(self.cx.deadlines.start);
         for rounds in self.rounds.chunk_by(|a, b| a.round.note.reads == b.round.note.reads) {
@@ -97,77 +97,84 @@ impl<'a> ReadStage<'a> {
                 first => first.map(|index| rounds[index].ended),
             };
         }
-        self.cx.deadlines.due(self.kind, recovered_at)
+        self.cx.deadlines.for_stage(self.kind, recovered_at)
     }
 
     pub(super) fn missing_answer(&self) -> Option<&MissingAnswer> {
-        self.last()?.missing_answers.first()
+        self.last_round()?.missing_answers.first()
     }
 
     /// Returns until when the latest round's missing answers are awaited, unless that time is over.
     fn answers_awaited_until(&self) -> Option<u64> {
-        let last = self.last().filter(|last| !last.missing_answers.is_empty())?;
+        let last = self.last_round().filter(|last| !last.missing_answers.is_empty())?;
         let newest_first = self.rounds.iter().rev();
         let since = newest_first.take_while(|round| !round.missing_answers.is_empty()).last()?;
         let deadlines = &self.cx.deadlines;
-        let until = deadlines.recovery_deadline().max(since.round.began + deadlines.silence);
-        (last.ended < until || !last.round.is_due()).then(|| until.max(self.due().time))
+        let until =
+            deadlines.recovery_deadline().max(since.round.began + deadlines.silence_timeout);
+        (last.ended < until || !last.round.is_past_deadline())
+            .then(|| until.max(self.deadlines().deadline))
     }
 
-    fn holds(&self) -> bool {
-        self.misses.keys.is_empty()
+    fn passes(&self) -> bool {
+        self.misses.pending_keys.is_empty()
             && !self.misses.lacks_data
             && self.answers_awaited_until().is_none()
     }
 
     /// Returns how many consecutive full rounds have passed, up to and including the latest.
-    fn held(&self) -> usize {
-        let last = self.last().filter(|last| self.holds() && !last.round.note.is_sample);
+    fn passes_in_a_row(&self) -> usize {
+        let last = self.last_round().filter(|last| self.passes() && !last.round.note.is_sample);
         last.map_or(0, |last| last.round.note.held + 1)
     }
 
     /// Returns the time from which rounds that pass count towards ending the stage.
     fn passes_count_from(&self) -> u64 {
-        let due = if self.misses.went_back { self.due().time } else { 0 };
+        let due = if self.misses.has_regressed { self.deadlines().deadline } else { 0 };
         due.max(self.cx.deadlines.background_end)
     }
 
     pub(super) fn is_finished(&self) -> bool {
-        let Some(last) = self.last() else { return false };
-        if self.misses.lacks_data && last.round.is_due() && self.answers_awaited_until().is_none() {
+        let Some(last) = self.last_round() else { return false };
+        if self.misses.lacks_data
+            && last.round.is_past_deadline()
+            && self.answers_awaited_until().is_none()
+        {
             return true;
         }
         let needed = match self.kind {
             // A crash search checks many states, and reads each of them twice anyway.
             _ if self.cx.is_crash_state() || !self.has_obligations => 1,
             // Draining a queue consumes its messages, so a further round could not confirm them.
-            RoundKind::Drain if self.checked.awaits(AwaitedData::Messages) => 1,
-            _ if self.misses.went_back => ROUNDS_AFTER_REGRESSION,
+            RoundKind::Drain if self.workload.awaits(AwaitedData::Messages) => 1,
+            _ if self.misses.has_regressed => ROUNDS_AFTER_REGRESSION,
             _ => ROUNDS_MIN,
         };
         let rounds = self.own_rounds();
-        let is_confirmed = self.held() >= needed
+        let is_confirmed = self.passes_in_a_row() >= needed
             && rounds[rounds.len() - needed].round.began >= self.passes_count_from();
         is_confirmed || self.starved_at().is_some()
     }
 
     /// Returns when the stage was abandoned, if stalls of the machine postponed its deadline beyond the limit.
     pub(super) fn starved_at(&self) -> Option<u64> {
-        let last = self.last().filter(|_| !self.holds() || self.misses.went_back)?;
+        let last = self.last_round().filter(|_| !self.passes() || self.misses.has_regressed)?;
         if self.kind == RoundKind::Local && self.cx.isolated_reads.is_some() {
             return None;
         }
-        (!last.round.is_due() && last.round.began >= self.due().limit).then_some(last.ended)
+        (!last.round.is_past_deadline() && last.round.began >= self.deadlines().give_up_at)
+            .then_some(last.ended)
     }
 
     /// Returns when the next round begins.
-    pub(super) fn wait(&self) -> WaitRequest {
-        let Some(last) = self.last() else { return WaitRequest { until: 0, cause: None } };
-        let keyspace = self.checked.keyspace();
-        let due = self.due();
+    pub(super) fn next_wait(&self) -> WaitRequest {
+        let Some(last) = self.last_round() else { return WaitRequest { until: 0, cause: None } };
+        let keyspace = self.workload.keyspace();
+        let due = self.deadlines();
         let quiesce = nanos(self.cx.plan.suite.phases.quiesce);
-        if !self.holds() {
-            let latest = self.misses.keys.iter().map(|(_, due)| *due).fold(due.time, u64::max);
+        if !self.passes() {
+            let latest =
+                self.misses.pending_keys.iter().map(|(_, due)| *due).fold(due.deadline, u64::max);
             let cause = match self.answers_awaited_until().zip(self.missing_answer()) {
                 Some((until, MissingAnswer { node, .. })) => {
                     (format!("{node} to answer the final reads of {keyspace}"), until)
@@ -176,7 +183,7 @@ impl<'a> ReadStage<'a> {
             };
             let waited = last.ended - self.own_rounds()[0].round.began;
             let pause = self.jitter((waited / 2).min(quiesce / 8).max(PAUSE));
-            let deadlines = [due.time.min(due.limit), latest].into_iter();
+            let deadlines = [due.deadline.min(due.give_up_at), latest].into_iter();
             let until =
                 deadlines.filter(|it| *it > last.round.began).fold(last.ended + pause, u64::min);
             return WaitRequest { until, cause: Some(cause) };
@@ -188,13 +195,13 @@ impl<'a> ReadStage<'a> {
             } else {
                 let awaited =
                     format!("{keyspace} to converge, because a copy went back (`phases.quiesce`)");
-                (awaited, due.time.min(due.limit))
+                (awaited, due.deadline.min(due.give_up_at))
             };
             return WaitRequest { until, cause: Some((awaited, until)) };
         }
-        let pause = if self.misses.went_back {
+        let pause = if self.misses.has_regressed {
             (quiesce / 16).clamp(PAUSE, REGRESSION_PAUSE_MAX)
-        } else if last.round.note.is_sample || self.cx.facts.target == TargetState::Idle {
+        } else if last.round.note.is_sample || self.cx.cluster_state.target == TargetState::Idle {
             0
         } else {
             PAUSE
@@ -210,20 +217,20 @@ impl<'a> ReadStage<'a> {
     }
 
     /// Returns the next round, which begins at `time`.
-    pub(super) fn request(&self, time: u64) -> RoundRequest {
-        self.request_of(self.sample(time), self.due().time)
+    pub(super) fn next_round(&self, time: u64) -> RoundRequest {
+        self.build_round(self.sample(time), self.deadlines().deadline)
     }
 
     /// Returns the next round on isolated nodes: the reads that lack answers, or else all.
-    pub(super) fn isolated_request(&self, due: u64) -> RoundRequest {
-        let missing_answers = self.last().map_or(&[][..], |it| &it.missing_answers);
+    pub(super) fn next_isolated_round(&self, due: u64) -> RoundRequest {
+        let missing_answers = self.last_round().map_or(&[][..], |it| &it.missing_answers);
         let sample = (!missing_answers.is_empty())
             .then(|| self.reads_of(&missing_answers.iter().map(|it| &it.key).collect()));
-        RoundRequest { abandoned: BTreeMap::new(), ..self.request_of(sample, due) }
+        RoundRequest { skipped_nodes: BTreeMap::new(), ..self.build_round(sample, due) }
     }
 
-    fn request_of(&self, sample: Option<Vec<Invocation>>, due: u64) -> RoundRequest {
-        let ReadStage { cx, checked, kind, .. } = *self;
+    fn build_round(&self, sample: Option<Vec<Invocation>>, due: u64) -> RoundRequest {
+        let ReadStage { cx, workload: checked, kind, .. } = *self;
         let invocations = sample.unwrap_or_else(|| self.invocations.clone());
         let mut round = Round::default();
         checked.keyspace().clone_into(&mut round.keyspace);
@@ -231,43 +238,46 @@ impl<'a> ReadStage<'a> {
         round.due = due;
         round.quiesce_ms = cx.deadlines.quiesce_ms();
         round.is_sample = invocations.len() < self.invocations.len();
-        round.held = self.held();
-        round.went_back = self.misses.went_back;
+        round.held = self.passes_in_a_row();
+        round.went_back = self.misses.has_regressed;
         if kind == RoundKind::Ordinary {
-            round.client_nodes = checked.placed(&cx.facts);
+            round.client_nodes = checked.client_nodes(&cx.cluster_state);
         }
         // Clients' nodes are drained first, and the others only if messages are missing.
         let is_first_of_queue = kind == RoundKind::Drain
-            && self.last().is_none()
+            && self.last_round().is_none()
             && checked.awaits(AwaitedData::Messages);
-        let nodes =
-            if is_first_of_queue { checked.placed(&cx.facts) } else { cx.facts.members.clone() };
+        let nodes = if is_first_of_queue {
+            checked.client_nodes(&cx.cluster_state)
+        } else {
+            cx.cluster_state.members.clone()
+        };
         RoundRequest {
-            load: checked.index,
+            workload_index: checked.index,
             round,
             invocations,
             nodes,
-            abandoned: self.abandoned(),
+            skipped_nodes: self.nodes_to_skip(),
             replica_read_markers: checked.reads_recorded_as_local(cx, kind),
         }
     }
 
     /// Returns the reads of the next round if a sample of the keys is enough, or `None` if it must read all.
     fn sample(&self, time: u64) -> Option<Vec<Invocation>> {
-        let Some(last) = self.last() else {
+        let Some(last) = self.last_round() else {
             // A trial read of one key shows whether the client supports local reads.
             let is_trial =
-                self.kind == RoundKind::Local && self.cx.facts.target == TargetState::Ready;
+                self.kind == RoundKind::Local && self.cx.cluster_state.target == TargetState::Ready;
             return is_trial.then(|| self.invocations[..1].to_vec());
         };
-        let becomes_due = !last.round.is_due() && time >= self.due().time;
+        let becomes_due = !last.round.is_past_deadline() && time >= self.deadlines().deadline;
         let is_by_key = matches!(self.kind, RoundKind::Local | RoundKind::Ordinary);
         // One key cannot tell a silent node from an unreadable key.
         let was_trial = self.own_rounds().len() == 1 && last.round.note.is_sample;
-        if self.holds() || self.misses.lacks_data || becomes_due || was_trial || !is_by_key {
+        if self.passes() || self.misses.lacks_data || becomes_due || was_trial || !is_by_key {
             return None;
         }
-        let pending = self.misses.keys.iter().map(|(key, _)| key);
+        let pending = self.misses.pending_keys.iter().map(|(key, _)| key);
         Some(self.reads_of(&pending.chain(last.missing_answers.iter().map(|it| &it.key)).collect()))
     }
 
@@ -278,19 +288,21 @@ impl<'a> ReadStage<'a> {
 
     /// Returns the nodes that have been silent for `timeouts.final-reads`, unless the stage waits for them.
     /// Each has the error with which its silence began.
-    fn abandoned(&self) -> BTreeMap<String, String> {
+    fn nodes_to_skip(&self) -> BTreeMap<String, String> {
         let is_waiting = |last: &RoundAnswers<'_>| {
             self.answers_awaited_until().is_some() || self.misses.lacks_data && last.awaits_recovery
         };
-        let Some(last) = self.last().filter(|it| !is_waiting(it)) else { return BTreeMap::new() };
+        let Some(last) = self.last_round().filter(|it| !is_waiting(it)) else {
+            return BTreeMap::new();
+        };
         let abandon = |node: &String| {
             let silence =
-                self.own_rounds().iter().rev().take_while(|it| it.silent.contains_key(node));
+                self.own_rounds().iter().rev().take_while(|it| it.silent_nodes.contains_key(node));
             let first = silence.last()?;
-            let has_had_time = last.ended - first.round.began >= self.cx.deadlines.silence;
-            has_had_time.then(|| (node.clone(), first.silent[node].clone()))
+            let has_had_time = last.ended - first.round.began >= self.cx.deadlines.silence_timeout;
+            has_had_time.then(|| (node.clone(), first.silent_nodes[node].clone()))
         };
-        last.silent.keys().filter_map(abandon).collect()
+        last.silent_nodes.keys().filter_map(abandon).collect()
     }
 
     /// Returns the note that replaces local reads (of a node's own copy) with ordinary client reads, if the client does
@@ -299,31 +311,32 @@ impl<'a> ReadStage<'a> {
         if self.kind != RoundKind::Local {
             return None;
         }
-        let keyspace = self.checked.keyspace();
+        let keyspace = self.workload.keyspace();
         let copies = self.rounds.iter().map(|it| it.copies).max()?;
         if copies == 0 {
             let has_unsupported_error = self.rounds.iter().any(|it| it.has_unsupported_error);
-            let has_substitute = has_unsupported_error && self.checked.has_ordinary_reads;
-            let is_demanded = self.checked.demands_local_reads;
-            return has_substitute.then(|| local_reads::unsupported(keyspace, is_demanded));
+            let has_substitute = has_unsupported_error && self.workload.has_ordinary_reads;
+            let is_demanded = self.workload.demands_local_reads;
+            return has_substitute.then(|| local_reads::unsupported_note(keyspace, is_demanded));
         }
         // If nodes do reject keys that they do not own, an extra answer comes from a fallback replica with a copy.
         let knows_owners = self.cx.isolated_reads.is_none()
             && self.rounds.iter().any(|it| it.has_not_replica_error);
-        let replicas = self.checked.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
+        let replicas =
+            self.workload.declared_replicas.filter(|it| copies > *it && !knows_owners)?;
         Some(local_reads::unknown_replicas_note(keyspace, copies, replicas))
     }
 
     /// Returns the note that voids the latest round's deadline, if its client reads showed a violation while the
     /// machine stalled the nodes. They may then have marked each other down, which explains a stale read.
     pub(super) fn starved_round_note(&self, now: CurrentTime) -> Option<Limits> {
-        let keyspace = self.checked.keyspace();
-        let round = self.last()?.round;
+        let keyspace = self.workload.keyspace();
+        let round = self.last_round()?.round;
         let stalled =
-            nanos(now.lost).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));
+            nanos(now.stall_time).saturating_sub(nanos(Duration::from_millis(round.note.lost_ms)));
         let is_starved = self.kind == RoundKind::Ordinary
             && self.misses.is_violated
-            && round.is_due()
+            && round.is_past_deadline()
             && !self.cx.rounds.lacks_local_reads(keyspace)
             && stalled >= STARVATION_MIN.max((now.time - round.began) / 4);
         is_starved.then(|| Limits { starved_round: Some(keyspace.to_owned()), ..Limits::default() })
@@ -331,11 +344,14 @@ impl<'a> ReadStage<'a> {
 
     /// Whether to repair again, because copies differ by an indeterminate update that appeared after the last repair.
     pub(super) fn needs_repair(&self) -> bool {
-        let Some((repaired_at, last)) = self.cx.repaired_at.zip(self.last()) else { return false };
+        let Some((repaired_at, last)) = self.cx.repaired_at.zip(self.last_round()) else {
+            return false;
+        };
         let is_new = |due: u64| {
             due > last.round.note.due && self.cx.deadlines.quiesce_start(due) > repaired_at
         };
-        last.round.began > repaired_at && self.misses.keys.iter().any(|(_, due)| is_new(*due))
+        last.round.began > repaired_at
+            && self.misses.pending_keys.iter().any(|(_, due)| is_new(*due))
     }
 
     pub(super) fn has_misses(&self) -> bool {
@@ -347,11 +363,11 @@ impl<'a> ReadStage<'a> {
     }
 
     pub(super) fn differing_key(&self) -> Option<&str> {
-        self.misses.differing.as_deref()
+        self.misses.differing_key.as_deref()
     }
 
     pub(super) fn has_pending_keys(&self) -> bool {
-        !self.misses.keys.is_empty()
+        !self.misses.pending_keys.is_empty()
     }
 
     pub(super) fn lacks_data(&self) -> bool {

@@ -11,14 +11,14 @@ use plan::targets::IsolatedRead;
 use workloads::{Invocation, Workload};
 
 use super::RuleContext;
-use crate::clients::local_reads::{INFERRED, ISOLATED_READ_VERSION};
-use crate::clients::{final_transactions, needs_all_replicas, start_drain};
+use crate::clients::local_reads::{INFERRED_VERSION, ISOLATED_READ_VERSION};
+use crate::clients::{final_transactions, first_drain_operations, needs_all_replicas};
 use crate::evidence::workload_history::WorkloadHistory;
 
 pub(crate) struct CheckedWorkload {
     /// The workload's position in the suite.
     pub(super) index: usize,
-    pub(crate) workload: Arc<dyn Workload>,
+    pub(crate) inner: Arc<dyn Workload>,
     checkers: Vec<Box<dyn Checker>>,
     /// What each checker needs from the final reads.
     needs: Vec<Needs>,
@@ -53,22 +53,22 @@ impl CheckedWorkload {
             declared_replicas: target.info.declared_replicas,
             needs_all_replicas: needs_all_replicas(&*workload),
             has_ordinary_reads: workload.describe().operations.contains(&Function::Read),
-            placement: suite.nodes_of(&config.placement),
-            workload,
+            placement: suite.nodes_for_placement(&config.placement),
+            inner: workload,
         }
     }
 
     pub(crate) fn keyspace(&self) -> &str {
-        self.workload.describe().keyspace
+        self.inner.describe().keyspace
     }
 
     /// Returns what a round of this `kind` sends to each node: nothing if the workload has no such stage.
     pub(super) fn invocations(&self, cx: &RuleContext<'_>, kind: RoundKind) -> Vec<Invocation> {
         let history = cx.history;
-        let local = self.workload.describe().replica_reads(&history.keys(self.keyspace()));
-        let transactions = || final_transactions(&*self.workload, history);
+        let local = self.inner.describe().replica_reads(&history.keys(self.keyspace()));
+        let transactions = || final_transactions(&*self.inner, history);
         // A replica that may still lag would answer a transaction with stale data, which is no violation.
-        let has_had_time = cx.facts.target != TargetState::Unsettled
+        let has_had_time = cx.cluster_state.target != TargetState::Unsettled
             && (cx.is_quiescent == Some(true) || self.was_compared_in_time(cx));
         match kind {
             RoundKind::Local if cx.rounds.lacks_local_reads(self.keyspace()) => Vec::new(),
@@ -77,7 +77,7 @@ impl CheckedWorkload {
             RoundKind::Comparison if cx.must_compare_replicas() => transactions(),
             RoundKind::Ordinary if self.needs_ordinary_reads(cx) => as_ordinary(local),
             RoundKind::Transactions if has_had_time => transactions(),
-            RoundKind::Drain if has_had_time => start_drain(&*self.workload, history),
+            RoundKind::Drain if has_had_time => first_drain_operations(&*self.inner, history),
             _ => Vec::new(),
         }
     }
@@ -85,7 +85,9 @@ impl CheckedWorkload {
     /// Whether the latest comparison of replicas, if any, found equal replies or began after the convergence deadline.
     fn was_compared_in_time(&self, cx: &RuleContext<'_>) -> bool {
         let latest = cx.rounds_of(self).filter_map(|it| Some((it, it.comparison.as_ref()?))).last();
-        latest.is_none_or(|(round, (_, result))| result.differing.is_none() || round.is_due())
+        latest.is_none_or(|(round, (_, result))| {
+            result.differing.is_none() || round.is_past_deadline()
+        })
     }
 
     fn needs_ordinary_reads(&self, cx: &RuleContext<'_>) -> bool {
@@ -103,16 +105,21 @@ impl CheckedWorkload {
         kind: RoundKind,
     ) -> BTreeMap<String, &'static str> {
         if kind == RoundKind::Local && cx.isolated_reads == Some(IsolatedRead::Read) {
-            return cx.facts.members.iter().map(|it| (it.clone(), ISOLATED_READ_VERSION)).collect();
+            return cx
+                .cluster_state
+                .members
+                .iter()
+                .map(|it| (it.clone(), ISOLATED_READ_VERSION))
+                .collect();
         }
         let mut nodes =
-            if kind == RoundKind::Ordinary { cx.facts.members.clone() } else { Vec::new() };
+            if kind == RoundKind::Ordinary { cx.cluster_state.members.clone() } else { Vec::new() };
         if cx.is_crash_state() || self.awaits(AwaitedData::Elements) {
-            let placed = self.placed(&cx.facts);
+            let placed = self.client_nodes(&cx.cluster_state);
             nodes.retain(|node| !placed.contains(node));
         }
         let lacks_local_reads = cx.rounds.lacks_local_reads(self.keyspace());
-        let version = if lacks_local_reads { INFERRED } else { Operation::ORDINARY_READ };
+        let version = if lacks_local_reads { INFERRED_VERSION } else { Operation::ORDINARY_READ };
         nodes.into_iter().map(|node| (node, version)).collect()
     }
 
@@ -145,7 +152,7 @@ impl CheckedWorkload {
     }
 
     /// Returns the members that the workload's clients may use. If those have all left the cluster, they may use any.
-    pub(super) fn placed(&self, facts: &FinalReadsBegin) -> Vec<String> {
+    pub(super) fn client_nodes(&self, facts: &FinalReadsBegin) -> Vec<String> {
         let mut placed = facts.members.clone();
         placed.retain(|node| self.placement.contains(node));
         if placed.is_empty() { facts.members.clone() } else { placed }
@@ -158,9 +165,9 @@ impl CheckedWorkload {
     /// Returns the members that seem to reject the workload because they are not the leader: another node serves it
     /// now, and they are not `peers`, the nodes that served it concurrently before the faults.
     pub(crate) fn followers(&self, facts: &FinalReadsBegin, history: &History) -> Vec<String> {
-        let workload_history = WorkloadHistory::new(&*self.workload, history);
+        let workload_history = WorkloadHistory::new(&*self.inner, history);
         let serving = workload_history.serving_nodes();
-        if !self.placed(facts).iter().any(|node| serving.contains(&**node)) {
+        if !self.client_nodes(facts).iter().any(|node| serving.contains(&**node)) {
             return Vec::new();
         }
         let mut followers = facts.members.clone();

@@ -1,7 +1,7 @@
 //! Servers that have had a wrong verdict, and the limits of the rule.
 
 use checker::notes::TargetState;
-use checker::{Property, Rounds, Terms, Value, Verdict};
+use checker::{CheckSettings, Property, Rounds, Value, Verdict};
 
 use super::run::{Outcome, RECOVERY, Scenario};
 use super::server::{Data, Node, QUIESCE, Routing, Server, State, Update};
@@ -169,7 +169,8 @@ fn checkers_of_every_read_give_an_ordinary_final_read_no_time() {
             check(&scenario, Verdict::Valid);
             scenario.server.nodes[2].cache = QUIESCE / 2;
             let history = check(&scenario, Verdict::Invalid).history;
-            let proof = Property::Linearizability.certificate(&history, &Terms::default()).unwrap();
+            let proof =
+                Property::Linearizability.certificate(&history, &CheckSettings::default()).unwrap();
             assert_eq!(checker::certificate::verify(&history, &proof).unwrap(), Verdict::Invalid);
         }
     }
@@ -199,7 +200,7 @@ fn no_later_read_clears_a_miss_that_was_due_even_without_the_plan() {
     let outcome = check(&registers(&[write(0, 1, [0, 0, QUIESCE + 30])]), Verdict::Invalid);
     let last = outcome.history.operations().last().unwrap();
     assert_eq!((last.node.as_deref(), last.reply()), (Some("n3"), Some(&Value::Int(1))));
-    let checkers = checker::for_history(&outcome.history, &Terms::default());
+    let checkers = checker::for_history(&outcome.history, &CheckSettings::default());
     let findings = checker::check_all(&outcome.history, &checkers);
     let invalid = findings.iter().filter(|it| it.verdict() == Verdict::Invalid);
     assert_eq!(invalid.map(|it| &it.checker).collect::<Vec<_>>(), EVENTUAL);

@@ -51,10 +51,10 @@ impl Simulation<'_> {
             if !node.answers(self.server_time()) {
                 let history = self.history().unwrap();
                 let responses =
-                    ResponseBaseline::of(&history, "k0", Duration::from_millis(SILENCE));
+                    ResponseBaseline::from_history(&history, "k0", Duration::from_millis(SILENCE));
                 let request = Unserved { node: format!("n{}", index + 1), ..Unserved::default() };
-                let silence = responses.silence(request, RequestFailure::TimedOut).unwrap();
-                let note = silence.note(self.plan.suite.must_recover);
+                let silence = responses.detect_silence(request, RequestFailure::TimedOut).unwrap();
+                let note = silence.to_event(self.plan.suite.must_recover);
                 self.events.push(Event { time: self.time * MS, ..note });
             }
         }

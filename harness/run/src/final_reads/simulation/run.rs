@@ -21,7 +21,7 @@ use workloads::{Completion, Invocation};
 use super::requests::{first_read, request_of};
 use super::server::{Data, QUIESCE, Routing, Server};
 use crate::checking::derive_findings;
-use crate::clients::worker::{complete, invoked};
+use crate::clients::worker::{apply_completion, invoke_event};
 use crate::final_reads::rule::{CurrentTime, FinalReadRule, RoundRequest, WaitRequest};
 use crate::final_reads::shell::{FinalReader, execute};
 use crate::final_reads::{comparison, drain};
@@ -165,10 +165,11 @@ impl Simulation<'_> {
         invocation: &Invocation,
         completion: Completion,
     ) {
-        let mut event = invoked(self.events.len() as u32, &format!("n{}", node + 1), invocation);
+        let mut event =
+            invoke_event(self.events.len() as u32, &format!("n{}", node + 1), invocation);
         self.events.push(Event { time: self.time * MS, ..event.clone() });
         self.advance_to(self.time + 1);
-        complete(&mut event, completion);
+        apply_completion(&mut event, completion);
         self.events.push(Event { time: self.time * MS, ..event });
     }
 
@@ -273,15 +274,16 @@ impl Simulation<'_> {
     fn compare(&mut self, request: &RoundRequest) {
         let mut replies = Vec::new();
         for (node, name) in request.nodes.iter().enumerate() {
-            let values =
-                request.invocations.iter().map(|it| match self.answer(request.load, node, it) {
+            let values = request.invocations.iter().map(|it| {
+                match self.answer(request.workload_index, node, it) {
                     Some(Completion::Ok(value, _)) => Some(value),
                     _ => None,
-                });
+                }
+            });
             replies.push((name.clone(), values.collect()));
             self.advance_to(self.time + 1);
         }
-        let workload = self.plan.suite.workloads[request.load].workload.build();
+        let workload = self.plan.suite.workloads[request.workload_index].workload.build();
         let history = self.history().unwrap();
         self.note(&comparison::compare(&*workload, &history, &request.invocations, &replies));
     }
@@ -289,13 +291,17 @@ impl Simulation<'_> {
     /// Sends the reads of a round to one node.
     fn send(&mut self, request: &RoundRequest, node: usize) {
         let name = &request.nodes[node];
-        let workload = self.plan.suite.workloads[request.load].workload.build();
+        let workload = self.plan.suite.workloads[request.workload_index].workload.build();
         let follow_up = drain::follow_up_generator(&*workload, self.events.len(), 1);
-        let mut is_unreachable = request.abandoned.contains_key(name)
+        let mut is_unreachable = request.skipped_nodes.contains_key(name)
             || self.scenario.server.nodes[node].has_crashed(self.server_time());
         let mut pending = request.invocations.clone();
         while let Some(mut read) = pending.pop() {
-            let answer = if is_unreachable { None } else { self.answer(request.load, node, &read) };
+            let answer = if is_unreachable {
+                None
+            } else {
+                self.answer(request.workload_index, node, &read)
+            };
             if answer.is_none() && !std::mem::replace(&mut is_unreachable, true) {
                 self.advance_to(self.time + SILENCE);
             }
@@ -322,7 +328,7 @@ impl FinalReader for Simulation<'_> {
     }
 
     fn now(&mut self) -> CurrentTime {
-        CurrentTime { time: self.time * MS, lost: Duration::from_millis(self.lost()) }
+        CurrentTime { time: self.time * MS, stall_time: Duration::from_millis(self.lost()) }
     }
 
     fn record(&mut self, note: Event) -> Result<()> {

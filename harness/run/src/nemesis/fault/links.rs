@@ -9,7 +9,7 @@ use cluster::LinkStatistics;
 use plan::fault::Impaired;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
-use sandbox::network::fabric::Carried;
+use sandbox::network::fabric::LinkCounters;
 use serde_json::json;
 
 use super::Evidence;
@@ -31,9 +31,9 @@ pub fn measure_links(
     after: &LinkStatistics,
     evidence: &mut Evidence,
 ) {
-    let sum = carried_by(&impaired.links, before, after);
+    let sum = sum_increase(&impaired.links, before, after);
     evidence.set_effective(shows_impairment(&impaired.how, &sum));
-    for (name, value) in describe(&sum) {
+    for (name, value) in named_measurements(&sum) {
         evidence.note(name, value);
     }
 }
@@ -42,8 +42,9 @@ pub fn measure_links(
 ///
 /// *Errors*: if the counters prove that the configured impairment was not applied.
 pub(crate) fn measure_wan(wan: &Impaired, carried: &LinkStatistics) -> Result<Wan> {
-    let sum = carried_by(&wan.links, &LinkStatistics::new(), carried);
-    let note = Wan(describe(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
+    let sum = sum_increase(&wan.links, &LinkStatistics::new(), carried);
+    let note =
+        Wan(named_measurements(&sum).into_iter().map(|(name, it)| (name.to_owned(), it)).collect());
     if lacks_expected_effect(&wan.how, &sum) {
         bail!("the links did not show the impairment {}: {}", wan.how, json!(note));
     }
@@ -51,7 +52,7 @@ pub(crate) fn measure_wan(wan: &Impaired, carried: &LinkStatistics) -> Result<Wa
 }
 
 /// Returns the measurements with their names, without those that are zero.
-fn describe(sum: &Carried) -> Vec<(&'static str, u64)> {
+fn named_measurements(sum: &LinkCounters) -> Vec<(&'static str, u64)> {
     let counts = [
         ("packets", sum.packets),
         ("packets lost", sum.lost),
@@ -66,19 +67,23 @@ fn describe(sum: &Carried) -> Vec<(&'static str, u64)> {
 }
 
 /// Returns the increase of the counters between two readings, summed over `links`.
-fn carried_by(links: &Grudge, before: &LinkStatistics, after: &LinkStatistics) -> Carried {
+fn sum_increase(links: &Grudge, before: &LinkStatistics, after: &LinkStatistics) -> LinkCounters {
     let read = |reading: &LinkStatistics, link: &(String, String)| {
         reading.get(link).copied().unwrap_or_default()
     };
-    links.pairs().fold(Carried::default(), |sum, (from, to)| {
+    links.pairs().fold(LinkCounters::default(), |sum, (from, to)| {
         let link = (from.to_owned(), to.to_owned());
-        let difference = combined(read(after, &link), read(before, &link), u64::saturating_sub);
-        combined(sum, difference, u64::saturating_add)
+        let difference = zip_counters(read(after, &link), read(before, &link), u64::saturating_sub);
+        zip_counters(sum, difference, u64::saturating_add)
     })
 }
 
-fn combined(left: Carried, right: Carried, combine: fn(u64, u64) -> u64) -> Carried {
-    Carried {
+fn zip_counters(
+    left: LinkCounters,
+    right: LinkCounters,
+    combine: fn(u64, u64) -> u64,
+) -> LinkCounters {
+    LinkCounters {
         packets: combine(left.packets, right.packets),
         lost: combine(left.lost, right.lost),
         duplicated: combine(left.duplicated, right.duplicated),
@@ -93,7 +98,7 @@ fn combined(left: Carried, right: Carried, combine: fn(u64, u64) -> u64) -> Carr
 }
 
 /// Returns whether the measurements show the requested impairment: at least one effect, and no effect that is missing.
-fn shows_impairment(impairment: &Impairment, sum: &Carried) -> bool {
+fn shows_impairment(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let mean = mean_delay(sum);
     let delay_min = if impairment.reorder > 0.0 {
         half_of_delay(impairment)
@@ -124,7 +129,7 @@ fn shows_impairment(impairment: &Impairment, sum: &Carried) -> bool {
 ///
 /// Rare effects may not occur in a short time, duplicates may be dropped because a queue is full,
 /// and a packet that skips the delay overtakes others only if there are any.
-fn lacks_expected_effect(impairment: &Impairment, sum: &Carried) -> bool {
+fn lacks_expected_effect(impairment: &Impairment, sum: &LinkCounters) -> bool {
     let delayed_packets = sum.delivered as f64 * (1.0 - impairment.reorder);
     let lacks_delay =
         delayed_packets > CERTAIN_COUNT_MIN && mean_delay(sum) < half_of_delay(impairment);
@@ -145,7 +150,7 @@ fn half_of_delay(impairment: &Impairment) -> Duration {
     impairment.delay.mul_f64((1.0 - impairment.reorder) / 2.0)
 }
 
-fn mean_delay(sum: &Carried) -> Duration {
+fn mean_delay(sum: &LinkCounters) -> Duration {
     Duration::from_micros(sum.delay_us.checked_div(sum.delivered).unwrap_or(0))
 }
 
@@ -156,14 +161,14 @@ mod tests {
     #[test]
     fn an_impairment_is_credited_with_what_its_own_links_showed_meanwhile() {
         let link = |from: &str, to: &str| (from.to_owned(), to.to_owned());
-        let carried = |packets, lost| Carried { packets, lost, ..Carried::default() };
+        let carried = |packets, lost| LinkCounters { packets, lost, ..LinkCounters::default() };
         let before = LinkStatistics::from([(link("n1", "n2"), carried(10, 3))]);
         let after = LinkStatistics::from([
             (link("n1", "n2"), carried(25, 4)),
             (link("n2", "n1"), carried(9, 9)),
         ]);
         let links = Grudge::one_way(&["n1".to_owned()], &["n2".to_owned()]);
-        assert_eq!(carried_by(&links, &before, &after), carried(15, 1));
+        assert_eq!(sum_increase(&links, &before, &after), carried(15, 1));
     }
 
     #[test]
@@ -171,7 +176,8 @@ mod tests {
         let links = Grudge::split(&[vec!["n1".to_owned()], vec!["n2".to_owned()]]);
         let wan = Impaired { links, how: Impairment::slow() };
         let measured = |delay_us| {
-            let sum = Carried { packets: 50, delivered: 50, delay_us, ..Carried::default() };
+            let sum =
+                LinkCounters { packets: 50, delivered: 50, delay_us, ..LinkCounters::default() };
             measure_wan(&wan, &LinkStatistics::from([(("n1".to_owned(), "n2".to_owned()), sum)]))
         };
         let note = measured(50 * 50_000).expect("as slow as it should be");
@@ -183,15 +189,19 @@ mod tests {
     #[test]
     fn a_high_rate_has_an_effect_only_on_traffic_that_exceeds_it() {
         let impairment = Impairment { rate: Some(1_000_000_000), ..Impairment::default() };
-        let light =
-            Carried { packets: 100, delivered: 100, delay_us: 100 * 60, ..Carried::default() };
+        let light = LinkCounters {
+            packets: 100,
+            delivered: 100,
+            delay_us: 100 * 60,
+            ..LinkCounters::default()
+        };
         assert!(!shows_impairment(&impairment, &light));
-        assert!(shows_impairment(&impairment, &Carried { throttled: 30, ..light }));
+        assert!(shows_impairment(&impairment, &LinkCounters { throttled: 30, ..light }));
     }
 
     #[test]
     fn the_losses_of_an_overlapping_fault_are_no_evidence() {
-        let sum = Carried { packets: 100, lost: 50, delivered: 50, ..Carried::default() };
+        let sum = LinkCounters { packets: 100, lost: 50, delivered: 50, ..LinkCounters::default() };
         let shows = |loss| shows_impairment(&Impairment { loss, ..Impairment::default() }, &sum);
         assert_eq!([0.5, 1e-9].map(shows), [true, false]);
     }
@@ -200,27 +210,37 @@ mod tests {
     fn packets_sent_ahead_are_not_expected_to_be_late() {
         let impairment =
             Impairment { delay: Duration::from_millis(20), reorder: 0.9, ..Impairment::default() };
-        let one_late =
-            Carried { delivered: 21, delay_us: 20_000, overtaken: 1, ..Carried::default() };
+        let one_late = LinkCounters {
+            delivered: 21,
+            delay_us: 20_000,
+            overtaken: 1,
+            ..LinkCounters::default()
+        };
         assert!(shows_impairment(&impairment, &one_late));
-        let none_late =
-            Carried { delivered: 400, delay_us: 400 * 50, overtaken: 1, ..Carried::default() };
+        let none_late = LinkCounters {
+            delivered: 400,
+            delay_us: 400 * 50,
+            overtaken: 1,
+            ..LinkCounters::default()
+        };
         assert!(
             !shows_impairment(&impairment, &none_late),
             "without reordering, about forty packets should have been late"
         );
-        let mostly_late = Carried { delivered: 5, delay_us: 4 * 20_000, ..Carried::default() };
+        let mostly_late =
+            LinkCounters { delivered: 5, delay_us: 4 * 20_000, ..LinkCounters::default() };
         assert!(shows_impairment(&Impairment { reorder: 0.1, ..impairment }, &mostly_late));
     }
 
     #[test]
     fn a_link_without_packets_and_one_that_was_not_late_have_shown_nothing() {
-        let sum = |delivered, delay_us| Carried { delivered, delay_us, ..Carried::default() };
+        let sum =
+            |delivered, delay_us| LinkCounters { delivered, delay_us, ..LinkCounters::default() };
         assert!(!shows_impairment(&Impairment::slow(), &sum(0, 0)));
         assert!(!shows_impairment(&Impairment::slow(), &sum(10, 10 * 39_000)));
         assert!(shows_impairment(&Impairment::slow(), &sum(10, 10 * 51_000)));
         assert!(!shows_impairment(&Impairment::flaky(), &sum(10, 500)), "no packet was lost");
-        assert!(shows_impairment(&Impairment::flaky(), &Carried { lost: 1, ..sum(10, 500) }));
+        assert!(shows_impairment(&Impairment::flaky(), &LinkCounters { lost: 1, ..sum(10, 500) }));
         let both = Impairment { duplicate: 0.1, ..Impairment::slow() };
         assert!(
             shows_impairment(&both, &sum(100, 100 * 51_000)),
@@ -230,18 +250,18 @@ mod tests {
             !shows_impairment(&both, &sum(1000, 1000 * 51_000)),
             "at least one of a hundred expected duplicates must occur"
         );
-        let crowded = Carried { overflowed: 1, ..sum(1000, 1000 * 51_000) };
+        let crowded = LinkCounters { overflowed: 1, ..sum(1000, 1000 * 51_000) };
         assert!(
             shows_impairment(&both, &crowded),
             "duplicates may have been dropped by a full queue"
         );
         let late_and_lossy = Impairment { loss: 0.01, ..Impairment::slow() };
-        let punctual = Carried { lost: 1, ..sum(100, 100 * 500) };
+        let punctual = LinkCounters { lost: 1, ..sum(100, 100 * 500) };
         assert!(
             !shows_impairment(&late_and_lossy, &punctual),
             "the link lost a packet, but delayed none"
         );
-        let lost = Carried { lost: 1, ..sum(10, 500) };
+        let lost = LinkCounters { lost: 1, ..sum(10, 500) };
         assert!(
             !shows_impairment(&Impairment::slow(), &lost),
             "a lost packet does not show the requested delay"

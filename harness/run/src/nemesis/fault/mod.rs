@@ -13,7 +13,7 @@ use cluster::Cluster;
 pub use evidence::{Evidence, NOT_RUNNING, millis};
 pub use links::measure_links;
 pub(crate) use links::measure_wan;
-use on_disk::OnDisk;
+use on_disk::DiskFaultVerifier;
 use plan::fault::{Act, Fault, FaultKind, FaultTag};
 use plan::registry;
 use plan::scenario::Scenario;
@@ -76,10 +76,10 @@ pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
 /// Returns the nemesis that carries out `act`. *Requires* that it is no scenario.
 pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
-    let kind = registry::fault(act.kind()).expect("every act is of a registered kind");
+    let kind = registry::find_fault(act.kind()).expect("every act is of a registered kind");
     let nemesis = *(kind.nemesis)(act).downcast().expect("the kind is from `kind`");
-    if act.has(FaultTag::InterceptsDisk) || act.has(FaultTag::LosesDisk) {
-        return Box::new(OnDisk { nemesis, nodes: act.reserved_nodes().to_vec() });
+    if act.has_tag(FaultTag::InterceptsDisk) || act.has_tag(FaultTag::LosesDisk) {
+        return Box::new(DiskFaultVerifier { nemesis, nodes: act.reserved_nodes().to_vec() });
     }
     nemesis
 }

@@ -11,12 +11,12 @@ use plan::targets::Capability;
 use super::{Evidence, FaultContext, FaultProgress, Healed, Nemesis};
 
 /// Wraps the nemesis (injector) of a fault that affects the disks of `nodes`, and checks its effect when it ends.
-pub(super) struct OnDisk {
+pub(super) struct DiskFaultVerifier {
     pub(super) nemesis: Box<dyn Nemesis>,
     pub(super) nodes: Vec<String>,
 }
 
-impl OnDisk {
+impl DiskFaultVerifier {
     /// Marks the fault as ineffective if a node recovered from files elsewhere, or no node used its data directory.
     fn verify(&self, cluster: &mut Cluster, evidence: &mut Evidence) -> Result<()> {
         let mut misses = Vec::new();
@@ -70,14 +70,14 @@ fn has_storage_role(cluster: &mut Cluster) -> Result<bool> {
 }
 
 #[async_trait]
-impl Nemesis for OnDisk {
+impl Nemesis for DiskFaultVerifier {
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()> {
         cx.cluster.finish_restarts(&self.nodes).await?;
         // The bundled store injects disk faults in its own file layer, where they always hit its data.
         if !cx.cluster.plan.suite.cluster.supports(Capability::FileOperations) {
             self.nodes.clear();
         }
-        self.nodes.iter().try_for_each(|node| cx.cluster.disk(node)?.survey_files())?;
+        self.nodes.iter().try_for_each(|node| cx.cluster.disk(node)?.record_written_files())?;
         self.nemesis.inject(cx).await
     }
 

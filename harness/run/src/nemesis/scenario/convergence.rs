@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cluster::probe::Probe;
+use cluster::probe::NodeProbe;
 use cluster::quiescence::{compare_dependencies, quiesce};
 use cluster::tasks::JoinSet;
 use plan::targets::Capability;
@@ -40,8 +40,8 @@ impl ConvergenceQuery {
     }
 }
 
-/// Returns why `nodes` have not converged, if so. A `Probe` is a handle for querying one node.
-async fn check(nodes: BTreeMap<String, Probe>, compare_replicas: bool) -> Result<(), String> {
+/// Returns why `nodes` have not converged, if so. A `NodeProbe` is a handle for querying one node.
+async fn check(nodes: BTreeMap<String, NodeProbe>, compare_replicas: bool) -> Result<(), String> {
     tokio::time::sleep(POLL_INTERVAL).await;
     for (name, node) in &nodes {
         let health = node.check_health(nodes.len() - 1, NODE_TIMEOUT).await;
@@ -57,11 +57,11 @@ async fn check(nodes: BTreeMap<String, Probe>, compare_replicas: bool) -> Result
 
 /// Fails if two nodes claim to lead the same shard: a deposed primary may look healthy, and accept writes that it will
 /// lose. Nodes are skipped unless their client is built in, because only those clients report the shard.
-async fn check_single_leaders(nodes: &BTreeMap<String, Probe>) -> Result<(), String> {
+async fn check_single_leaders(nodes: &BTreeMap<String, NodeProbe>) -> Result<(), String> {
     let mut leaders = BTreeMap::new();
     for (name, probe) in nodes {
         let knows_shards = match probe.node.group().ready_made {
-            Some(target) => target.has_standing,
+            Some(target) => target.can_query_role,
             None => !matches!(probe.target.info.protocol, None | Some(Protocol::Command(_))),
         };
         if !knows_shards || !probe.target.supports(Capability::Leader) {

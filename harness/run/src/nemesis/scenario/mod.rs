@@ -22,14 +22,14 @@ use tokio::sync::watch;
 
 use self::round::{RoundState, ScenarioRound};
 use super::FaultScheduler;
-use super::recording::describe;
+use super::recording::fault_record;
 use crate::nemesis::fault::Evidence;
 
 #[derive(Default)]
 pub(super) struct Scenarios {
     pub(super) active: BTreeMap<u64, ActiveScenario>,
     /// The nodes whose clients are paused.
-    paused: watch::Sender<BTreeSet<String>>,
+    paused_nodes: watch::Sender<BTreeSet<String>>,
     /// Whether a scenario has ended without completing a round. The verdict is then Unknown at best, and the cluster
     /// may be beyond repair, so later scenarios get no extra time.
     has_given_up: bool,
@@ -43,15 +43,15 @@ struct RoundContext<'a> {
 pub(super) struct ActiveScenario {
     fault: PlannedFault,
     round: ScenarioRound,
-    completed: usize,
+    completed_rounds: usize,
     /// For each round that ended early, the reason.
-    abandoned: Vec<String>,
+    abandon_reasons: Vec<String>,
 }
 
 impl FaultScheduler {
     /// Returns the nodes whose clients must not begin an operation.
     pub(crate) fn paused_clients(&self) -> watch::Receiver<BTreeSet<String>> {
-        self.scenarios.paused.subscribe()
+        self.scenarios.paused_nodes.subscribe()
     }
 
     pub(crate) fn has_active_scenario(&self) -> bool {
@@ -61,21 +61,26 @@ impl FaultScheduler {
     /// Whether `fault` is an active scenario that has not completed a round yet, and may get extra time to do so.
     pub(crate) fn awaits_first_round(&self, fault: u64) -> bool {
         let scenario = self.scenarios.active.get(&fault);
-        scenario.is_some_and(|scenario| scenario.completed == 0 && !self.scenarios.has_given_up)
+        scenario
+            .is_some_and(|scenario| scenario.completed_rounds == 0 && !self.scenarios.has_given_up)
     }
 
     /// Whether the scenario `fault`, which is `waited` past its planned end, may continue in order to complete a round.
     pub(crate) fn is_in_overtime(&self, fault: u64, waited: Duration) -> bool {
         let scenario = self.scenarios.active.get(&fault).filter(|_| self.awaits_first_round(fault));
-        scenario.and_then(|it| it.round.act.overtime).is_some_and(|limit| waited < limit)
+        scenario.and_then(|it| it.round.scenario.overtime).is_some_and(|limit| waited < limit)
     }
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
         let round = ScenarioRound::new(fault.spec, Arc::new(act), 0);
-        let scenario =
-            ActiveScenario { fault: fault.clone(), round, completed: 0, abandoned: Vec::new() };
+        let scenario = ActiveScenario {
+            fault: fault.clone(),
+            round,
+            completed_rounds: 0,
+            abandon_reasons: Vec::new(),
+        };
         self.scenarios.active.insert(fault.fault, scenario);
-        self.record_begin(Kind::Info, describe(fault))
+        self.record_begin(Kind::Info, fault_record(fault))
     }
 
     /// Executes the steps that are ready. Scenarios overlap only in hand-edited plans, and then run one after another.
@@ -91,10 +96,14 @@ impl FaultScheduler {
     /// Ends the scenario with this fault number, if there is an active one.
     pub(super) async fn end_scenario(&mut self, cluster: &mut Cluster, number: u64) -> Result<()> {
         let Some(mut scenario) = self.scenarios.active.remove(&number) else { return Ok(()) };
-        self.scenarios.has_given_up |= scenario.completed == 0;
+        self.scenarios.has_given_up |= scenario.completed_rounds == 0;
         // The time limit always interrupts the last round. Report that only if it was stuck or none completed.
-        if scenario.completed == 0 || scenario.round.time_in_step() > scenario.fault.lasting / 3 {
-            scenario.abandoned.push(format!("`lasting` ran out {}", scenario.round.position(self)));
+        if scenario.completed_rounds == 0
+            || scenario.round.time_in_step() > scenario.fault.lasting / 3
+        {
+            scenario
+                .abandon_reasons
+                .push(format!("`lasting` ran out {}", scenario.round.describe_progress(self)));
         }
         scenario.round.heal(&mut RoundContext { cluster, scheduler: self }).await?;
         scenario.record_end(self)
@@ -106,8 +115,8 @@ impl FaultScheduler {
     }
 
     /// Returns the reason if `fault` was requested, but is not safe to inject yet.
-    fn wait_reason(&self, fault: u64) -> Option<&str> {
-        self.waiting.get(&fault).map(|(_, why)| why.as_str())
+    fn delay_reason(&self, fault: u64) -> Option<&str> {
+        self.delayed.get(&fault).map(|(_, why)| why.as_str())
     }
 }
 
@@ -116,20 +125,20 @@ impl ActiveScenario {
     async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
         match self.round.advance(cx).await? {
             RoundState::Waiting => return Ok(false),
-            RoundState::Completed => self.completed += 1,
-            RoundState::Abandoned(why) => self.abandoned.push(why),
+            RoundState::Completed => self.completed_rounds += 1,
+            RoundState::Abandoned(why) => self.abandon_reasons.push(why),
         }
         self.round.heal(cx).await?;
-        let number = self.completed + self.abandoned.len();
-        self.round = ScenarioRound::new(self.fault.spec, self.round.act.clone(), number);
-        Ok(!self.round.act.repeat)
+        let number = self.completed_rounds + self.abandon_reasons.len();
+        self.round = ScenarioRound::new(self.fault.spec, self.round.scenario.clone(), number);
+        Ok(!self.round.scenario.repeat)
     }
 
     fn record_end(&self, scheduler: &FaultScheduler) -> Result<()> {
-        let mut evidence = Evidence::default().with(ROUNDS_COMPLETED_KEY, self.completed);
-        evidence.set_effective(self.completed > 0);
-        if let Some(why) = self.abandoned.first() {
-            evidence.note("rounds abandoned", self.abandoned.len());
+        let mut evidence = Evidence::default().with(ROUNDS_COMPLETED_KEY, self.completed_rounds);
+        evidence.set_effective(self.completed_rounds > 0);
+        if let Some(why) = self.abandon_reasons.first() {
+            evidence.note("rounds abandoned", self.abandon_reasons.len());
             evidence.note(FaultWindow::REASON, why);
             evidence.note_unchecked(&format!("a round of the scenario {}: {why}", self.fault.act));
         }

@@ -20,7 +20,7 @@ pub(super) fn put_leader_first(
     cx: &RoundContext<'_>,
 ) -> Result<(), &'static str> {
     let leader = query.poll(cx.cluster, &bindings.order)?;
-    let faulted = cx.scheduler.held_nodes();
+    let faulted = cx.scheduler.reserved_nodes();
     let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
     let is_led_by_other = |node: &String| {
         !role(node).contains(&leader) && query.leaders.iter().any(|it| role(node).contains(it))

@@ -46,12 +46,12 @@ pub(super) struct ScenarioRound {
     /// The index of the scenario among the suite's faults.
     entry: usize,
     number: usize,
-    pub(super) act: Arc<ScenarioAct>,
+    pub(super) scenario: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
     /// Empty until the round has begun.
     pub(super) bindings: NodeBindings,
-    leader: LeaderQuery,
+    leader_query: LeaderQuery,
     /// The index of the current step.
     step: usize,
     step_started_at: Instant,
@@ -60,7 +60,7 @@ pub(super) struct ScenarioRound {
     listener: Option<TriggerListener>,
     pub(super) faults: Vec<StepFault>,
     /// The numbers of the faults that have ended, by a `stop` step or because their duration was over.
-    pub(super) stopped: Vec<u64>,
+    pub(super) stopped_faults: Vec<u64>,
 }
 
 /// A fault that a step has drawn. The times in `planned` are relative to `drawn_at`.
@@ -81,33 +81,33 @@ impl ScenarioRound {
             shuffled_nodes: shuffled(&act.nodes, &mut rng),
             entry,
             number,
-            act,
+            scenario: act,
             rng,
             bindings,
-            leader,
+            leader_query: leader,
             step: 0,
             step_started_at,
             sleep_fraction,
             listener,
             faults,
-            stopped,
+            stopped_faults: stopped,
         }
     }
 
     /// Executes steps until one has to wait. After the last step, waits until all faults with a duration have ended.
     pub(super) async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<RoundState> {
-        if self.bindings.order.is_empty() && !self.bind(cx) {
+        if self.bindings.order.is_empty() && !self.try_bind(cx) {
             return Ok(RoundState::Waiting);
         }
         self.apply_due_faults(cx).await?;
-        let act = self.act.clone();
+        let act = self.scenario.clone();
         while let Some(step) = act.steps.get(self.step) {
             match self.take_step(step, cx).await {
                 Ok(true) => self.next_step(),
                 Ok(false) => return Ok(RoundState::Waiting),
                 Err(error) => {
                     let why: ImpossibleStep = error.downcast()?;
-                    let position = self.position(cx.scheduler);
+                    let position = self.describe_progress(cx.scheduler);
                     return Ok(RoundState::Abandoned(format!("{why} {position}")));
                 }
             }
@@ -123,19 +123,19 @@ impl ScenarioRound {
     }
 
     pub(super) fn steps_mut(&mut self) -> &mut Vec<ScenarioStep> {
-        &mut Arc::make_mut(&mut self.act).steps
+        &mut Arc::make_mut(&mut self.scenario).steps
     }
 
     /// Heals the remaining faults, the latest first, and resumes all clients.
     pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
-        let is_cut_short = self.step < self.act.steps.len();
+        let is_cut_short = self.step < self.scenario.steps.len();
         while let Some(fault) = self.faults.pop() {
             if is_cut_short || fault.source.has_duration {
                 cx.scheduler.annotate(fault.planned.fault, FaultWindow::OPTIONAL, true);
             }
             cx.scheduler.end_fault(cx.cluster, fault.planned.fault).await?;
         }
-        cx.scheduler.scenarios.paused.send_modify(BTreeSet::clear);
+        cx.scheduler.scenarios.paused_nodes.send_modify(BTreeSet::clear);
         Ok(())
     }
 
@@ -144,16 +144,18 @@ impl ScenarioRound {
     }
 
     /// Describes how far the round has come.
-    pub(super) fn position(&self, scheduler: &FaultScheduler) -> String {
-        let delay = self.faults.iter().find_map(|fault| scheduler.wait_reason(fault.planned.fault));
+    pub(super) fn describe_progress(&self, scheduler: &FaultScheduler) -> String {
+        let delay =
+            self.faults.iter().find_map(|fault| scheduler.delay_reason(fault.planned.fault));
         let delay = delay.map_or_default(|why| format!(": {why}"));
-        match self.act.steps.get(self.step) {
+        match self.scenario.steps.get(self.step) {
             _ if self.bindings.order.is_empty() => {
                 "before all nodes were back and any needed leader was known".to_owned()
             }
             Some(step) => {
                 let listener = self.listener.as_ref().filter(|_| step.is_wait());
-                let progress = listener.and_then(TriggerListener::progress).unwrap_or_default();
+                let progress =
+                    listener.and_then(TriggerListener::describe_progress).unwrap_or_default();
                 format!("at steps[{}], while it {}{progress}{delay}", self.step, step.describe())
             }
             None => "before the last fault was over".to_owned(),
@@ -161,30 +163,34 @@ impl ScenarioRound {
     }
 
     /// Binds the selectors once all nodes are free of faults and any needed leader is known. Returns whether it did.
-    fn bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
+    fn try_bind(&mut self, cx: &mut RoundContext<'_>) -> bool {
         if !cx.scheduler.recovering.is_empty()
             || !cx.scheduler.reserved_or_pending_nodes().is_empty()
         {
             return false;
         }
-        let mut bindings = self.members(&self.act.steps, cx.cluster);
-        if self.act.steps.iter().any(ScenarioStep::needs_leader)
-            && put_leader_first(&mut bindings, &mut self.leader, cx).is_err()
+        let mut bindings = self.bind_among_members(&self.scenario.steps, cx.cluster);
+        if self.scenario.steps.iter().any(ScenarioStep::needs_leader)
+            && put_leader_first(&mut bindings, &mut self.leader_query, cx).is_err()
         {
             return false;
         }
-        if self.act.steps.iter().any(|it| it.awaited_role().is_some()) {
-            bindings.leaders = known_leaders(&self.leader, cx);
+        if self.scenario.steps.iter().any(|it| it.awaited_role().is_some()) {
+            bindings.leaders = known_leaders(&self.leader_query, cx);
         }
         (self.bindings, self.step_started_at) = (bindings, Instant::now());
         !self.bindings.order.is_empty()
     }
 
     /// Returns the bindings of `steps` among the current members, in the round's random order.
-    pub(super) fn members(&self, steps: &[ScenarioStep], cluster: &Cluster) -> NodeBindings {
+    pub(super) fn bind_among_members(
+        &self,
+        steps: &[ScenarioStep],
+        cluster: &Cluster,
+    ) -> NodeBindings {
         let mut members = self.shuffled_nodes.clone();
         members.retain(|node| !cluster.is_spare(node));
-        scenario::bindings(steps, members, &cluster.plan.suite)
+        scenario::initial_bindings(steps, members, &cluster.plan.suite)
     }
 
     /// Returns the bindings of `steps` with the current leader first, or why `query` has found no leader yet.
@@ -194,7 +200,7 @@ impl ScenarioRound {
         query: &mut LeaderQuery,
         cx: &RoundContext<'_>,
     ) -> Result<NodeBindings, &'static str> {
-        let mut bindings = self.members(steps, cx.cluster);
+        let mut bindings = self.bind_among_members(steps, cx.cluster);
         put_leader_first(&mut bindings, query, cx)?;
         let new_leader = self.bindings.new_leader.clone();
         let mut leaders = known_leaders(query, cx);
@@ -218,7 +224,7 @@ impl ScenarioRound {
         match step {
             ScenarioStep::Start(source) => {
                 if self.faults.last().is_none_or(|it| it.step != self.step) {
-                    self.draw(source, cx)?;
+                    self.draw_faults(source, cx)?;
                     self.apply_due_faults(cx).await?;
                 }
             }
@@ -233,11 +239,11 @@ impl ScenarioRound {
             }
             ScenarioStep::PauseClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
-                cx.scheduler.scenarios.paused.send_modify(|paused| paused.extend(nodes));
+                cx.scheduler.scenarios.paused_nodes.send_modify(|paused| paused.extend(nodes));
             }
             ScenarioStep::ResumeClients(nodes) => {
                 let nodes = nodes.nodes(&self.bindings, suite).map_err(ImpossibleStep::from)?;
-                let paused = &cx.scheduler.scenarios.paused;
+                let paused = &cx.scheduler.scenarios.paused_nodes;
                 paused.send_modify(|paused| paused.retain(|it| !nodes.contains(it)));
             }
             ScenarioStep::Await(trigger) if self.has_happened(trigger, cx)? => self.listener = None,
@@ -245,13 +251,13 @@ impl ScenarioRound {
         }
         // The scheduler delays a disk loss or membership change until it is safe. Later steps must not overtake it.
         let is_delayed = |it: &StepFault| {
-            it.step == self.step && cx.scheduler.wait_reason(it.planned.fault).is_some()
+            it.step == self.step && cx.scheduler.delay_reason(it.planned.fault).is_some()
         };
         if self.faults.iter().any(is_delayed) { self.keep_waiting() } else { Ok(true) }
     }
 
     fn keep_waiting(&self) -> Result<bool> {
-        if self.act.timeout.is_some_and(|it| self.time_in_step() > it) {
+        if self.scenario.timeout.is_some_and(|it| self.time_in_step() > it) {
             return Err(ImpossibleStep("`timeout` ran out".to_owned()).into());
         }
         Ok(false)
@@ -259,7 +265,7 @@ impl ScenarioRound {
 
     /// Listens early for the next `await`, because the steps before it may cause the log line or file operation.
     fn listen(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
-        let next = self.act.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
+        let next = self.scenario.steps[self.step..].iter().enumerate().find(|(_, it)| it.is_wait());
         if let (None, Some((distance, ScenarioStep::Await(trigger)))) = (&self.listener, next)
             && (distance == 0
                 || !matches!(trigger, Trigger::Operations { .. } | Trigger::Convergence))
@@ -274,21 +280,21 @@ impl ScenarioRound {
             return listener.has_fired(cx);
         }
         if *trigger == Trigger::Leader {
-            let mut query = std::mem::take(&mut self.leader);
+            let mut query = std::mem::take(&mut self.leader_query);
             let bindings =
-                self.bindings_around_leader(&self.act.steps[self.step + 1..], &mut query, cx);
-            self.leader = query;
+                self.bindings_around_leader(&self.scenario.steps[self.step + 1..], &mut query, cx);
+            self.leader_query = query;
             return Ok(bindings.map(|it| self.bindings = it).is_ok());
         }
         if let Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) = trigger {
             let nodes = trigger.candidates(&self.bindings, &cx.cluster.plan.suite)?;
-            let Ok(leader) = self.leader.poll(cx.cluster, &nodes) else { return Ok(false) };
+            let Ok(leader) = self.leader_query.poll(cx.cluster, &nodes) else { return Ok(false) };
             if !matches!(trigger, Trigger::LeaderOf(_)) {
                 self.bindings.new_leader = Some(leader);
             }
             return Ok(true);
         }
-        Ok(!self.stopped.iter().any(|fault| cx.scheduler.recovering.contains_key(fault)))
+        Ok(!self.stopped_faults.iter().any(|fault| cx.scheduler.recovering.contains_key(fault)))
     }
 
     /// Returns the acts that `source` will draw after `steps_before` other steps, without consuming random numbers.
@@ -309,7 +315,7 @@ impl ScenarioRound {
         if acts.is_empty() { Err(ValidationError::at(&[], "no node was free")) } else { Ok(acts) }
     }
 
-    fn draw(
+    fn draw_faults(
         &mut self,
         source: &FaultStep,
         cx: &mut RoundContext<'_>,
@@ -323,11 +329,11 @@ impl ScenarioRound {
         }
         for TimedAct { after, lasting, act } in acts {
             let fault = cx.scheduler.next_fault_number(cx.cluster);
-            cx.scheduler.annotate(fault, scenario::ROUND, self.number);
+            cx.scheduler.annotate(fault, scenario::ROUND_KEY, self.number);
             cx.scheduler.annotate(fault, FaultWindow::STEP, self.step);
             let lasting = if source.has_duration { lasting } else { Duration::MAX / 2 };
             // In a live session, logs and reports use the label by which `schism ctl` knows the fault.
-            if self.act.live_tags.is_some() {
+            if self.scenario.live_tags.is_some() {
                 cx.scheduler.annotate(fault, FaultWindow::LABEL, source.label.as_str());
             }
             if source.is_optional {
@@ -347,7 +353,7 @@ impl ScenarioRound {
     pub(super) async fn apply_due_faults(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         // The duration of a delayed fault counts from its injection.
         for fault in &mut self.faults {
-            if cx.scheduler.wait_reason(fault.planned.fault).is_some() {
+            if cx.scheduler.delay_reason(fault.planned.fault).is_some() {
                 fault.drawn_at = Instant::now();
             }
         }
@@ -373,7 +379,7 @@ impl ScenarioRound {
         while let Some(index) = self.faults.iter().position(&should_stop) {
             let fault = self.faults.remove(index).planned.fault;
             cx.scheduler.end_fault(cx.cluster, fault).await?;
-            self.stopped.push(fault);
+            self.stopped_faults.push(fault);
         }
         Ok(())
     }
@@ -381,6 +387,6 @@ impl ScenarioRound {
 
 /// Whether both faults need control of the same process.
 pub(super) fn are_conflicting(act: &Act, other: &Act) -> bool {
-    let can_share = act.has(FaultTag::SharesNodes) && other.has(FaultTag::SharesNodes);
+    let can_share = act.has_tag(FaultTag::SharesNodes) && other.has_tag(FaultTag::SharesNodes);
     !can_share && act.reserved_nodes().iter().any(|node| other.reserved_nodes().contains(node))
 }

@@ -62,7 +62,7 @@ impl TriggerListener {
                 let (names, nodes, pending) = (names.clone(), select(nodes)?, BTreeSet::new());
                 let countdown =
                     Arc::new(Mutex::new(Countdown { names, nodes, pending, remaining: *count }));
-                cx.scheduler.recorder.observe(Arc::<Mutex<Countdown>>::downgrade(&countdown));
+                cx.scheduler.recorder.add_observer(Arc::<Mutex<Countdown>>::downgrade(&countdown));
                 let deadline = at_most.and_then(|limit| Instant::now().checked_add(limit));
                 TriggerListener::Operations { countdown, count: *count, deadline }
             }
@@ -70,7 +70,7 @@ impl TriggerListener {
     }
 
     /// Describes how many of the awaited operations have succeeded, as the end of a sentence in an error message.
-    pub(super) fn progress(&self) -> Option<String> {
+    pub(super) fn describe_progress(&self) -> Option<String> {
         let TriggerListener::Operations { countdown, count, .. } = self else { return None };
         let remaining = lock(countdown).remaining;
         Some(match count - remaining {
@@ -93,7 +93,7 @@ impl TriggerListener {
                 if is_past_deadline && remaining > 0 {
                     let cause = "the request rate was too low, or the server too slow";
                     let gap = format!("a scenario's full wait for {count} operations: {cause}");
-                    cx.scheduler.recorder.not_checked(&gap)?;
+                    cx.scheduler.recorder.record_unchecked(&gap)?;
                 }
                 is_past_deadline || remaining == 0
             }

@@ -16,11 +16,11 @@ pub(super) fn connected_majority(
     cluster: &mut Cluster,
     scheduler: &FaultScheduler,
 ) -> Option<Vec<String>> {
-    if !scheduler.acts().all(is_clean_outage) {
+    if !scheduler.current_acts().all(is_clean_outage) {
         return None;
     }
     let members: Vec<_> = cluster.probes().into_keys().collect();
-    let faulted_nodes = scheduler.held_nodes();
+    let faulted_nodes = scheduler.reserved_nodes();
     let mut running = members.clone();
     running.retain(|node| cluster.is_running(node) && !faulted_nodes.contains(node));
     let (voters, others): (Vec<_>, Vec<_>) = members.into_iter().partition(|it| group.contains(it));
@@ -35,7 +35,8 @@ pub(super) fn connected_majority(
 
 /// Whether a fault only kills or pauses nodes (`SharesNodes`), or blocks links in both directions and on all ports.
 fn is_clean_outage(act: &Act) -> bool {
-    act.has(FaultTag::SharesNodes) || act.sides().is_some() && !act.has(FaultTag::NeedsNamespaces)
+    act.has_tag(FaultTag::SharesNodes)
+        || act.sides().is_some() && !act.has_tag(FaultTag::NeedsNamespaces)
 }
 
 /// Returns the `running` nodes that all reach each other and no other node, if they include a majority of `voters`.

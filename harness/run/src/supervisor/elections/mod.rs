@@ -112,15 +112,15 @@ impl ElectionWatch {
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
             // A suite like this is refused, but an exploration or shrinking can derive such a plan.
-            None => self.recorder.not_checked(
+            None => self.recorder.record_unchecked(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",
             ),
-            Some(_) if self.groups_with_leader.is_empty() => self.recorder.gap(
+            Some(_) if self.groups_with_leader.is_empty() => self.recorder.record_gap(
                 Reason::LeaderNotObserved
                     .because("no node ever passed the target's `leader` check"),
             ),
-            Some(_) if is_undecided => self.recorder.gap(Reason::LeaderNotObserved.because(
+            Some(_) if is_undecided => self.recorder.record_gap(Reason::LeaderNotObserved.because(
                 "the run ended without a single leader, but the nodes or their `leader` check \
                  were too slow to decide `must-elect-within`",
             )),
@@ -140,7 +140,7 @@ impl ElectionWatch {
         let duration = period.last_seen_at - period.first_seen_at;
         if !self.is_overdue(period) {
             if self.deadline.is_some_and(|deadline| period.may_exceed(deadline)) {
-                self.recorder.gap(Reason::LeaderNotObserved.because(
+                self.recorder.record_gap(Reason::LeaderNotObserved.because(
                     "an election may have missed `must-elect-within`, but the machine was too \
                      busy or the `leader` check did not answer",
                 ))?;
@@ -148,7 +148,7 @@ impl ElectionWatch {
             return Ok(());
         }
         if self.deadline.is_none() {
-            return self.recorder.gap(Reason::SeveralLeaders.because(format!(
+            return self.recorder.record_gap(Reason::SeveralLeaders.because(format!(
                 "{} each claimed to lead for {duration:.0?} while they were connected",
                 period.concurrent_leaders.join(" and ")
             )));
@@ -157,8 +157,8 @@ impl ElectionWatch {
         note.majority.clone_from(&period.majority);
         note.leaders.clone_from(&period.concurrent_leaders);
         note.have_leaders_changed = period.have_leaders_changed;
-        note.since_ms = millis(period.first_seen_at - self.recorder.clock().beginning());
+        note.since_ms = millis(period.first_seen_at - self.recorder.clock().started_at());
         note.duration_ms = millis(duration);
-        self.recorder.note(&note)
+        self.recorder.record_note(&note)
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use checker::notes::Period;
 use cluster::Cluster;
 use cluster::leadership::{ReportedRoles, query_roles_within};
-use cluster::probe::Probe;
+use cluster::probe::NodeProbe;
 use cluster::starvation::StallTimer;
 use cluster::tasks::JoinSet;
 use itertools::Itertools as _;
@@ -41,7 +41,7 @@ pub(super) struct UnsettledPeriod {
     polling_duration: Duration,
     polled_at: Instant,
     /// Measures *stall time*, in which nodes waited for a CPU or the harness did not run. `None` until the first poll.
-    stall_meter: Option<StallTimer>,
+    stall_timer: Option<StallTimer>,
     /// The total stall time at the last sighting. `None` if a node has failed to answer a query since.
     previous_stall_time: Option<Duration>,
     query: JoinSet<ReportedRoles>,
@@ -74,7 +74,7 @@ impl UnsettledPeriod {
             longest_duration: Duration::ZERO,
             polling_duration: Duration::ZERO,
             polled_at: now,
-            stall_meter: None,
+            stall_timer: None,
             previous_stall_time: None,
             query: JoinSet::default(),
         }
@@ -94,7 +94,7 @@ impl UnsettledPeriod {
     /// Keeps querying the nodes for their roles, which also updates the journal. `leaders` come from the journal.
     pub(super) fn poll(&mut self, cluster: &Cluster, leaders: &[String]) {
         self.advance_to(Instant::now());
-        let stall_meter = self.stall_meter.get_or_insert_with(|| StallTimer::start(cluster));
+        let stall_meter = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
         if let Some(Ok(roles)) = self.query.try_join_next() {
             let stall_time = stall_meter.total(cluster);
             self.observe(&roles, Instant::now(), stall_time);
@@ -107,7 +107,7 @@ impl UnsettledPeriod {
             probes.retain(|name, _| self.majority.contains(name));
             self.query.spawn(async move {
                 sleep(pause).await;
-                query_roles_within(probes, Probe::request_timeout).await
+                query_roles_within(probes, NodeProbe::request_timeout).await
             });
         }
     }
@@ -180,19 +180,23 @@ impl UnsettledPeriod {
         }
         self.leaders = Some(leaders);
         if let Some(before) = self.previous_stall_time.replace(stall_time) {
-            self.count(Period::new(now - self.last_seen_at, stall_time.saturating_sub(before)));
+            self.add_interval(Period::new(
+                now - self.last_seen_at,
+                stall_time.saturating_sub(before),
+            ));
         }
         self.last_seen_at = now;
     }
 
     /// Adds the `interval` between two sightings, minus its stall time, to `counted_duration`.
-    fn count(&mut self, interval: Period) {
+    fn add_interval(&mut self, interval: Period) {
         // CPU starvation can make a round of voting time out, so a leaderless period starts counting from zero.
         self.counted_duration =
             if interval.is_starved() && self.leaders.as_ref().is_some_and(Vec::is_empty) {
                 Duration::ZERO
             } else {
-                let total = (self.counted_duration + interval.length).saturating_sub(interval.lost);
+                let total =
+                    (self.counted_duration + interval.length).saturating_sub(interval.stall_time);
                 total.min(self.counted_duration + INTERVAL_MAX)
             };
         self.longest_duration = self.longest_duration.max(self.counted_duration);

@@ -50,11 +50,15 @@ impl<'s> Controller<'s> {
         let call = timeout(interval, self.calls.recv()).await;
         let Ok(Some(ControlCall { request, responder })) = call else { return Ok(true) };
         match request {
-            ControlRequest::Attach => responder.send(queries::attachment(self.session, supervisor)),
+            ControlRequest::Attach => {
+                responder.send(queries::connection_info(self.session, supervisor))
+            }
             ControlRequest::Status => {
                 supervisor.record_crashes()?;
-                let status =
-                    queries::status(supervisor, self.scenario.faults(&supervisor.scheduler));
+                let status = queries::status(
+                    supervisor,
+                    self.scenario.describe_active(&supervisor.scheduler),
+                );
                 self.tasks.spawn(async move { responder.send(Ok(status.await)) });
             }
             ControlRequest::Show { key } => {
@@ -65,10 +69,10 @@ impl<'s> Controller<'s> {
             ControlRequest::Finish { exit_code } => {
                 self.session.outcome().exit_code = Some(exit_code);
                 let command = self.session.command.clone();
-                supervisor.run.recorder.note(&CommandExit { command, code: exit_code })?;
+                supervisor.run.recorder.record_note(&CommandExit { command, code: exit_code })?;
                 if exit_code != 0 {
                     let reason = format!("the command failed with exit code {exit_code}");
-                    supervisor.run.recorder.gap(Reason::CommandFailed.because(&reason))?;
+                    supervisor.run.recorder.record_gap(Reason::CommandFailed.because(&reason))?;
                 }
                 supervisor.run.progress.set_hidden(false);
                 self.scenario.finish(&mut supervisor.cluster, &mut supervisor.scheduler).await?;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster::Cluster;
-use cluster::probe::Probe;
+use cluster::probe::NodeProbe;
 use cluster::tasks::join_all;
 use itertools::Itertools as _;
 use plan::suite::missing_capability_message;
@@ -14,23 +14,25 @@ use plan::targets::Capability;
 use sandbox::isolation::attach::NetworkAccess;
 use serde_json::json;
 
-use crate::nemesis::control::{Attachment, CallError, ControlAnswer, ControlReply, LiveSession};
+use crate::nemesis::control::{
+    CallError, ConnectionInfo, ControlAnswer, ControlReply, LiveSession,
+};
 use crate::supervisor::Supervisor;
 
 /// How long to wait for a node's reply. A paused node never replies, so this is short.
 const NODE_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> ControlReply {
+pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>) -> ControlReply {
     let describe = || {
         let suite = &supervisor.run.plan.suite;
         let addresses = supervisor.cluster.addresses();
         let hosts = supervisor.cluster.hosts_file.clone();
         let mut serving = suite.client_nodes();
         serving.retain(|node| !supervisor.cluster.is_spare(node));
-        anyhow::Ok(serde_json::to_value(Attachment {
+        anyhow::Ok(serde_json::to_value(ConnectionInfo {
             nodes: suite.node_names().iter().map(|name| (name.clone(), addresses[name])).collect(),
             serving,
-            connection: connection(&supervisor.cluster)?,
+            connection: connection_strings(&supervisor.cluster)?,
             exported: workloads::exported::environment(),
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
             network: if suite.cluster.hosts.is_empty() {
@@ -45,15 +47,15 @@ pub(super) fn attachment(session: &LiveSession, supervisor: &Supervisor<'_>) -> 
 }
 
 /// Returns connection strings for the current members. A string that holds only one address gets the leader's.
-fn connection(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
+fn connection_strings(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
     let suite = &cluster.plan.suite;
-    let mut node = cluster.contexts(&suite.node_names()[..1]).remove(0);
+    let mut node = cluster.node_contexts(&suite.node_names()[..1]).remove(0);
     for peer in &mut node.nodes {
         peer.is_spare = cluster.is_spare(&peer.name);
     }
     node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|leader| *leader == peer.name));
-    let environment = suite.cluster.target().info.environment.clone();
-    environment.map_or(Ok(BTreeMap::new()), |variables| variables.connection(&node))
+    let environment = suite.cluster.target().info.client_environment.clone();
+    environment.map_or(Ok(BTreeMap::new()), |variables| variables.connection_strings(&node))
 }
 
 pub(super) fn status(
@@ -89,7 +91,7 @@ fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static
     } else if supervisor.cluster.is_spare(node) {
         Some("spare")
     } else if supervisor.scheduler.crashed_nodes.contains(node)
-        && !supervisor.scheduler.held_nodes().contains(node)
+        && !supervisor.scheduler.reserved_nodes().contains(node)
     {
         Some("crashed")
     } else {
@@ -97,8 +99,12 @@ fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static
     }
 }
 
-async fn node_status(probe: Probe, stopped: Option<&'static str>, width: usize) -> ControlAnswer {
-    let is_up = stopped.is_none() && probe.answers(NODE_TIMEOUT).await.is_ok();
+async fn node_status(
+    probe: NodeProbe,
+    stopped: Option<&'static str>,
+    width: usize,
+) -> ControlAnswer {
+    let is_up = stopped.is_none() && probe.check_ready(NODE_TIMEOUT).await.is_ok();
     let state = stopped.unwrap_or(if is_up { "up" } else { "unavailable" });
     let is_leader = is_up
         && probe.target.supports(Capability::Leader)
@@ -135,7 +141,7 @@ pub(super) fn show_key(
 ) -> impl Future<Output = ControlReply> + use<> {
     let suite = &cluster.plan.suite;
     let target = suite.cluster.target();
-    let nodes = cluster.contexts(&suite.node_names());
+    let nodes = cluster.node_contexts(&suite.node_names());
     let unsupported = CallError::Refused(format!(
         "`show` {}",
         missing_capability_message(suite, Capability::Inspection)

@@ -9,7 +9,7 @@ use rand::rngs::ChaCha8Rng;
 use tempfile::TempDir;
 use vfs::{Data, ModelDisk, Names};
 
-use super::super::{Hits, Lost, Orders, Remains, lose_power};
+use super::super::{DiskFaultCounts, DiskFaultSettings, Lost, Remains, lose_power};
 use super::*;
 use crate::disk::{DataDirectory, Point};
 
@@ -172,12 +172,16 @@ impl Pair {
         match step {
             Step::Fail(step) => {
                 self.model.disk.fail_operation(self.model.disk.operations(), ErrorKind::Other);
-                Orders { failing_syncs: 1.0, failing_writes: 1.0, ..Orders::default() }
-                    .give(&self.orders())
-                    .unwrap();
+                DiskFaultSettings {
+                    failing_syncs: 1.0,
+                    failing_writes: 1.0,
+                    ..DiskFaultSettings::default()
+                }
+                .write_to(&self.orders())
+                .unwrap();
                 let answers = [self.real().take(step).is_err(), self.model.take(step).is_err()];
                 assert_eq!(answers[0], answers[1], "failing {step:?}");
-                Orders::default().give(&self.orders()).unwrap();
+                DiskFaultSettings::default().write_to(&self.orders()).unwrap();
                 if !answers[1] {
                     // The slot had no open file, so the ordered fault was not used up. This uses it
                     // up, or it would affect the next step.
@@ -294,10 +298,12 @@ fn what_is_written_while_a_sync_is_under_way_is_not_covered_by_it() {
     pair.take(&Step::SyncNames);
     pair.take(&Step::Write { slot: 0, bytes: vec![1; 100], offset: 0 });
     let slow_syncs = std::time::Duration::from_millis(100);
-    Orders { slow_syncs, ..Orders::default() }.give(&pair.orders()).unwrap();
+    DiskFaultSettings { slow_syncs, ..DiskFaultSettings::default() }
+        .write_to(&pair.orders())
+        .unwrap();
     let file = pair.real().slots[0].clone().unwrap();
     let syncing = std::thread::spawn(move || file.sync().unwrap());
-    while Hits::read(&pair.orders()).unwrap().slow_syncs == 0 {
+    while DiskFaultCounts::read(&pair.orders()).unwrap().slow_syncs == 0 {
         assert!(!syncing.is_finished(), "the slow sync must be counted while it runs");
         std::thread::yield_now();
     }
@@ -388,10 +394,12 @@ fn room_made_ahead_is_no_step_of_a_log_at_which_a_node_ends() {
     let path = pair.data().join("log-1");
     let orders = pair.orders();
     let log = disk(&mut pair).create(&path).unwrap();
-    Orders { crash_at: Some(Point::LogWritten), ..Orders::default() }.give(&orders).unwrap();
+    DiskFaultSettings { crash_at: Some(Point::LogWritten), ..DiskFaultSettings::default() }
+        .write_to(&orders)
+        .unwrap();
     // If this counted as a step, it would kill the test process.
     log.write_at(&[0; 2000], 0).unwrap();
-    assert_eq!(Hits::read(&orders).unwrap(), Hits::default());
+    assert_eq!(DiskFaultCounts::read(&orders).unwrap(), DiskFaultCounts::default());
 }
 
 #[test]

@@ -125,7 +125,7 @@ impl MountedDisk {
     /// Writes out the recording, and returns its current crash point.
     ///
     /// *Errors*: `FileTooLarge` if the recording has exceeded its limit.
-    pub fn mark(&self) -> io::Result<usize> {
+    pub fn current_crash_point(&self) -> io::Result<usize> {
         self.drop_pages();
         if self.tree.observes_system_calls() {
             self.spawner.run(|| {
@@ -137,7 +137,7 @@ impl MountedDisk {
     }
 
     /// Returns a count for all disks of this process. If a signal interrupts a call because a recording
-    /// intercepts it, the count grows by the next [`MountedDisk::mark`].
+    /// intercepts it, the count grows by the next [`MountedDisk::current_crash_point`].
     pub fn interruptions() -> u64 {
         sync_calls::interruptions()
     }

@@ -24,7 +24,7 @@ use nix::sys::time::TimeSpec;
 
 use super::Pair;
 use super::fate::Passage;
-use super::link::{Carried, Link, Route};
+use super::link::{Link, LinkCounters, Route};
 use super::packet::{Frame, OFFLOAD_BYTES};
 use super::tap::{Outlet, Tap, close_in_background};
 use super::waiting::Waiting;
@@ -196,7 +196,7 @@ impl Carrier {
     }
 
     /// Returns the totals of each pair so far.
-    pub(super) fn carried(&mut self) -> Vec<(Pair, Carried)> {
+    pub(super) fn carried(&mut self) -> Vec<(Pair, LinkCounters)> {
         self.links.iter_mut().map(|link| (link.route.pair(), link.carried())).collect()
     }
 

@@ -22,7 +22,7 @@ const THROTTLED_MIN: Duration = Duration::from_millis(1);
 /// they are split into packets.)
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Carried {
+pub struct LinkCounters {
     /// Packets received from the sender.
     pub packets: u64,
     /// Packets lost because of the impairment.
@@ -72,7 +72,7 @@ pub(super) struct Link {
     line: Line,
     /// Number of the latest packet that has left.
     latest: u64,
-    carried: Carried,
+    carried: LinkCounters,
 }
 
 impl Link {
@@ -83,7 +83,7 @@ impl Link {
             tap: None,
             line: Line::default(),
             latest: 0,
-            carried: Carried::default(),
+            carried: LinkCounters::default(),
         }
     }
 
@@ -141,7 +141,7 @@ impl Link {
     }
 
     /// Returns the totals so far.
-    pub(super) fn carried(&mut self) -> Carried {
+    pub(super) fn carried(&mut self) -> LinkCounters {
         self.carried.overflowed += self.tap.as_ref().map_or(0, Tap::missed);
         self.carried
     }

@@ -62,7 +62,7 @@ use tokio::time::Instant;
 pub use cable::{Interface, enable_loopback};
 pub use capture::Capture;
 pub use error::FabricError;
-pub use link::Carried;
+pub use link::LinkCounters;
 
 use crate::isolation;
 use crate::isolation::namespaces::new_network;
@@ -240,7 +240,7 @@ impl Fabric {
 
     /// Returns what the detour did since the fabric was built, for each pair `(from, to)` that was
     /// ever impaired.
-    pub fn carried(&self) -> BTreeMap<(String, String), Carried> {
+    pub fn carried(&self) -> BTreeMap<(String, String), LinkCounters> {
         let carried = self.detour.as_ref().map(|detour| detour.ask(Carrier::carried));
         let named = |(pair, carried): (Pair, _)| (self.named(pair), carried);
         carried.into_iter().flatten().map(named).collect()

@@ -11,7 +11,7 @@
 //! Otherwise a healed fault would hold up the rest of its stream.
 //!
 //! Packets that are duplicated, reordered or corrupted would make no difference to a node, so these
-//! impairments are refused before the run, see [`require_visible`].
+//! impairments are refused before the run, see [`ensure_supported`].
 //!
 //! *Difference*: TCP often detects a loss from later packets, long before the timeout, and then
 //! sends less. Here each loss costs the timeout, as it does if nodes wait for each other's replies.
@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::RelayError;
 use super::gates::Pair;
-use crate::network::fabric::Carried;
+use crate::network::fabric::LinkCounters;
 use crate::network::impairment::Impairment;
 
 /// Payload and header bytes of a full TCP packet.
@@ -40,7 +40,7 @@ const TIMEOUT: Duration = Duration::from_millis(200);
 const LOSSES_MAX: u32 = 15;
 
 /// Refuses impairments that have no effect on a stream of bytes.
-pub fn require_visible(how: &Impairment) -> Result<(), RelayError> {
+pub fn ensure_supported(how: &Impairment) -> Result<(), RelayError> {
     let parts = [(how.duplicate, "duplicate"), (how.reorder, "reorder"), (how.corrupt, "corrupt")];
     match parts.into_iter().find(|(share, _)| *share > 0.0) {
         Some((_, part)) => Err(RelayError::Unseen { part }),
@@ -78,7 +78,7 @@ struct BadLink {
     entered: Option<Instant>,
     /// The latest burst of a link with a tail.
     burst: Option<Instant>,
-    carried: Carried,
+    carried: LinkCounters,
 }
 
 impl BadLinks {
@@ -133,7 +133,7 @@ impl BadLinks {
     }
 
     /// Returns what links have carried while they were impaired.
-    pub(super) fn carried(&self) -> BTreeMap<Pair, Carried> {
+    pub(super) fn carried(&self) -> BTreeMap<Pair, LinkCounters> {
         self.lock().iter().map(|(pair, link)| (*pair, link.carried)).collect()
     }
 }
@@ -148,7 +148,7 @@ impl BadLink {
             random,
             entered: None,
             burst: None,
-            carried: Carried::default(),
+            carried: LinkCounters::default(),
         }
     }
 
@@ -287,9 +287,9 @@ mod tests {
 
     #[test]
     fn what_tcp_hides_is_refused() {
-        assert!(require_visible(&Impairment::slow()).is_ok());
+        assert!(ensure_supported(&Impairment::slow()).is_ok());
         let broken = Impairment { corrupt: 0.1, ..Impairment::slow() };
-        let refused = require_visible(&broken).unwrap_err().to_string();
+        let refused = ensure_supported(&broken).unwrap_err().to_string();
         assert!(refused.contains("cannot corrupt packets"), "{refused}");
     }
 }

@@ -48,12 +48,12 @@ use rustix::process::{Resource, getrlimit};
 use thiserror::Error;
 use tokio::sync::oneshot;
 
-use crate::network::fabric::Carried;
+use crate::network::fabric::LinkCounters;
 use crate::network::grudge::Grudge;
 use crate::network::impairment::Impairment;
 use crate::seed::Seed;
 use bad_links::BadLinks;
-pub use bad_links::require_visible;
+pub use bad_links::ensure_supported;
 use block::{Block, Claimed};
 use gates::{Gates, Pair};
 
@@ -193,7 +193,7 @@ impl Relays {
         impairments: &BTreeMap<(String, String), Impairment>,
     ) -> Result<(), RelayError> {
         let read = |((from, to), how): (&(String, String), &Impairment)| {
-            require_visible(how)?;
+            ensure_supported(how)?;
             Ok((self.pair(from, to)?, *how))
         };
         let impairments = impairments.iter().map(read).collect::<Result<_, RelayError>>()?;
@@ -221,7 +221,7 @@ impl Relays {
 
     /// Returns what impaired links have carried since the start, for each pair `(from, to)` that
     /// was ever impaired.
-    pub fn carried(&self) -> BTreeMap<(String, String), Carried> {
+    pub fn carried(&self) -> BTreeMap<(String, String), LinkCounters> {
         let carried = self.links.bad.carried().into_iter();
         carried.map(|(pair, carried)| (self.named(pair), carried)).collect()
     }

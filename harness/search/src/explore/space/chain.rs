@@ -53,7 +53,7 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
         if timed.is_empty() {
             continue;
         }
-        let chosen = choices.labelled(&format!("begin in a chain#{index}"), timed);
+        let chosen = choices.choose(&format!("begin in a chain#{index}"), timed);
         *suite = faults::with_fault(suite, chosen);
     }
 }
@@ -80,7 +80,7 @@ fn draw_nodes(index: usize, suite: &Suite, victim: &str, choices: &mut Choices) 
     let count = suite.cluster.nodes;
     let offsets = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];
     let offset =
-        if index == 0 { 0 } else { choices.labelled(&format!("node in a chain#{index}"), offsets) };
+        if index == 0 { 0 } else { choices.choose(&format!("node in a chain#{index}"), offsets) };
     let ring = suite.node_names().into_iter().cycle();
     ring.skip_while(|node| node != victim).skip(offset).take(count).collect()
 }

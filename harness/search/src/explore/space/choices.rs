@@ -47,7 +47,7 @@ impl Choices {
     /// Picks the inherited option of the choice `name`, or a random one. Listing an option twice doubles its odds.
     ///
     /// *Requires* at least one option.
-    pub fn labelled<L: Display, T>(
+    pub fn choose<L: Display, T>(
         &mut self,
         name: &str,
         options: impl IntoIterator<Item = (L, T)>,
@@ -70,12 +70,12 @@ impl Choices {
 
     /// Takes one of the options, which are their own labels.
     pub fn one_of<T: Display>(&mut self, name: &str, options: impl IntoIterator<Item = T>) -> T {
-        self.labelled(name, options.into_iter().map(|option| (option.to_string(), option)))
+        self.choose(name, options.into_iter().map(|option| (option.to_string(), option)))
     }
 
     /// Returns true with a probability of 1/`runs`, unless the answer is inherited.
     pub fn one_in(&mut self, name: &str, runs: usize) -> bool {
-        self.labelled(name, std::iter::repeat_n(("no", false), runs - 1).chain([("yes", true)]))
+        self.choose(name, std::iter::repeat_n(("no", false), runs - 1).chain([("yes", true)]))
     }
 
     /// Draws the seed of the plan, which is never inherited.

@@ -54,7 +54,7 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
         let options = equivalents
             .iter()
             .map(|client| (json!(client).as_str().unwrap_or_default().to_owned(), client));
-        *target = target.with_client(choices.labelled("client", options).clone());
+        *target = target.with_client(choices.choose("client", options).clone());
     }
     let adds_deletes =
         is_leaderless(suite) && target.info.driver.supports(Datatype::Register, &Function::Delete);
@@ -91,7 +91,7 @@ fn vary_workload(
     let keyspace = load.workload.keyspace().to_owned();
     let name = |choice: &str| format!("{choice}#{keyspace}");
     let mut choose =
-        |choice: &str, labels: &[String]| choices.labelled(&name(choice), labels.iter().zip(0..));
+        |choice: &str, labels: &[String]| choices.choose(&name(choice), labels.iter().zip(0..));
     let mut variation = Variation::new(&mut choose);
     variation.has_long_lived_keys = has_keyspaces;
     variation.has_long_values = has_keyspaces;

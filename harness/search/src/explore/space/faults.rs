@@ -48,7 +48,7 @@ pub fn kinds() -> Vec<&'static str> {
 }
 
 /// Returns the suite's own faults as candidates of equal weight.
-pub(super) fn of_suite(suite: &Suite) -> Vec<FaultCandidate> {
+pub(super) fn from_suite(suite: &Suite) -> Vec<FaultCandidate> {
     let candidates = suite.faults.iter().enumerate().map(|(index, spec)| FaultCandidate {
         label: format!("{} (faults[{index}] of {})", spec.kind(), suite.suite),
         weight: 1,
@@ -70,7 +70,7 @@ pub fn add(suite: &mut Suite, mut candidates: Vec<FaultCandidate>, choices: &mut
             .filter(|_| choices.one_in(&format!("aims at the leader#{slot}"), 2))
             .unwrap_or(spec);
         let timings = timings(suite, &spec);
-        *suite = with_fault(suite, choices.labelled(&format!("pace#{slot}"), timings));
+        *suite = with_fault(suite, choices.choose(&format!("pace#{slot}"), timings));
     }
 }
 
@@ -80,7 +80,7 @@ fn aimed_at_leader(suite: &Suite, fault: &FaultSpec) -> Option<FaultSpec> {
         return None;
     }
     let mut aimed = fault.clone();
-    let (_, nodes) = aimed.selectors().swap_remove(0);
+    let (_, nodes) = aimed.selectors_mut().swap_remove(0);
     nodes.push("leader".to_owned());
     can_add(suite, &aimed).then_some(aimed)
 }
@@ -93,7 +93,7 @@ pub(super) fn choose<'o>(
 ) -> &'o FaultCandidate {
     let weighted =
         candidates.into_iter().flat_map(|fault| vec![(&fault.label, fault); fault.weight]);
-    choices.labelled(&format!("fault#{slot}"), weighted)
+    choices.choose(&format!("fault#{slot}"), weighted)
 }
 
 /// Whether the faults of `suite` are valid, and each finds nodes that no other fault holds at that time. Only seed 0 is

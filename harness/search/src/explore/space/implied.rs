@@ -10,7 +10,7 @@ use ::faults::crash_point::{CrashKind, CrashPoint};
 use ::faults::disk::{Disk, DiskError};
 use itertools::Itertools as _;
 use plan::fault::{AtOnce, CommonOptions, FaultSpec};
-use plan::scenario::{LIBRARY, Scenario, ScenarioStep};
+use plan::scenario::{BUILT_IN_SCENARIOS, Scenario, ScenarioStep};
 use plan::suite::Suite;
 use serde_json::json;
 
@@ -25,7 +25,7 @@ pub(super) fn draw_candidates(
     suite: &Suite,
     choices: &mut Choices,
 ) -> Vec<FaultCandidate> {
-    let mut candidates = faults::of_suite(original);
+    let mut candidates = faults::from_suite(original);
     let is_leaderless = clients::is_leaderless(suite);
     for FaultCandidate { spec, .. } in candidates.iter_mut().filter(|_| is_leaderless) {
         // A fault late in a long suite would leave most of the run idle.
@@ -47,7 +47,7 @@ pub(super) fn draw_candidates(
         });
         if !implied.is_empty() && choices.one_in(&format!("a fault is replaced#{index}"), 3) {
             let labelled = implied.into_iter().map(|other| (other.label, other.spec));
-            candidate.spec = choices.labelled(&format!("implied fault#{index}"), labelled);
+            candidate.spec = choices.choose(&format!("implied fault#{index}"), labelled);
         }
     }
     let spec =
@@ -113,7 +113,7 @@ fn component_faults(fault: &FaultSpec) -> Vec<&FaultSpec> {
     match fault.options::<Scenario>() {
         Some(scenario)
             if fault.common().nodes.is_empty()
-                && LIBRARY.values().any(|steps| steps == scenario.steps()) =>
+                && BUILT_IN_SCENARIOS.values().any(|steps| steps == scenario.steps()) =>
         {
             let faults = scenario.steps().iter().filter_map(ScenarioStep::fault);
             faults.map(|step| &*step.spec).collect()
@@ -123,12 +123,12 @@ fn component_faults(fault: &FaultSpec) -> Vec<&FaultSpec> {
 }
 
 fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
-    let selectors = fault.selector_words();
+    let selectors = fault.all_selectors();
     fault.targets_random_nodes()
         || fault.changes_members() && selectors.is_empty()
         || selectors.iter().any(|selector| selector == "first" || selector == "all")
         // Another role, such as a cache, may have no leader and survive no crash.
-        || selectors.iter().any(|selector| selector == "leader") && original.groups().len() == 1
+        || selectors.iter().any(|selector| selector == "leader") && original.tested_groups().len() == 1
 }
 
 /// Returns how much of the whole cluster `fault` hits at once. Its `at-once` option is relative to its `nodes`.

@@ -116,7 +116,7 @@ impl SearchSpace {
 
     fn vary(&self, choices: &mut Choices) -> Suite {
         let original =
-            choices.labelled("suite", self.suites.iter().map(|suite| (&suite.suite, suite)));
+            choices.choose("suite", self.suites.iter().map(|suite| (&suite.suite, suite)));
         let mut suite =
             self.without_faults(original, *choices.one_of("nodes", self.nodes_of(original)));
         suite.phases.faults = original.phases.faults.clamp(FAULTS_PHASE_MAX / 5, FAULTS_PHASE_MAX);
@@ -128,7 +128,7 @@ impl SearchSpace {
         if !others.is_empty() && choices.one_in("another workload", 2) {
             let labelled =
                 others.into_iter().map(|load| (load.workload.keyspace().to_owned(), load));
-            suite.workloads = vec![choices.labelled("workload", labelled)];
+            suite.workloads = vec![choices.choose("workload", labelled)];
         }
         self.add_faults(&mut suite, original, choices);
         clients::vary(&mut suite, choices);
@@ -172,7 +172,7 @@ impl SearchSpace {
 
     fn lacks_fuse_for(&self, suite: &Suite, fault: &FaultSpec) -> bool {
         self.lacks_fuse
-            && fault.has(FaultTag::InterceptsDisk)
+            && fault.has_tag(FaultTag::InterceptsDisk)
             && suite.cluster.supports(Capability::FileOperations)
     }
 

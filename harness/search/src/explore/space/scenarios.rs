@@ -7,7 +7,7 @@ use std::time::Duration;
 use ::faults::crash_point::CrashPoint;
 use itertools::Itertools as _;
 use plan::fault::FaultSpec;
-use plan::scenario::{LIBRARY, ScenarioStep, Trigger};
+use plan::scenario::{BUILT_IN_SCENARIOS, ScenarioStep, Trigger};
 use plan::suite::{Placement, Suite, validate, validate_faults};
 use plan::targets::Capability;
 use serde_json::json;
@@ -33,7 +33,7 @@ pub fn applicable(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
 fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
     // Servers that are not lightweight need seconds for an election or a restart.
     let lasting = if suite.cluster.target().info.is_lightweight { "6s" } else { "25s" };
-    let candidates = LIBRARY.keys().map(|name| {
+    let candidates = BUILT_IN_SCENARIOS.keys().map(|name| {
         let options =
             json!({ "name": name, "nodes": nodes, "repeat": true, "at": "0s", "lasting": lasting });
         let spec = parse_entry(json!({ "scenario": options }));
@@ -45,7 +45,7 @@ fn built_in(suite: &Suite, nodes: &[String]) -> Vec<FaultCandidate> {
 /// Adds one of `candidates`, and ends the faults phase with it. *Requires* at least one.
 pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], choices: &mut Choices) {
     let scenario =
-        choices.labelled("scenario", candidates.iter().map(|fault| (&fault.label, &fault.spec)));
+        choices.choose("scenario", candidates.iter().map(|fault| (&fault.label, &fault.spec)));
     suite.phases.faults = Duration::ZERO;
     *suite = faults::with_fault(suite, scenario.clone());
 }
@@ -84,9 +84,9 @@ pub(super) fn add_adapted(
     choices: &mut Choices,
 ) {
     let FaultCandidate { label, spec, .. } =
-        choices.labelled("scenario", candidates.iter().map(|fault| (&fault.label, fault)));
+        choices.choose("scenario", candidates.iter().map(|fault| (&fault.label, fault)));
     let lasting = spec.timing().lasting.max(time_for_failovers(original));
-    let mut steps = LIBRARY[label].clone();
+    let mut steps = BUILT_IN_SCENARIOS[label].clone();
     // A wait for client operations gets a timeout, so that a round ends even at a low rate.
     for step in &mut steps {
         if let ScenarioStep::Await(Trigger::Operations { at_most, .. }) = step {
@@ -97,7 +97,7 @@ pub(super) fn add_adapted(
         // Crash at the same operation in every round, so that a run shows one failure and a replay repeats it.
         let nth = json!(choices.one_of(RARE_OPERATION, 1..=RARE_OPERATIONS_MAX));
         if let ScenarioStep::Start(crash) = step {
-            *crash = crash.with("nth", &nth).expect("a crash point has this key");
+            *crash = crash.with_option("nth", &nth).expect("a crash point has this key");
         }
     }
     if suite.cluster.supports(Capability::Leader)
@@ -146,13 +146,13 @@ fn pin_clients(suite: &mut Suite) {
 pub(crate) struct InitialRuns {
     pub(crate) recipes: Vec<Recipe>,
     /// Messages for the user that list the scenarios to be run, and say why the others are skipped.
-    pub(crate) notes: Vec<String>,
+    pub(crate) messages: Vec<String>,
     /// The scenarios that the suites imply, and that only their hosts or this machine rule out.
     pub(crate) not_checked: Vec<String>,
 }
 
 impl InitialRuns {
-    pub(crate) fn of(space: &SearchSpace) -> InitialRuns {
+    pub(crate) fn for_space(space: &SearchSpace) -> InitialRuns {
         let mut runs = InitialRuns::default();
         for suite in space.suites.iter().filter(|_| space.faults.is_empty()) {
             let nodes = space.nodes_of(suite).iter().copied().max().unwrap_or(1);
@@ -161,7 +161,7 @@ impl InitialRuns {
                 let random =
                     INITIAL_KEY_PATTERNS.map(|keys| random_recipe(&suite.suite, nodes, keys));
                 runs.recipes.extend(random);
-                runs.notes.push("first   random faults on many keys, with deletes".to_owned());
+                runs.messages.push("first   random faults on many keys, with deletes".to_owned());
             }
             let mut local = base.clone();
             local.cluster.hosts.clear();
@@ -170,7 +170,7 @@ impl InitialRuns {
             for FaultCandidate { label, spec, .. } in built_in(&base, &[]) {
                 match skip_reason(space, suite, &base, &spec) {
                     Some(why) => {
-                        runs.notes.push(format!("skips   {label}: {why}"));
+                        runs.messages.push(format!("skips   {label}: {why}"));
                         if skip_reason(&with_fuse, suite, &local, &spec).is_none() {
                             runs.not_checked.push(format!("the scenario {label}: {why}"));
                         }
@@ -179,16 +179,18 @@ impl InitialRuns {
                 }
             }
             // Run scenarios with an election first, because elections have the most races.
-            supported
-                .sort_by_key(|it| !LIBRARY[it].contains(&ScenarioStep::Await(Trigger::NewLeader)));
+            supported.sort_by_key(|it| {
+                !BUILT_IN_SCENARIOS[it].contains(&ScenarioStep::Await(Trigger::NewLeader))
+            });
             for nth in 1..=INITIAL_DEPTH {
-                let needs_run =
-                    |it: &&String| nth == 1 || LIBRARY[*it].iter().any(prefers_rare_operations);
+                let needs_run = |it: &&String| {
+                    nth == 1 || BUILT_IN_SCENARIOS[*it].iter().any(prefers_rare_operations)
+                };
                 let names = supported.iter().filter(needs_run);
                 runs.recipes.extend(names.map(|name| recipe(&suite.suite, nodes, name, nth)));
             }
             if !supported.is_empty() {
-                runs.notes.push(format!("first   {}", supported.join(", ")));
+                runs.messages.push(format!("first   {}", supported.join(", ")));
             }
         }
         runs

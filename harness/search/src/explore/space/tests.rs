@@ -1,6 +1,6 @@
 //! Tests that variations of a suite are valid, and have only faults that it implies.
 
-use plan::suite::{EMBEDDED, EmbeddedSuite, TARGET_SUITES};
+use plan::suite::{EmbeddedSuite, STORE_SUITES, TARGET_SUITES};
 use serde_json::json;
 
 use super::*;
@@ -25,11 +25,11 @@ fn of(name: &str) -> SearchSpace {
 #[test]
 #[ignore = "slow tier"]
 fn a_suite_keeps_its_keyspaces_and_gets_only_implied_faults() {
-    for embedded in EMBEDDED.iter().chain(TARGET_SUITES) {
+    for embedded in STORE_SUITES.iter().chain(TARGET_SUITES) {
         let saved = serde_json::to_string(&of(embedded.name)).unwrap();
         let space: SearchSpace = serde_json::from_str(&saved).unwrap();
         space.validate(no_generator).unwrap();
-        let InitialRuns { recipes, .. } = InitialRuns::of(&space);
+        let InitialRuns { recipes, .. } = InitialRuns::for_space(&space);
         for seed in 0..3 {
             let (original, varied) = (&space.suites[0], drawn(&space, seed).0.suite);
             assert_eq!(varied.cluster.keyspaces, original.cluster.keyspaces);
@@ -92,7 +92,8 @@ fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missin
         (&[partition, ("kill", "")], "returning-leader", "`kill` with `at-once: majority`"),
         (&[partition, ("power-loss", "at-once: all")], "power-loss-before-failover", ""),
     ] {
-        let InitialRuns { recipes, notes, .. } = InitialRuns::of(&etcd_with(faults));
+        let InitialRuns { recipes, messages: notes, .. } =
+            InitialRuns::for_space(&etcd_with(faults));
         let note = format!("skips   {scenario}: the suite's faults lack {missing}");
         assert_eq!(notes.contains(&note), !missing.is_empty(), "{faults:?}: {notes:?}");
         assert_eq!(recipes.iter().any(|it| it["scenario"] == scenario), missing.is_empty());
@@ -101,7 +102,7 @@ fn a_scenario_is_tried_if_the_faults_imply_it_and_otherwise_names_what_is_missin
 
 #[test]
 fn a_scenario_that_only_the_machines_rule_out_is_not_checked() {
-    let gaps = |space: &SearchSpace| InitialRuns::of(space).not_checked.concat();
+    let gaps = |space: &SearchSpace| InitialRuns::for_space(space).not_checked.concat();
     assert_eq!(gaps(&of("etcd")), "");
     let without_fuse = SearchSpace { lacks_fuse: true, ..of("etcd") };
     assert!(gaps(&without_fuse).contains("crash-during-catch-up: needs access to /dev/fuse"));
@@ -124,7 +125,7 @@ fn a_fault_on_the_leader_implies_none_on_other_roles() {
 fn without_a_leader_an_exploration_opens_with_random_faults_and_deletes() {
     for (name, deletes) in [("garage-degraded", true), ("consul", false)] {
         let space = of(name);
-        let recipe = InitialRuns::of(&space).recipes.remove(0);
+        let recipe = InitialRuns::for_space(&space).recipes.remove(0);
         let suite =
             space.draw(no_generator, &mut Choices::following(Seed(1).stream("test"), recipe)).suite;
         let operations = suite.workloads[0].workload.build().describe().operations;
@@ -138,7 +139,7 @@ fn an_exploration_opens_with_scenarios_that_are_adapted_to_the_suite() {
     let space = of("etcd");
     let draw =
         |recipe| space.draw(no_generator, &mut Choices::following(Seed(1).stream("test"), recipe));
-    let plans = InitialRuns::of(&space).recipes.into_iter().map(draw).collect_vec();
+    let plans = InitialRuns::for_space(&space).recipes.into_iter().map(draw).collect_vec();
     assert_eq!(plans[0].faults[0].act.to_string(), "deposed-leader");
     assert_eq!(plans[0].clients.iter().filter(|it| it.nodes.len() == 1).count(), 28);
     let steps = |name: &str| {

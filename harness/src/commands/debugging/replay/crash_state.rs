@@ -7,7 +7,7 @@ use crash::{SavedCause, SavedState, SubjectSpec, Symptom, SymptomKind};
 use store_cli::Failure;
 
 use crate::options::RecordedRun;
-use crate::options::crash_sandbox::{enter_sandbox, failure};
+use crate::options::crash_sandbox::{classify_error, enter_sandbox};
 use crate::options::reproduction::parse_saved_plan;
 use crate::output::{print_error, print_text, style};
 
@@ -28,7 +28,7 @@ pub(crate) fn replay_crash_state(
     state: &SavedState,
     times: u16,
 ) -> Result<Finding, Failure> {
-    let dir_guard = recorded.enter()?;
+    let dir_guard = recorded.enter_working_dir()?;
     if dir_guard.is_none() {
         print_error("note: the state was moved, so its commands run in the current directory");
     }
@@ -41,7 +41,8 @@ pub(crate) fn replay_crash_state(
     // The failure that the search has saved with this state.
     let original = SavedCause::read(&recorded.path);
     for _ in 0..times {
-        let Some(mut symptom) = state.check(&recorded.path, &executor).map_err(failure)? else {
+        let Some(mut symptom) = state.check(&recorded.path, &executor).map_err(classify_error)?
+        else {
             continue;
         };
         let result = style().wrap("Result  ", &symptom.summary);

@@ -7,7 +7,7 @@ use results::{Bundle, RunDirectory, shell_word};
 use store_cli::Failure;
 use vm::Recording;
 
-use crate::options::single_run::{check_run, create_directory};
+use crate::options::single_run::{check_run, create_run_dir};
 use crate::options::{CheckerOptions, read_plan};
 use crate::output::{Reporter, Terminal, print_run_header, program_name, runs_flag};
 
@@ -47,7 +47,7 @@ pub(super) fn replay_exactly(
         plan => plan,
     }?;
     // Replays get their own subdirectory, so that the suite's `latest` link still points to the recording.
-    let directory = create_directory(&plan, &runs.join("exact"), reporter)?;
+    let directory = create_run_dir(&plan, &runs.join("exact"), reporter)?;
     let source = shell_word(recording.run());
     let options = runs_flag(runs) + &checkers.flags();
     let repro_command = format!("{} replay --exact {source}{options}", program_name());

@@ -18,10 +18,10 @@ use store_cli::{Failure, bail_usage};
 
 use self::crash_state::replay_crash_state;
 use self::exact::{ExactArguments, replay_exactly};
-use crate::options::reproduction::{RecordedRunKind, missing_state};
-use crate::options::single_run::{create_directory, execute};
+use crate::options::reproduction::{RecordedRunKind, missing_state_error};
+use crate::options::single_run::{create_run_dir, execute_run};
 use crate::options::{
-    CheckerOptions, ExecutorOptions, RecordedRun, UnpackLocation, conclude, preflight,
+    CheckerOptions, ExecutorOptions, RecordedRun, UnpackLocation, final_exit_code, preflight,
 };
 use crate::output::{
     FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, exit_code, print_error, print_text,
@@ -89,7 +89,7 @@ fn dispatch_replay(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     match &recorded.kind {
-        RecordedRunKind::CrashState(None) => Err(missing_state()),
+        RecordedRunKind::CrashState(None) => Err(missing_state_error()),
         RecordedRunKind::CrashState(Some(_)) if arguments.record || arguments.exact.exact => {
             bail_usage!("--record and --exact need a run, not a crash state")
         }
@@ -99,8 +99,8 @@ fn dispatch_replay(
             recorded.add_test_case(&[finding], reporter).map(exit_code)
         }
         RecordedRunKind::Plan | RecordedRunKind::Recording if arguments.exact.exact => {
-            let runs = recorded.resolve(&arguments.runs)?;
-            let _dir_guard = recorded.enter()?;
+            let runs = recorded.absolute_path(&arguments.runs)?;
+            let _dir_guard = recorded.enter_working_dir()?;
             let ReplayArguments { exact, checkers, .. } = arguments;
             replay_exactly(&recorded.path, &runs, exact, *checkers, reporter)
         }
@@ -120,8 +120,8 @@ fn replay_plan(
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let ReplayArguments { network_mode, execution, checkers, repeat, record, .. } = arguments;
-    let runs = &recorded.resolve(&arguments.runs)?;
-    let _dir_guard = recorded.enter()?;
+    let runs = &recorded.absolute_path(&arguments.runs)?;
+    let _dir_guard = recorded.enter_working_dir()?;
     let mut plan = recorded.plan()?;
     if let Some(note) = plan.replay_note.take() {
         print_error(&format!("note: {note}"));
@@ -133,19 +133,19 @@ fn replay_plan(
     }
     let has_batch_option = execution.seeds.is_some() || execution.time_limit.is_some();
     if arguments.times > 1 || arguments.rate.is_some() || has_batch_option {
-        let original_anomalies = batch::kinds(&recorded.saved_findings());
+        let original_anomalies = batch::anomaly_kinds(&recorded.saved_findings());
         return replay_many(&plan, &original_anomalies, runs, arguments, reporter);
     }
     let (directory, runs) = match repeat {
         Some(_) => (open_prepared_run_dir(&recorded.plan_file())?, String::new()),
-        None => (create_directory(&plan, runs, reporter)?, runs_flag(runs)),
+        None => (create_run_dir(&plan, runs, reporter)?, runs_flag(runs)),
     };
     let repro_command = repeat.clone().filter(|command| !command.is_empty()).unwrap_or_else(|| {
         let command = recorded.replay_command();
         let record = if *record { " --record" } else { "" };
-        format!("{command}{record}{runs}{}{}", network_mode.words(), checkers.flags())
+        format!("{command}{record}{runs}{}{}", network_mode.as_argument(), checkers.flags())
     });
-    let result = execute(&plan, &directory, *network_mode, *record, &repro_command, *checkers);
+    let result = execute_run(&plan, &directory, *network_mode, *record, &repro_command, *checkers);
     reporter.add_run(directory.path(), &arguments.plan.to_string_lossy());
     result
 }
@@ -169,9 +169,9 @@ fn replay_many(
 ) -> Result<u8, Failure> {
     let mut executor =
         arguments.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
-    executor.options.extend(arguments.record.then(|| "--record".to_owned()));
+    executor.run_options.extend(arguments.record.then(|| "--record".to_owned()));
     let runs = reporter.create_output_dir(&runs.join("replays"))?;
-    let seeds = arguments.execution.seeds.unwrap_or(Seeds::only(plan.seed));
+    let seeds = arguments.execution.seeds.unwrap_or(Seeds::single(plan.seed));
     let tasks = itertools::iproduct!(0..arguments.times, seeds.iter()).enumerate();
     let (mut outcomes, total) = (Vec::new(), tasks.size_hint().0);
     let work = |&(index, (_, seed)): &(usize, (u16, u64))| {
@@ -191,7 +191,7 @@ fn replay_many(
         }
         Ok(())
     });
-    reporter.collect(&[], None, result.is_err());
+    reporter.keep_for_snapshot(&[], None, result.is_err());
     if !outcomes.is_empty() {
         if result.is_err() {
             print_text(&format!("Interrupted after {} of {total} runs.", outcomes.len()))?;
@@ -208,7 +208,7 @@ fn replay_many(
     match Verdict::worst(outcomes.iter().map(|outcome| outcome.verdict)) {
         // One violation makes the result invalid, even if the remaining runs were cancelled.
         Verdict::Invalid => Ok(exit_code(Verdict::Invalid)),
-        verdict => conclude(verdict, result),
+        verdict => final_exit_code(verdict, result),
     }
 }
 
@@ -222,7 +222,7 @@ fn format_counts(outcomes: &[RunOutcome], original_anomalies: &[Signature]) -> S
     });
     let mut counts: BTreeMap<Signature, usize> =
         original_anomalies.iter().map(|kind| (kind.clone(), 0)).collect();
-    for kind in outcomes.iter().flat_map(|outcome| batch::kinds(&outcome.findings)) {
+    for kind in outcomes.iter().flat_map(|outcome| batch::anomaly_kinds(&outcome.findings)) {
         *counts.entry(kind).or_default() += 1;
     }
     let mut lines =
@@ -257,7 +257,7 @@ mod tests {
                 findings: vec![finding],
                 symptoms: Vec::new(),
                 operations: 0,
-                known: None,
+                known_failures: None,
                 took: Duration::ZERO,
                 directory: "run".into(),
             }

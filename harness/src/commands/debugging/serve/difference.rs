@@ -8,24 +8,24 @@ use bench::compare::text::{metric_cells, summary};
 use bench::compare::{Comparison, MetricChange, PropertyChange, flatten};
 use results::browse::{Catalogue, Difference, ListedRun, Query, State};
 
-use super::listed_run::{PLAN, plan};
+use super::listed_run::{PLAN, read_plan_untyped};
 use super::reply::HttpError;
 use super::root::DocumentRoot;
 
 /// Renders the page for the two runs of `catalogue` (all runs below `root`) that `query` selects.
-pub(super) fn difference(
+pub(super) fn comparison_page(
     root: &DocumentRoot,
     catalogue: &Catalogue,
     query: &Query,
 ) -> Result<String, HttpError> {
     let runs = query.pair(&catalogue.runs).map_err(HttpError::bad_request)?;
-    let [before, after] = runs.map(|run| suite(root, run));
+    let [before, after] = runs.map(|run| suite_settings(root, run));
     let settings = before.zip(after).map(|(before, after)| changed_settings(&before, &after));
     let (headline, properties, figures) = match comparison(root, runs) {
         Ok(compared) => {
             let headline = changed_properties(&compared).unwrap_or_else(|| summary(&compared));
-            let properties = compared.promises.iter().map(property_row).collect();
-            (headline, properties, compared.figures.iter().map(metric_row).collect())
+            let properties = compared.properties.iter().map(property_row).collect();
+            (headline, properties, compared.metrics.iter().map(metric_row).collect())
         }
         Err(error) => {
             (format!("Properties and figures were not compared: {error:#}."), vec![], vec![])
@@ -36,7 +36,7 @@ pub(super) fn difference(
 
 fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> {
     for ListedRun { path, state, .. } in runs {
-        ensure!(matches!(state, State::Judged(_)), "{path} has no verdict");
+        ensure!(matches!(state, State::Checked(_)), "{path} has no verdict");
         let findings = root.resolve(Path::new(path).join("findings.json"));
         findings.ok().with_context(|| format!("{path} has no findings"))?;
     }
@@ -47,9 +47,10 @@ fn comparison(root: &DocumentRoot, runs: [&ListedRun; 2]) -> Result<Comparison> 
 /// Returns a headline naming the properties that only one run violated. The summary of `schism compare` would omit
 /// them, because one run per side is not statistically significant. Arrays of two hold the values before and after.
 fn changed_properties(comparison: &Comparison) -> Option<String> {
-    let has_changed = |change: &&PropertyChange| (change.broken[0] > 0) != (change.broken[1] > 0);
-    let changed = comparison.promises.iter().filter(has_changed);
-    let names = itertools::join(changed.map(|change| change.promise.as_str()), ", ");
+    let has_changed =
+        |change: &&PropertyChange| (change.violating_runs[0] > 0) != (change.violating_runs[1] > 0);
+    let changed = comparison.properties.iter().filter(has_changed);
+    let names = itertools::join(changed.map(|change| change.name.as_str()), ", ");
     let names = (!names.is_empty()).then_some(names)?;
     Some(format!(
         "Violated in only one of these runs: {names}. More runs would show whether that is chance."
@@ -58,8 +59,8 @@ fn changed_properties(comparison: &Comparison) -> Option<String> {
 
 fn property_row(change: &PropertyChange) -> [String; 3] {
     let [before, after] =
-        change.broken.map(|runs| if runs > 0 { "violated" } else { "not violated" });
-    [change.promise.as_str(), before, after].map(str::to_owned)
+        change.violating_runs.map(|runs| if runs > 0 { "violated" } else { "not violated" });
+    [change.name.as_str(), before, after].map(str::to_owned)
 }
 
 fn metric_row(change: &MetricChange) -> [String; 4] {
@@ -68,8 +69,8 @@ fn metric_row(change: &MetricChange) -> [String; 4] {
 }
 
 /// Returns the values in the suite of `run` by their paths, such as `cluster.nodes`.
-fn suite(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<String, String>> {
-    let plan = plan(&root.resolve(Path::new(&run.path).join(PLAN)).ok()?)?;
+fn suite_settings(root: &DocumentRoot, run: &ListedRun) -> Option<BTreeMap<String, String>> {
+    let plan = read_plan_untyped(&root.resolve(Path::new(&run.path).join(PLAN)).ok()?)?;
     let mut values = BTreeMap::new();
     for (key, value) in plan["suite"].as_object()? {
         flatten(key, value, &mut values);

@@ -84,7 +84,7 @@ async fn handle_request(
         }
         Err(HttpError { status, message }) => {
             let page =
-                results::browse::refusal(status.canonical_reason().unwrap_or("Error"), &message);
+                results::browse::error_page(status.canonical_reason().unwrap_or("Error"), &message);
             response(status, HTML_MEDIA_TYPE, full_body(page.unwrap_or_default()))
         }
     })

@@ -5,7 +5,7 @@ use std::fs::DirEntry;
 use std::path::Path;
 use std::time::SystemTime;
 
-use batch::kinds;
+use batch::anomaly_kinds;
 use checker::{Finding, Verdict};
 use itertools::Itertools as _;
 use results::Summary;
@@ -45,12 +45,14 @@ impl RunFiles {
 pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<ListedRun> {
     let summary = files.has(SUMMARY).then(|| read_json::<Summary>(directory, SUMMARY));
     let mut run = match summary {
-        Some(Ok(summary)) => with_findings(directory, ListedRun::judged(name, &summary), files),
+        Some(Ok(summary)) => {
+            with_findings(directory, ListedRun::from_summary(name, &summary), files)
+        }
         // Other commands and programs write files called `summary.json`, too.
         _ if ![PLAN, HISTORY, FINDINGS].iter().any(|file| files.has(file)) => return None,
         Some(Err(note)) => {
             let mut run = read_unfinished(directory, name, files);
-            (run.state, run.notes) = (State::Damaged, vec![note]);
+            (run.state, run.notes) = (State::Corrupted, vec![note]);
             run
         }
         None => read_unfinished(directory, name, files),
@@ -62,7 +64,7 @@ pub(super) fn read(directory: &Path, name: &str, files: &RunFiles) -> Option<Lis
 /// Adds the anomalies from `findings.json` to `run`, and a note for each missing file.
 fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> ListedRun {
     // Most runs are valid, and their findings have nothing to show, so they are not parsed.
-    if run.state != State::Judged(Verdict::Valid) && files.has(FINDINGS) {
+    if run.state != State::Checked(Verdict::Valid) && files.has(FINDINGS) {
         match read_json::<Vec<Finding>>(directory, FINDINGS) {
             Ok(findings) => add_findings(&mut run, &findings),
             Err(note) => run.notes.push(note),
@@ -77,8 +79,9 @@ fn with_findings(directory: &Path, mut run: ListedRun, files: &RunFiles) -> List
 }
 
 fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
-    run.anomalies = kinds(findings).into_iter().map(|kind| kind.anomaly).sorted().dedup().collect();
-    if run.state == State::Judged(Verdict::Unknown) {
+    run.anomalies =
+        anomaly_kinds(findings).into_iter().map(|kind| kind.anomaly).sorted().dedup().collect();
+    if run.state == State::Checked(Verdict::Unknown) {
         let undecided = findings.iter().filter(|finding| finding.verdict() == Verdict::Unknown);
         let undecided = undecided.map(|finding| &finding.checker).unique().join(", ");
         run.notes.extend((!undecided.is_empty()).then(|| format!("undecided: {undecided}")));
@@ -87,7 +90,11 @@ fn add_findings(run: &mut ListedRun, findings: &[Finding]) {
 
 /// Describes a run that has no summary from its plan, whose mtime is the start of the run.
 fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun {
-    let plan = files.has(PLAN).then(|| plan(&directory.join(PLAN))).flatten().unwrap_or_default();
+    let plan = files
+        .has(PLAN)
+        .then(|| read_plan_untyped(&directory.join(PLAN)))
+        .flatten()
+        .unwrap_or_default();
     let plan_metadata = files.0.get(PLAN).copied().flatten();
     let mut run = ListedRun::unfinished(name);
     plan["suite"]["suite"].as_str().unwrap_or_default().clone_into(&mut run.suite);
@@ -98,7 +105,7 @@ fn read_unfinished(directory: &Path, name: &str, files: &RunFiles) -> ListedRun 
 }
 
 /// Reads a plan as untyped values, so that plans of other releases can be read too.
-pub(super) fn plan(path: &Path) -> Option<Value> {
+pub(super) fn read_plan_untyped(path: &Path) -> Option<Value> {
     yaml::parse_within(decoding::read_text(path).ok()?.as_bytes(), plan::Plan::BYTES_MAX).ok()
 }
 

@@ -29,7 +29,7 @@ use tokio::net::TcpListener;
 
 use self::pages::Site;
 use self::root::DocumentRoot;
-use crate::output::{default_runs, print_error, print_text};
+use crate::output::{default_runs_dir, print_error, print_text};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -42,7 +42,7 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ServeArguments {
     /// Directory with runs, at any depth
-    #[arg(value_name = "DIR", default_value_os_t = default_runs())]
+    #[arg(value_name = "DIR", default_value_os_t = default_runs_dir())]
     directory: PathBuf,
     /// Port on 127.0.0.1; 0 chooses a free one
     #[arg(long, default_value_t = 8080)]

@@ -6,13 +6,13 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
-use batch::read;
+use batch::read_json;
 use checker::Finding;
 use percent_encoding::percent_decode_str;
 use results::View;
 use results::browse::{self, Catalogue, FILES, FileEntry, Query};
 
-use super::difference::difference;
+use super::difference::comparison_page;
 use super::index::RunIndex;
 use super::reply::{HttpError, HttpReply};
 use super::root::DocumentRoot;
@@ -36,7 +36,7 @@ impl Site {
         match (path, path.strip_prefix(FILES)) {
             ("/", _) => Ok(HttpReply::Page(browse::list(&self.catalogue(), &parse_query()?)?)),
             ("/compare", _) => {
-                difference(&self.root, &self.catalogue(), &parse_query()?).map(HttpReply::Page)
+                comparison_page(&self.root, &self.catalogue(), &parse_query()?).map(HttpReply::Page)
             }
             (_, Some(file)) => self.file(&percent_decode_str(file).decode_utf8_lossy(), query),
             _ => Err(HttpError::not_found(format!("There is no page {path}."))),
@@ -75,7 +75,8 @@ impl Site {
         let view = View::parse(query).map_err(HttpError::bad_request)?;
         let findings = self.root.resolve(page.with_file_name("findings.json")).ok();
         // The timeline works without findings, and the run list already reports corrupted ones.
-        let findings: Vec<Finding> = findings.and_then(|path| read(&path).ok()).unwrap_or_default();
+        let findings: Vec<Finding> =
+            findings.and_then(|path| read_json(&path).ok()).unwrap_or_default();
         let name = page.parent().and_then(Path::to_str).filter(|name| !name.is_empty());
         let history = results::load_history(history)?;
         Ok(results::timeline(name.unwrap_or(&self.root.name), &history, &findings, Some(&view))?)

@@ -10,7 +10,7 @@ use batch::Seeds;
 use batch::subject::{RunSubject, SubjectFile};
 use bench::compare::gate::{GateRounds, ROUNDS_MAX, Tolerance};
 use bench::compare::{
-    AlternatingRuns, BenchRound, Conditions, FEWEST_RUNS, conditions, read_rounds,
+    AlternatingRuns, BenchRound, FEWEST_RUNS, RunConditions, conditions, read_rounds,
 };
 use bench::definition::{Benchmark, Pace};
 use checker::{Ruling, Undecided};
@@ -23,7 +23,8 @@ use results::{RunInfo, Style};
 use store_cli::Failure;
 
 use super::{
-    BenchArguments, NO_THRESHOLDS_NOTE, PreparedBenchmark, case, describe_machine, interruption,
+    BenchArguments, NO_THRESHOLDS_NOTE, PreparedBenchmark, describe_machine, interrupted_gap,
+    to_test_case,
 };
 use crate::options::{ExecutorOptions, ensure_gaps_waived};
 use crate::output::{
@@ -85,7 +86,7 @@ impl GateArguments {
     /// Returns the gaps that are known before the first round. `stored` are the rounds of a stored baseline.
     fn known_gaps(&self, benchmark: &Benchmark, stored: &[BenchRound]) -> Vec<Undecided> {
         let rates = benchmark.rates.iter().map(|pace| Step::name_of(pace.rate()));
-        let planned = Conditions::planned(&benchmark.description(), Some(describe_machine()))
+        let planned = RunConditions::planned(&benchmark.description(), Some(describe_machine()))
             .with_rates(rates);
         let mut gaps = conditions::gaps(&BenchRound::gate_conditions(stored), &[planned], false);
         let percentiles = self.tolerances().iter().filter_map(Tolerance::percentile);
@@ -108,7 +109,7 @@ pub(super) fn run(
     let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), dir.clone())?;
     // The gate is first saved as interrupted, so that an aborted one is never mistaken for a baseline that has passed.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
-    let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interruption()], &[]));
+    let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interrupted_gap()], &[]));
     unfinished.baseline = options.baseline.as_ref().map(|path| path.display().to_string());
     unfinished.save(&dir).map_err(Failure::harness)?;
     let (suite, mut completed, count) = (&prepared.info.suite, 0, schedule.seeds.count());
@@ -125,14 +126,15 @@ pub(super) fn run(
     let candidate = read_rounds(&after).map_err(Failure::harness)?;
     let rounds = GateRounds { baseline: &baseline, candidate: &candidate, are_paired };
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
-    let mut gate = rounds.judge(options.tolerances(), &benchmark.suite.waive, info);
+    let mut gate = rounds.evaluate(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
     gate.ruling.not_checked.retain(|note| options.baseline.is_none() || note != NO_THRESHOLDS_NOTE);
     let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
     let [old, new] = [baseline, candidate]
         .map(|side| side.into_iter().map(|round| round.directory).collect_vec());
     gate.write(&dir, &steps, [&old, &new]).map_err(Failure::harness)?;
-    let case = case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
+    let case =
+        to_test_case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
     reporter.add(Run { directory: Some(dir.clone()), ..case });
     print_with_report_path(&format!("\n{}\n", gate.text(style())), &dir.join("report.html"))?;
     Ok(exit_code(gate.ruling.verdict()))
@@ -179,7 +181,7 @@ fn plan_rounds(
     Ok(AlternatingRuns {
         before: before.transpose()?,
         after: after.transpose()?.unwrap_or_else(|| subject.clone()),
-        seeds: Seeds::counted(prepared.info.seed, options.rounds.unwrap_or(DEFAULT_ROUNDS)),
+        seeds: Seeds::starting_at(prepared.info.seed, options.rounds.unwrap_or(DEFAULT_ROUNDS)),
         executor,
         runs: dir,
     })

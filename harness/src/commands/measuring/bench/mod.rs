@@ -25,7 +25,7 @@ use store_cli::{AccessArguments, Address, Failure};
 use workloads::bench::BenchProtocol;
 
 use self::gate::GateArguments;
-use crate::options::{WaiveOption, ensure_gaps_waived, preflight, read_suite_text, seed};
+use crate::options::{WaiveOption, ensure_gaps_waived, preflight, read_suite_text, seed_or_random};
 use crate::output::profile::{IS_OPTIMIZED, warn_if_unoptimized};
 use crate::output::{
     Reporter, ResultOptions, Terminal, command_line, exit_code, print_error,
@@ -88,7 +88,7 @@ pub(crate) struct BenchArguments {
 }
 
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
-    arguments.result.report("bench", |reporter| {
+    arguments.result.with_reporter("bench", |reporter| {
         let run = if arguments.gate.is_given() { gate::run } else { measure };
         run(arguments, prepare(arguments)?, reporter)
     })
@@ -115,10 +115,10 @@ fn prepare(arguments: &BenchArguments) -> Result<PreparedBenchmark, Failure> {
     let percentiles = benchmark.thresholds.iter().filter_map(Threshold::percentile);
     ensure_gaps_waived(benchmark.sample_shortfall(percentiles), &benchmark.suite.waive)?;
     let addresses = resolve_servers(arguments, &mut benchmark.protocol).map_err(Failure::usage)?;
-    let plan = benchmark.plan(seed(arguments.seed)?).map_err(Failure::usage)?;
+    let plan = benchmark.plan(seed_or_random(arguments.seed)?).map_err(Failure::usage)?;
     preflight::check(&plan.suite, arguments.network_mode)?;
     warn_if_unoptimized();
-    let info = info(arguments, &benchmark, &plan);
+    let info = run_info(arguments, &benchmark, &plan);
     Ok(PreparedBenchmark { text, benchmark, plan, info, addresses })
 }
 
@@ -129,7 +129,7 @@ fn measure(
 ) -> Result<u8, Failure> {
     let PreparedBenchmark { benchmark, plan, mut info, addresses, .. } = prepared;
     let origin = tokio::time::Instant::now();
-    let directory = reporter.run_directory(&arguments.runs, &info.suite, plan.seed)?;
+    let directory = reporter.create_run_dir(&arguments.runs, &info.suite, plan.seed)?;
     print_error(&format!("bench   {}: {}", info.suite, info.nodes.join(" ")));
     let _mask_logs_on_drop = MaskSecretsOnDrop(directory.path(), &Terminal);
     let omitted = omissions(&benchmark);
@@ -141,8 +141,8 @@ fn measure(
         skip_load: arguments.skip_load,
         seed: Seed(plan.seed),
         origin,
-        report: print_error,
-        steps,
+        show_progress: print_error,
+        finished_steps: steps,
     };
     let result = if arguments.address.is_empty() {
         info.network_mode =
@@ -155,7 +155,9 @@ fn measure(
     let recordings: Vec<Recording> = received_steps.try_iter().collect();
     let (mut conclusion, error) = match result {
         Ok(conclusion) => (conclusion, None),
-        Err(error) => (BenchChecks { checks: Vec::new(), gaps: vec![interruption()] }, Some(error)),
+        Err(error) => {
+            (BenchChecks { checks: Vec::new(), gaps: vec![interrupted_gap()] }, Some(error))
+        }
     };
     conclusion.gaps.splice(..0, omitted);
     let bench = Bench {
@@ -169,7 +171,8 @@ fn measure(
     if !recordings.is_empty() {
         if !bench.run.interrupted {
             let details = bench.text(Style::PLAIN);
-            let case = case(&bench.run, "thresholds", &bench.ruling, &bench.checks, details);
+            let case =
+                to_test_case(&bench.run, "thresholds", &bench.ruling, &bench.checks, details);
             reporter.add(Run { directory: Some(directory.path().to_owned()), ..case });
         }
         bench.write(&directory, &recordings).map_err(Failure::harness)?;
@@ -179,7 +182,13 @@ fn measure(
 }
 
 /// Converts the verdict (`ruling`) of a benchmark or regression gate into a test case for the JUnit and JSON reports.
-fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: String) -> Run {
+fn to_test_case(
+    info: &RunInfo,
+    name: &str,
+    ruling: &Ruling,
+    checks: &[Check],
+    details: String,
+) -> Run {
     let mut case = Run {
         case: Some(name.to_owned()),
         message: checks.iter().filter(|check| !check.is_met).map(|check| &check.summary).join(" "),
@@ -191,7 +200,7 @@ fn case(info: &RunInfo, name: &str, ruling: &Ruling, checks: &[Check], details: 
     Run { details, ..case }
 }
 
-fn interruption() -> Gap {
+fn interrupted_gap() -> Gap {
     Reason::Interrupted.because("the benchmark did not reach its end").into()
 }
 
@@ -215,7 +224,7 @@ fn describe_machine() -> String {
     format!("{count} × {name} ({numbers}){build}")
 }
 
-fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunInfo {
+fn run_info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunInfo {
     let mut configuration = benchmark.description();
     let mut nodes = arguments.address.iter().map(ToString::to_string).collect::<Vec<_>>();
     if nodes.is_empty() {
@@ -226,8 +235,8 @@ fn info(arguments: &BenchArguments, benchmark: &Benchmark, plan: &Plan) -> RunIn
         configuration
             .insert("target".to_owned(), settings.unwrap_or_else(|| cluster.target_name()));
     }
-    if !benchmark.unused.is_empty() {
-        configuration.insert("unused".to_owned(), benchmark.unused.join(", "));
+    if !benchmark.unused_settings.is_empty() {
+        configuration.insert("unused".to_owned(), benchmark.unused_settings.join(", "));
     }
     let seed = arguments.seed.is_none().then(|| format!(" --seed {}", plan.seed));
     RunInfo {

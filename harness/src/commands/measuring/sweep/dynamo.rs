@@ -17,7 +17,7 @@ use store_cli::Failure;
 use sweep::{DynamoTable, Measurements, SweepSubject};
 
 use super::{RunnerOptions, add_cases, read_file};
-use crate::options::conclude;
+use crate::options::final_exit_code;
 use crate::output::{Reporter, ResultOptions, print_error, print_with_report_path, style};
 
 /// The suite name in the JUnit and JSON reports.
@@ -62,17 +62,17 @@ pub(super) struct DynamoArguments {
 }
 
 pub(super) fn sweep(arguments: &DynamoArguments) -> Result<u8, Failure> {
-    arguments.result.report("sweep", |reporter| measure(arguments, reporter))
+    arguments.result.with_reporter("sweep", |reporter| measure(arguments, reporter))
 }
 
 fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let subject = subject(arguments).map_err(Failure::usage)?;
-    let (setup, grid) = arguments.table.compose(&subject).map_err(Failure::usage)?;
+    let (setup, grid) = arguments.table.plan_experiments(&subject).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
-    let dir = &runner.home;
+    let dir = &runner.output_dir;
     let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
     if sweep.runs == 0 {
-        return conclude(Verdict::Unknown, result);
+        return final_exit_code(Verdict::Unknown, result);
     }
     let verdict = add_cases(reporter, SUITE, &sweep, dir);
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, dir).map_err(Failure::harness)?;
@@ -81,13 +81,13 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let gaps = tradeoffs.gaps();
     let reasons = gaps.iter().map(|gap| checker::Reason::NotExercised.because(gap)).collect_vec();
     let completeness = Verdict::of(false, &reasons);
-    let case = reporter.case(SUITE, "recommendations", completeness);
+    let case = reporter.new_case(SUITE, "recommendations", completeness);
     reporter.add(Run { message: gaps.join(" "), ..case });
     let scope = deduplicate(runner.executor.scope());
     reporter.add_summary_case(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
     print_with_report_path(&text, &dir.join("report.html"))?;
-    conclude(verdict.max(completeness), result)
+    final_exit_code(verdict.max(completeness), result)
 }
 
 fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
@@ -101,11 +101,11 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
             || !is_target && EmbeddedSuite::named(&name).is_some()
     };
     if let Some(file) = file.filter(is_user_suite) {
-        return Ok(SweepSubject::suite(&name, &read_file(file)?));
+        return Ok(SweepSubject::from_suite(&name, &read_file(file)?));
     }
     let known = targets.join(", ");
     ensure!(is_target, "there is no file or target `{name}`; the targets are {known}");
-    Ok(SweepSubject::target(&name))
+    Ok(SweepSubject::from_target(&name))
 }
 
 /// Deduplicates the lists of checked and unchecked properties, which repeat for each of about thirty keyspaces.

@@ -19,9 +19,9 @@ use results::batch::Run;
 use results::gaps::{remedies, remedies_text};
 use results::sweep::{Cell, PropertyVerdict, Sweep};
 use store_cli::Failure;
-use sweep::{Axes, Fault, Faults, Grid, Measurements, SweepRunner, Table, Variation, vary};
+use sweep::{Axes, Fault, FaultSelection, Grid, Measurements, SweepRunner, Table, Variation, vary};
 
-use crate::options::{ExecutorOptions, WaiveOption, conclude};
+use crate::options::{ExecutorOptions, WaiveOption, final_exit_code};
 use crate::output::profile::warn_if_unoptimized;
 use crate::output::{
     Reporter, ResultOptions, command_line, print_error, print_verbatim, print_with_report_path,
@@ -101,11 +101,11 @@ impl RunnerOptions {
         warn_if_unoptimized();
         let runner = SweepRunner {
             seeds: self.execution.seeds(),
-            home: reporter.create_output_dir(&self.runs)?,
+            output_dir: reporter.create_output_dir(&self.runs)?,
             executor: self.execution.executor(self.network_mode)?.with_waivers(&self.waive.waivers),
-            repeat: command_line(),
+            reproduce_command: command_line(),
         };
-        print_error(&format!("the runs are in {}", runner.home.display()));
+        print_error(&format!("the runs are in {}", runner.output_dir.display()));
         Ok(runner)
     }
 }
@@ -114,26 +114,26 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Result<u8, Failure> {
     if let Some(BuiltInSweep::Dynamo(arguments)) = &arguments.built_in {
         return dynamo::sweep(arguments);
     }
-    let faults = Faults { kinds: arguments.fault.clone(), lasting: arguments.lasting };
+    let faults = FaultSelection { kinds: arguments.fault.clone(), lasting: arguments.lasting };
     if arguments.print {
         let table = arguments.axes.table().map_err(Failure::usage)?;
-        table.compose(&faults).map_err(Failure::usage)?;
+        table.to_grid(&faults).map_err(Failure::usage)?;
         print_verbatim(serde_yaml::to_string(&table).map_err(Failure::harness)?.trim_end())?;
         return Ok(0);
     }
-    arguments.result.report("sweep", |reporter| run_cells(arguments, &faults, reporter))
+    arguments.result.with_reporter("sweep", |reporter| run_cells(arguments, &faults, reporter))
 }
 
 fn run_cells(
     arguments: &SweepArguments,
-    faults: &Faults,
+    faults: &FaultSelection,
     reporter: &mut Reporter,
 ) -> Result<u8, Failure> {
     let grid = grid(arguments, faults).map_err(Failure::usage)?;
     let runner = arguments.runner.prepare(reporter)?;
     let (Measurements { sweep, samples }, result) = runner.execute(&grid, print_error);
     let name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
-    let verdict = add_cases(reporter, &name, &sweep, &runner.home);
+    let verdict = add_cases(reporter, &name, &sweep, &runner.output_dir);
     if sweep.runs > 0 {
         let scope = runner.executor.scope();
         let policies = grid.describe_policies();
@@ -142,11 +142,11 @@ fn run_cells(
             policies => format!("{}\n{}", sweep.text(style), style.wrap("", policies)),
         };
         reporter.add_summary_case(&name, &text(Style::PLAIN), &scope);
-        sweep.write_with(&runner.home, &policies, &samples).map_err(Failure::harness)?;
+        sweep.write_with(&runner.output_dir, &policies, &samples).map_err(Failure::harness)?;
         let text = format!("\n{}\n{}", text(style()), scope.text(style()));
-        print_with_report_path(&text, &runner.home.join("report.html"))?;
+        print_with_report_path(&text, &runner.output_dir.join("report.html"))?;
     }
-    conclude(verdict, result)
+    final_exit_code(verdict, result)
 }
 
 /// Adds a test case for each cell to the command's result, and returns the worst verdict.
@@ -163,7 +163,7 @@ fn add_cases(reporter: &mut Reporter, name: &str, sweep: &Sweep, output_dir: &Pa
             message: explain_failure(cell),
             details,
             directory: Some(directory),
-            ..reporter.case(name, &title, verdict)
+            ..reporter.new_case(name, &title, verdict)
         });
         all_gaps.extend(gaps);
     }
@@ -178,8 +178,8 @@ fn undecided_reasons(cell: &Cell, output_dir: &Path) -> Vec<Undecided> {
     runs.flat_map(|(_, findings)| findings).flat_map(|finding| finding.undecided).collect()
 }
 
-fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
-    let Some(file) = &arguments.file else { return arguments.axes.table()?.compose(faults) };
+fn grid(arguments: &SweepArguments, faults: &FaultSelection) -> Result<Grid> {
+    let Some(file) = &arguments.file else { return arguments.axes.table()?.to_grid(faults) };
     let name = file.display().to_string();
     ensure!(name != "dynamo" || file.exists(), "options must follow `schism sweep dynamo`");
     let text = read_file(file)?;
@@ -190,7 +190,7 @@ fn grid(arguments: &SweepArguments, faults: &Faults) -> Result<Grid> {
         return vary(&name, &text, &arguments.vary, faults);
     }
     ensure!(arguments.vary.is_empty(), "--vary needs a suite, which {name} is not");
-    Table::parse(&name, &text)?.compose(faults)
+    Table::parse(&name, &text)?.to_grid(faults)
 }
 
 /// Returns the text of `file`, or else of the embedded suite with its name.

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Result, bail, ensure};
 use checker::model::{FailedCas, ModelName};
 use checker::pbs::PartialQuorum;
-use checker::{Amount, BankSetup, Budget, Conflicts, History, Property, Terms, Value};
+use checker::{Amount, BankSetup, Budget, CheckSettings, Conflicts, History, Property, Value};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use itertools::Itertools as _;
@@ -203,7 +203,7 @@ impl CheckArguments {
     }
 
     /// Applies `--ignore-results` and `--initial`. Without a plan, also translates operations such as `increment`.
-    pub(super) fn prepare(&self, mut history: History, has_plan: bool) -> History {
+    pub(super) fn normalize_history(&self, mut history: History, has_plan: bool) -> History {
         if !has_plan {
             history = history.with_standard_operations();
         }
@@ -243,7 +243,8 @@ impl CheckArguments {
         } else {
             ensure!(
                 !self.snapshot.is_given()
-                    || self.histories.len() == 1 && HistorySource::is_at(&self.histories[0]),
+                    || self.histories.len() == 1
+                        && HistorySource::is_single_history(&self.histories[0]),
                 "for several histories, give --snapshot a directory, such as snapshots/"
             );
         }
@@ -299,13 +300,13 @@ impl CheckArguments {
         bank
     }
 
-    pub(super) fn checker_settings(&self, budget: &Budget) -> Terms {
+    pub(super) fn checker_settings(&self, budget: &Budget) -> CheckSettings {
         let failed_cas = if self.failed_cas_observes {
             FailedCas::ObservedDifference
         } else {
             FailedCas::DidNotHappen
         };
-        Terms {
+        CheckSettings {
             model: self.model,
             failed_cas,
             quorum: self.quorum,

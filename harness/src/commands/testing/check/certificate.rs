@@ -8,7 +8,9 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use checker::certificate::{self, Certificate, Claim, Kind, OfKey};
 use checker::model::FailedCas;
-use checker::{Anomaly, Finding, History, Property, Reason, Ruling, Terms, Undecided, Verdict};
+use checker::{
+    Anomaly, CheckSettings, Finding, History, Property, Reason, Ruling, Undecided, Verdict,
+};
 use store_cli::OutputGuard;
 
 use super::selection::{SelectedFindings, checks_property};
@@ -18,7 +20,7 @@ use crate::output::print_error;
 pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<()> {
     let parse = |file| serde_json::from_reader::<_, Certificate>(BufReader::new(file));
     let is_certificate = || File::open(path).is_ok_and(|file| parse(file).is_ok());
-    guard.allow_only("--certificate", path, "a certificate", is_certificate)
+    guard.check_overwrite("--certificate", path, "a certificate", is_certificate)
 }
 
 /// Writes a certificate for `property` to `path`. If `findings` are valid but the certificate cannot prove that,
@@ -26,7 +28,7 @@ pub(super) fn ensure_safe_to_write(guard: &OutputGuard, path: &Path) -> Result<(
 pub(super) fn issue(
     history: &History,
     property: Property,
-    settings: &Terms,
+    settings: &CheckSettings,
     findings: &[Finding],
     path: &Path,
 ) -> Result<Option<Finding>> {

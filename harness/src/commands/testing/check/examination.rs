@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use checker::{
-    Finding, Format, Function, History, Order, Property, Reason, Ruling, Terms, Undecided,
+    CheckSettings, Finding, Format, Function, History, Order, Property, Reason, Ruling, Undecided,
 };
 use itertools::Itertools as _;
 use results::known::KnownOutcome;
@@ -48,7 +48,7 @@ pub(super) fn check_history<'a>(
     path: &'a Path,
     arguments: &CheckArguments,
 ) -> Result<HistoryResult<'a>, Failure> {
-    let source = HistorySource::at(path).map_err(Failure::usage)?;
+    let source = HistorySource::find(path).map_err(Failure::usage)?;
     let names_no_property = arguments.named_properties.is_empty();
     let run = source.run.as_ref().filter(|run| names_no_property || run.plan_file().exists());
     if let Some(option) = run.and(arguments.option_conflicting_with_plan()) {
@@ -63,7 +63,7 @@ pub(super) fn check_history<'a>(
         && let Some(findings) = run.and_then(RecordedRun::findings_without_history)
     {
         let selected = selection::select_properties(findings, &arguments.properties());
-        return Ok(HistoryResult::of(path, selected.map_err(Failure::usage)?, waivers));
+        return Ok(HistoryResult::new(path, selected.map_err(Failure::usage)?, waivers));
     }
     let mut check = HistoryCheck {
         path,
@@ -78,7 +78,7 @@ pub(super) fn check_history<'a>(
     let (history, selected) = check.read_and_check()?;
     let plan = run.and_then(|run| run.load_plan_for_check().ok());
     let planned = plan.iter().flat_map(|plan| &plan.suite.waive);
-    let result = HistoryResult::of(path, selected, &planned.chain(waivers).cloned().collect_vec());
+    let result = HistoryResult::new(path, selected, &planned.chain(waivers).cloned().collect_vec());
     let known_failures = plan.as_ref().map(|plan| &plan.suite.known_failures);
     Ok(HistoryResult {
         symptoms: Some(results::Symptom::all(&result.findings, Some(&history), None)),
@@ -115,7 +115,7 @@ impl HistoryCheck<'_> {
         let CheckArguments { format, tuples, .. } = *self.arguments;
         let reading =
             reading::read(order, &self.source.files, format.map(Format::from), tuples.into())?;
-        let history = self.arguments.prepare(reading.history, self.run.is_some());
+        let history = self.arguments.normalize_history(reading.history, self.run.is_some());
         Ok(TimedHistory { history, ..reading })
     }
 
@@ -173,7 +173,7 @@ impl HistoryCheck<'_> {
         &mut self,
         reading: &mut TimedHistory,
         selected: &mut SelectedFindings,
-        settings: &Terms,
+        settings: &CheckSettings,
     ) -> Result<(), Failure> {
         let not_checked = "the order of the timestamps, which contradicts that of the lines";
         if !is_violated(selected) && !may_be_concatenated(&reading.history) {
@@ -261,7 +261,7 @@ impl HistoryCheck<'_> {
         &self,
         history: &History,
         selected: &mut SelectedFindings,
-        settings: &Terms,
+        settings: &CheckSettings,
     ) -> anyhow::Result<()> {
         let arguments = self.arguments;
         if let Some(path) = &arguments.export {

@@ -30,7 +30,7 @@ pub(super) fn export(history: &History, path: &Path, guard: &OutputGuard) -> Res
     // An export looks like any other history, so an existing file is overwritten only if its content is identical.
     for (key, file) in &files {
         let is_identical = || is_export(history, key, file);
-        guard.allow_only("--export", file, "an export of this history", is_identical)?;
+        guard.check_overwrite("--export", file, "an export of this history", is_identical)?;
     }
     if is_directory {
         fs::create_dir_all(path).with_context(|| format!("failed to create {name}"))?;

@@ -44,7 +44,7 @@ pub(super) struct HistoryResult<'a> {
 
 impl HistoryResult<'_> {
     /// Applies `waivers` to the findings, and derives the verdict from the rest.
-    pub(super) fn of<'a>(
+    pub(super) fn new<'a>(
         history: &'a Path,
         selected: SelectedFindings,
         waivers: &[Waiver],
@@ -96,17 +96,18 @@ impl HistoryResult<'_> {
     pub(super) fn add_to(&self, reporter: &mut Reporter) {
         // An unreadable file is an error of the command. As a failed test case, a corrected rerun could not clear it.
         if let Some(error) = &self.error {
-            let call = &mut reporter.recorder.call;
+            let call = &mut reporter.recorder.invocation;
             let errors = call.error.take().into_iter().chain([secrets::mask(error)]);
             call.error = Some(itertools::join(errors, "; "));
             return;
         }
-        let mut case = reporter.case("histories", &self.history.to_string_lossy(), self.verdict);
+        let mut case =
+            reporter.new_case("histories", &self.history.to_string_lossy(), self.verdict);
         match &self.symptoms {
             Some(symptoms) => case.explain_symptoms(&self.findings, symptoms),
             None => case.explain_findings(&self.findings),
         }
-        reporter.collect(&self.findings, self.known.as_ref(), false);
+        reporter.keep_for_snapshot(&self.findings, self.known.as_ref(), false);
         case.scope.not_checked.extend(self.not_checked.iter().cloned());
         reporter.add(case);
     }

@@ -32,15 +32,18 @@ const MESSAGE_CHARS: usize = 2_000;
 /// still checked, and the exit code is [`WRONG_USAGE`].
 pub(crate) fn check(arguments: &CheckArguments) -> Result<u8, Failure> {
     let histories = &arguments.histories;
-    arguments.result.without_json_flag().report("check", |reporter| {
+    arguments.result.without_json_flag().with_reporter("check", |reporter| {
         arguments.validate().map_err(Failure::usage)?;
         let Some(snapshots) = arguments.snapshot.directory() else {
             let work = |reporter: &mut Reporter| check_all(histories, arguments, reporter);
             return arguments.snapshot.with_comparison(FindingsOrigin::Recorded, work)(reporter);
         };
-        snapshots.check_all(histories, HistorySource::is_at, reporter, |path, reporter| {
-            check_all(&[path.to_owned()], arguments, reporter)
-        })
+        snapshots.check_all(
+            histories,
+            HistorySource::is_single_history,
+            reporter,
+            |path, reporter| check_all(&[path.to_owned()], arguments, reporter),
+        )
     })
 }
 
@@ -98,6 +101,6 @@ fn report_unreadable<'a>(path: &'a Path, failure: &Failure) -> HistoryResult<'a>
         print_error(&message);
     }
     let error = message.strip_prefix("error: ").unwrap_or(&message).to_owned();
-    let empty = HistoryResult::of(path, SelectedFindings::default(), &[]);
+    let empty = HistoryResult::new(path, SelectedFindings::default(), &[]);
     HistoryResult { error: Some(error), ..empty }
 }

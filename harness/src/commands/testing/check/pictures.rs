@@ -20,11 +20,11 @@ pub(super) fn draw(
     let (faults, mut drawn) = (history.faults(), 0);
     let anomalies = findings.iter().flat_map(|finding| &finding.anomalies);
     for anomaly in anomalies.sorted_by_key(|anomaly| anomaly.occurred_at()) {
-        let Some(picture) = results::witness_svg(anomaly, &faults) else { continue };
+        let Some(picture) = results::counterexample_svg(anomaly, &faults) else { continue };
         drawn += 1;
         let file = directory.join(format!("{drawn}-{}.svg", anomaly.name.replace([' ', '/'], "-")));
         let is_picture = || fs::read(&file).is_ok_and(|bytes| bytes.starts_with(b"<svg"));
-        guard.allow_only("--pictures", &file, "a picture", is_picture)?;
+        guard.check_overwrite("--pictures", &file, "a picture", is_picture)?;
         fs::write(&file, secrets::mask(&picture))
             .with_context(|| format!("failed to write {}", file.display()))?;
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 use checker::selection::implied_checker;
-use checker::{Finding, History, Level, Property, Terms, Verdict};
+use checker::{CheckSettings, Finding, History, Level, Property, Verdict};
 use itertools::Itertools as _;
 use results::printable::one_line;
 use store_cli::{Failure, bail_usage};
@@ -29,7 +29,7 @@ pub(super) fn check(
     run: Option<&RecordedRun>,
     history: &History,
     arguments: &CheckArguments,
-    settings: &Terms,
+    settings: &CheckSettings,
 ) -> Result<SelectedFindings, Failure> {
     if arguments.named_properties.iter().any(|named| named.is_item_only)
         && checker::Transactions::has_predicate_reads(history)
@@ -60,7 +60,7 @@ pub(super) fn check(
     select_properties(findings, &properties).map_err(Failure::usage)
 }
 
-fn infer(history: &History, settings: &Terms) -> Result<Vec<Finding>> {
+fn infer(history: &History, settings: &CheckSettings) -> Result<Vec<Finding>> {
     let checkers = checker::for_history(history, settings);
     let has_bank = checkers.iter().any(|checker| checker.name() == Property::Bank.name());
     if !settings.bank.is_unknown() && !has_bank {
@@ -69,7 +69,11 @@ fn infer(history: &History, settings: &Terms) -> Result<Vec<Finding>> {
     Ok(checker::check_all(history, &checkers))
 }
 
-fn check_named(history: &History, mut properties: Vec<Property>, settings: &Terms) -> Vec<Finding> {
+fn check_named(
+    history: &History,
+    mut properties: Vec<Property>,
+    settings: &CheckSettings,
+) -> Vec<Finding> {
     // Checkers that search run last, because they may use up the time limit.
     properties.sort_by_key(|kind| matches!(kind, Property::Linearizability | Property::Sequential));
     let implied = properties.iter().filter_map(|&named| implied_checker(history, named, settings));
@@ -126,7 +130,7 @@ fn describe_omission(finding: &Finding) -> String {
 
 /// Whether `finding` is the result of the checker of `property`.
 pub(super) fn checks_property(finding: &Finding, property: Property) -> bool {
-    property.checker(&Terms::default()).name() == finding.checker
+    property.checker(&CheckSettings::default()).name() == finding.checker
         // For transactions, `causal` means the isolation level of that name.
         || property == Property::Causal && Level::CAUSAL.name() == finding.checker
 }

@@ -28,8 +28,8 @@ pub(super) struct HistorySource {
 }
 
 impl HistorySource {
-    pub(super) fn at(path: &Path) -> Result<HistorySource> {
-        if !path.is_dir() && !RecordedRun::is_at(path) {
+    pub(super) fn find(path: &Path) -> Result<HistorySource> {
+        if !path.is_dir() && !RecordedRun::exists_at(path) {
             let unread = other_client_files(path)?;
             return Ok(HistorySource { unread, ..HistorySource::file(path.to_owned()) });
         }
@@ -46,10 +46,10 @@ impl HistorySource {
 
     /// Whether `path` is one history (a file or a run directory), as opposed to a directory of several histories. A
     /// file named `history.edn` is not enough to make its directory a run.
-    pub(super) fn is_at(path: &Path) -> bool {
+    pub(super) fn is_single_history(path: &Path) -> bool {
         let jepsen_files = ["test.jepsen", "test.fressian", "results.edn", "jepsen.log"];
         !path.is_dir()
-            || RecordedRun::is_at(path)
+            || RecordedRun::exists_at(path)
             || jepsen_files.iter().any(|name| path.join(name).exists())
             || client_files(path).iter().any(|file| is_operations_file(file))
             || path.join("latest").is_symlink()
@@ -66,13 +66,13 @@ impl HistorySource {
 
     fn from_schism_run(path: &Path) -> Result<HistorySource, Failure> {
         let run = RecordedRun::open(path, UnpackLocation::Temporarily)?;
-        run.screen()?;
+        run.register_secrets()?;
         let history = run.directory()?.history();
         Ok(HistorySource { run: Some(run), ..HistorySource::file(history) })
     }
 
     fn in_directory(path: &Path) -> Result<Option<HistorySource>> {
-        if RecordedRun::is_at(path) || RunDirectory::open(path)?.history().exists() {
+        if RecordedRun::exists_at(path) || RunDirectory::open(path)?.history().exists() {
             let source = HistorySource::from_schism_run(path).map_err(|failure| failure.error)?;
             // The user may have compressed the history.
             if source.files[0].exists() || jepsen_history(path).is_none() {

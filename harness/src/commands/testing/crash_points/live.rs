@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use batch::{RunOutcome, kinds};
+use batch::{RunOutcome, anomaly_kinds};
 use checker::{Verdict, WaiverSyntax};
 use faults::crash_point::{CrashKind, CrashPoint};
 use plan::Plan;
@@ -14,7 +14,7 @@ use search::crash_points::live::{CrashTrial, Enumeration, LiveCrashResults, NoFi
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::options::conclude;
+use crate::options::final_exit_code;
 use crate::output::{Reporter, exit_code, print_error, print_text, program_name, style};
 
 /// Runs the trials for each seed until one has a violation, and prints the results.
@@ -48,19 +48,23 @@ pub(super) fn enumerate(
         print_text(format!("\n{}\n{}", tally.table(), scope.text(style())).trim_end())?;
         let known = tally.known();
         // The search stops at the first violation that is not a known failure, so only a valid one is complete.
-        reporter.collect(&worst.outcome.findings, known.as_ref(), verdict != Verdict::Valid);
+        reporter.keep_for_snapshot(
+            &worst.outcome.findings,
+            known.as_ref(),
+            verdict != Verdict::Valid,
+        );
         for line in known.iter().flat_map(results::known::KnownOutcome::lines) {
             print_text(style().wrap("", &line).trim_end())?;
         }
         let has_known = known.is_some_and(|known| known.occurred().next().is_some());
         let verdict = if has_known { Verdict::Invalid } else { verdict };
-        let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
+        let (tried, seen) = (tally.trials.len(), tally.operation_counts.values().sum::<u64>());
         let states: usize = tally.trials.iter().map(|trial| trial.states).sum();
         print_text(&format!(
             "Verdict {verdict}; tried {tried} of {seen} points with {states} states in {:.0?}",
             start.elapsed()
         ))?;
-        if worst.outcome.conclusion() != Verdict::Valid {
+        if worst.outcome.verdict_ignoring_known() != Verdict::Valid {
             print_trial(worst)?;
         }
     }
@@ -69,23 +73,24 @@ pub(super) fn enumerate(
             print_error(&format!("stopped early: {error:#}"));
             Ok(exit_code(verdict))
         }
-        result => conclude(verdict, result),
+        result => final_exit_code(verdict, result),
     }
 }
 
 /// Adds a test case for each trial that was not valid, and one with the summary table.
 fn add_cases(tally: &LiveCrashResults, suite: &str, mut scope: Scope, reporter: &mut Reporter) {
     for CrashTrial { fault, outcome, .. } in &tally.trials {
-        if outcome.conclusion() != Verdict::Valid {
-            let mut case = reporter.case(suite, &fault.description, outcome.conclusion());
-            case.explain_symptoms(&outcome.unlisted(), &outcome.symptoms);
+        if outcome.verdict_ignoring_known() != Verdict::Valid {
+            let mut case =
+                reporter.new_case(suite, &fault.description, outcome.verdict_ignoring_known());
+            case.explain_symptoms(&outcome.unexpected_findings(), &outcome.symptoms);
             let directory = Some(outcome.directory.clone());
             reporter.add(Run { directory, repeat: replay_command(outcome), ..case });
         }
     }
-    let (tried, seen) = (tally.trials.len(), tally.seen.values().sum::<u64>());
+    let (tried, seen) = (tally.trials.len(), tally.operation_counts.values().sum::<u64>());
     scope.checked.push(format!("{tried} of {seen} crash points"));
-    let mut case = reporter.table(suite, &tally.table(), scope);
+    let mut case = reporter.new_summary_case(suite, &tally.table(), scope);
     case.set_known(tally.known().as_ref());
     reporter.add(case);
 }
@@ -100,7 +105,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
         let Some(text) = value.as_str() else { continue };
         print_text(&format!("        {name}: {text}"))?;
     }
-    for kind in kinds(&outcome.findings) {
+    for kind in anomaly_kinds(&outcome.findings) {
         print_text(&format!("Anomaly {kind}"))?;
     }
     // An anomaly without a counterexample, such as a crash or an outage, is explained by the server's own message.
@@ -112,7 +117,7 @@ fn print_trial(CrashTrial { fault, outcome, .. }: &CrashTrial) -> Result<(), Fai
         print_text(&format!("Unknown {}: {}", finding.checker, finding.summary_with_reasons()))?;
         print_text(remedies_text(&finding.undecided, WaiverSyntax::Key, style()).trim())?;
     }
-    if let Some(entries) = results::known::suggest(&outcome.unlisted()) {
+    if let Some(entries) = results::known::suggest(&outcome.unexpected_findings()) {
         print_text(entries.trim_end())?;
     }
     print_text(&format!("Report  {}", outcome.directory.join("report.html").display()))?;

@@ -158,7 +158,7 @@ impl CrashPointsArguments {
             jobs: std::thread::available_parallelism().map_or(1, usize::from),
             limit_bytes: self.trace_limit << 20,
             fsync_delay: spec.hold.max(FSYNC_DELAY),
-            home: output_dir,
+            directory: output_dir,
             replay_command: format!("{} replay", program_name()),
         }
     }
@@ -195,7 +195,7 @@ impl CrashPointsArguments {
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
     let work = |reporter: &mut Reporter| test(arguments, reporter);
     let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, work);
-    arguments.result.report("crash-points", work)
+    arguments.result.with_reporter("crash-points", work)
 }
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -213,7 +213,7 @@ fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8,
             let commands = Commands::parse(&text)
                 .map_err(|error| Failure::usage(SuiteError::syntax(name, &text, &error)))?;
             known_failures::validate_without_server(&commands.known_failures)
-                .map_err(|error| Failure::usage(SuiteError::meaning(name, &text, error)))?;
+                .map_err(|error| Failure::usage(SuiteError::semantic(name, &text, error)))?;
             test_commands(arguments, commands, name, reporter)
         }
         _ => test_server(arguments, name, reporter),
@@ -275,7 +275,7 @@ fn test_server(
     let executor = arguments.execution.executor(NetworkMode::default())?;
     // A server is idle during part of each check, so the default is two jobs per CPU.
     options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
-    let (model, home) = (options.model, options.home.clone());
+    let (model, home) = (options.model, options.directory.clone());
     let subject = |seed| {
         Ok(SubjectSpec::Server(plan::references::to_yaml(&Plan::resolve(suite.clone(), seed))?))
     };
@@ -292,5 +292,10 @@ fn test_server(
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
-    live::enumerate(arguments, &suite, &Enumeration { depth, model, home, executor }, reporter)
+    live::enumerate(
+        arguments,
+        &suite,
+        &Enumeration { depth, model, directory: home, executor },
+        reporter,
+    )
 }

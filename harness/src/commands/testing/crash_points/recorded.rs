@@ -9,7 +9,7 @@ use search::crash_points::server;
 use store_cli::Failure;
 
 use super::CrashPointsArguments;
-use crate::options::crash_sandbox::failure;
+use crate::options::crash_sandbox::classify_error;
 use crate::output::{
     Reporter, command_line, exit_code, print_error, print_with_report_path, style,
 };
@@ -22,7 +22,7 @@ pub(super) fn search(
     reporter: &mut Reporter,
     subject: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
-    let (seeds, output_dir) = (arguments.execution.seeds(), options.home.clone());
+    let (seeds, output_dir) = (arguments.execution.seeds(), options.directory.clone());
     let seed_count: u32 = seeds.count().try_into().unwrap_or(u32::MAX);
     let time_limit = arguments.execution.time_limit.map(|total| total / seed_count);
     let run = || {
@@ -41,9 +41,13 @@ pub(super) fn search(
             print_error(&format!("note: {error}"));
             return Ok(None);
         }
-        result => result.map_err(failure)?,
+        result => result.map_err(classify_error)?,
     };
-    reporter.collect(&[report.unlisted()], report.known().as_ref(), report.is_incomplete());
+    reporter.keep_for_snapshot(
+        &[report.unlisted()],
+        report.known().as_ref(),
+        report.is_incomplete(),
+    );
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
     let page = output_dir.join("report.html");
     print_with_report_path(&format!("\n{}", report.text(style())), &page)?;
@@ -57,5 +61,5 @@ pub(super) fn search(
 
 /// The entry point of a worker process, which checks crash states for its parent.
 pub(crate) fn worker() -> Result<u8, Failure> {
-    crash::serve(server::open).map(|()| 0).map_err(failure)
+    crash::serve(server::open).map(|()| 0).map_err(classify_error)
 }

@@ -8,14 +8,14 @@ use anyhow::anyhow;
 use batch::runs::{
     Batch, BatchEvent, BatchRecorder, BatchSuite, KeepPolicy, Selection, Shard, ensure_unused,
 };
-use batch::{Seeds, home};
+use batch::{Seeds, timestamped_dir};
 use clap::Args;
 use results::batch::Run;
 use run::pipeline::setup;
 use store_cli::{Failure, bail_usage};
 
 use super::options::RunOptions;
-use crate::options::{ExecutorOptions, seed};
+use crate::options::{ExecutorOptions, seed_or_random};
 use crate::output::{
     Reporter, ResultFormat, SnapshotDirectory, Terminal, failure_text, github, print_error,
     program_name,
@@ -58,7 +58,7 @@ pub(super) fn run(
     suites.keys().try_for_each(|name| ensure_unused(&directory, name)).map_err(Failure::usage)?;
     let mut executor =
         options.execution.graceful_executor(arguments.network_mode, arguments.checkers)?;
-    executor.options.extend(arguments.record.then(|| "--record".to_owned()));
+    executor.run_options.extend(arguments.record.then(|| "--record".to_owned()));
     let all_suites = suites.values().map(|entry| &entry.suite);
     for suite in all_suites.filter(|suite| !suite.cluster.hosts.is_empty()) {
         setup::announce(suite, suite.may_cut_links(), &Terminal);
@@ -73,7 +73,7 @@ pub(super) fn run(
     let compare_snapshot = |run: &mut Run| snapshots.map_or(Ok(()), |dir| dir.compare_run(run));
     let result = batch.execute(&mut reporter.recorder, &compare_snapshot, &|event| {
         print_progress(&batch, &event, &completed);
-        output.event(&batch, &event);
+        output.print_event(&batch, &event);
     });
     result.map_err(Failure::harness)?;
     let Selection { suites, seeds, shard, .. } = &batch.selection;
@@ -89,11 +89,11 @@ pub(super) fn run(
 
 /// Returns the `--results` directory, or else creates and locks a new one below `runs`.
 fn directory(recorder: &mut BatchRecorder, runs: &Path) -> anyhow::Result<PathBuf> {
-    if let Some(requested) = recorder.claimed() {
+    if let Some(requested) = recorder.results_dir() {
         return Ok(requested.to_owned());
     }
-    let directory = home(&runs.join("batch"));
-    recorder.claim(&directory)?;
+    let directory = timestamped_dir(&runs.join("batch"));
+    recorder.use_results_dir(&directory)?;
     results::mark_as_latest(&directory)?;
     Ok(directory)
 }
@@ -103,8 +103,11 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>
     let Selection { suites, seeds, shard, .. } = &batch.selection;
     match *event {
         BatchEvent::Started(runs) => {
-            let shard =
-                if *shard == Shard::WHOLE { String::new() } else { format!(" in shard {shard}") };
+            let shard = if *shard == Shard::UNSHARDED {
+                String::new()
+            } else {
+                format!(" in shard {shard}")
+            };
             print_error(&format!("suites   {}\nseeds    {seeds}", itertools::join(suites, ", ")));
             print_error(&format!("runs     {runs}{shard}\nresults  {}", batch.directory.display()));
         }
@@ -115,7 +118,9 @@ fn print_progress(batch: &Batch, event: &BatchEvent<'_>, completed: &Cell<usize>
             let width = planned.len();
             print_error(&format!("[{:>width$}/{planned}] {}", completed.get(), run.line()));
             if !run.status.is_success() {
-                run.account(false).lines().for_each(|line| print_error(&format!("    {line}")));
+                run.failure_text(false)
+                    .lines()
+                    .for_each(|line| print_error(&format!("    {line}")));
             }
         }
     }
@@ -135,11 +140,11 @@ fn selection(
             "--shard needs --seeds or --seed, because each shard would generate a different seed"
         );
     }
-    let seeds = seeds.map_or_else(|| seed(arguments.seed).map(Seeds::only), Ok)?;
+    let seeds = seeds.map_or_else(|| seed_or_random(arguments.seed).map(Seeds::single), Ok)?;
     let selection = Selection {
         suites: suites.keys().cloned().collect(),
         seeds,
-        shard: shard.unwrap_or(Shard::WHOLE),
+        shard: shard.unwrap_or(Shard::UNSHARDED),
         variables: arguments.variables.values(),
     };
     selection.validate().map_err(Failure::usage)?;
@@ -175,10 +180,11 @@ fn load_suites(arguments: &RunOptions) -> Result<BTreeMap<String, BatchSuite>, F
 }
 
 fn load_suite(source: &str, arguments: &RunOptions) -> Result<BatchSuite, Failure> {
-    let suite = arguments.load(source)?;
+    let suite = arguments.load_suite(source)?;
     let quoted = results::shell_word(source) + &arguments.variables.flags();
     let control = if arguments.is_control { " --control" } else { "" };
-    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());
+    let (network_mode, checkers) =
+        (arguments.network_mode.as_argument(), arguments.checkers.flags());
     let record = if arguments.record { " --record" } else { "" };
     let command =
         format!("{} run {quoted}{control}{record}{network_mode}{checkers}", program_name());

@@ -17,8 +17,8 @@ use store_cli::{Failure, bail_usage};
 
 use self::batch::BatchArguments;
 use self::options::RunOptions;
-use crate::options::seed;
-use crate::options::single_run::{adjust_exit_code, create_directory, execute, plan_yaml};
+use crate::options::seed_or_random;
+use crate::options::single_run::{adjust_exit_code, create_run_dir, execute_run, plan_yaml};
 use crate::output::{
     FindingsOrigin, Reporter, ResultOptions, SnapshotOptions, Terminal, buffer_stdout, github,
     help, print_text, print_verbatim, program_name, runs_flag,
@@ -66,32 +66,33 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
                 }
                 _ => bail_usage!("for a batch, give --snapshot a directory, such as snapshots/"),
             };
-            result.report("run", snapshot.with_comparison(FindingsOrigin::Live, work))
+            result.with_reporter("run", snapshot.with_comparison(FindingsOrigin::Live, work))
         }
         [source] if is_single && !snapshot.is_given() && options.plan_only => {
             print_plan(source, options).inspect_err(github::publish_failure)
         }
         [source] if is_single && !snapshot.is_given() => {
-            result.report("run", |reporter| run_one(source, options, reporter))
+            result.with_reporter("run", |reporter| run_one(source, options, reporter))
         }
-        _ => result.report("run", |reporter| {
+        _ => result.with_reporter("run", |reporter| {
             batch::run(options, batch, snapshot.directory(), result.output(), reporter).map(|()| 0)
         }),
     }
 }
 
 fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
-    let plan = Plan::resolve(arguments.load(source)?, seed(arguments.seed)?);
+    let plan = Plan::resolve(arguments.load_suite(source)?, seed_or_random(arguments.seed)?);
     setup::announce(&plan.suite, plan.cuts_links(), &Terminal);
     print_verbatim(plan_yaml(&plan)?.trim_end()).map(|()| 0)
 }
 
 /// Runs a suite in this process.
 fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
-    let plan = Plan::resolve(arguments.load(source)?, seed(arguments.seed)?);
+    let plan = Plan::resolve(arguments.load_suite(source)?, seed_or_random(arguments.seed)?);
     let seed = plan.seed;
     let (command, runs) = (program_name(), runs_flag(&arguments.runs));
-    let (network_mode, checkers) = (arguments.network_mode.words(), arguments.checkers.flags());
+    let (network_mode, checkers) =
+        (arguments.network_mode.as_argument(), arguments.checkers.flags());
     let control = if arguments.is_control { " --control" } else { "" };
     let pcap = if arguments.pcap { " --pcap" } else { "" };
     let record = if arguments.record { " --record" } else { "" };
@@ -99,9 +100,9 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
     let repro_command = format!(
         "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
     );
-    let directory = create_directory(&plan, &arguments.runs, reporter)?;
+    let directory = create_run_dir(&plan, &arguments.runs, reporter)?;
     let RunOptions { network_mode, record, checkers, .. } = *arguments;
-    let result = execute(&plan, &directory, network_mode, record, &repro_command, checkers);
+    let result = execute_run(&plan, &directory, network_mode, record, &repro_command, checkers);
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| adjust_exit_code(code, status))
 }
@@ -114,7 +115,7 @@ pub(crate) fn demo(arguments: &DemoArguments) -> Result<u8, Failure> {
         network_mode: arguments.network_mode,
         ..RunOptions::default()
     };
-    arguments.result.report("demo", |reporter| {
+    arguments.result.with_reporter("demo", |reporter| {
         print_text(
             "One replica may answer alone (N=3, R=1, W=1) while n1 is partitioned from n2 and n3.",
         )?;

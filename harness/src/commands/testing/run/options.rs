@@ -46,7 +46,7 @@ pub(crate) struct RunOptions {
 
 impl RunOptions {
     /// Loads the suite `source`, applies the options, and checks that it can run.
-    pub(super) fn load(&self, source: &str) -> Result<Suite, Failure> {
+    pub(super) fn load_suite(&self, source: &str) -> Result<Suite, Failure> {
         let mut suite = load_suite_with(source, &self.variables.values())?;
         suite.pcap |= self.pcap;
         suite.waive.extend_from_slice(&self.waive.waivers);
@@ -56,11 +56,11 @@ impl RunOptions {
         if self.is_control && suite.bug.is_none() {
             bail_usage!("--control disables a planted bug, but {} has none", suite.suite);
         }
-        let suite = if self.is_control { suite.healthy() } else { suite };
+        let suite = if self.is_control { suite.without_planted_bug() } else { suite };
         preflight::check(&suite, self.network_mode).map(|()| suite)
     }
 }
 
-fn one_seed(text: &str) -> Result<u64, &'static str> {
+fn parse_seed(text: &str) -> Result<u64, &'static str> {
     text.parse().map_err(|_| "a seed is a non-negative integer; for several, use --seeds 1..20")
 }

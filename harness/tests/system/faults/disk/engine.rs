@@ -14,7 +14,9 @@ use std::time::Duration;
 use plan::fault::{Decay, Point};
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
-use sandbox::disk::{FaultyDisk, Hits, Lost, Orders, Remains, damage, lose_power};
+use sandbox::disk::{
+    DiskFaultCounts, DiskFaultSettings, FaultyDisk, Lost, Remains, damage, lose_power,
+};
 use store::Sync;
 use store::storage::engine::{Batch, Engine};
 use store::storage::lsm::{Lsm, Options};
@@ -138,10 +140,16 @@ fn an_engine_that_ends_at_any_point_of_its_work_keeps_what_it_acknowledged() {
             [None, Some(Remains::Nothing), Some(Remains::Some)].iter().enumerate()
         {
             let acknowledged = write_until(scratch.path(), "always", 50, |_| {
-                Orders { crash_at: Some(point), ..Orders::default() }.give(&faults).unwrap();
+                DiskFaultSettings { crash_at: Some(point), ..DiskFaultSettings::default() }
+                    .write_to(&faults)
+                    .unwrap();
             });
-            assert_eq!(Hits::read(&faults).unwrap().crashes, 1 + round as u64, "{point}");
-            Orders::default().give(&faults).unwrap();
+            assert_eq!(
+                DiskFaultCounts::read(&faults).unwrap().crashes,
+                1 + round as u64,
+                "{point}"
+            );
+            DiskFaultSettings::default().write_to(&faults).unwrap();
             if let Some(remains) = remains {
                 lose_power(&scratch.path().join("data"), *remains, &mut rng).unwrap();
             }

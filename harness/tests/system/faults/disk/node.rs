@@ -12,7 +12,7 @@ use plan::fault::Decay;
 use rand::SeedableRng;
 use rand::rngs::ChaCha8Rng;
 use resp::Reply;
-use sandbox::disk::{Hits, Lost, Orders, Remains, damage, lose_power};
+use sandbox::disk::{DiskFaultCounts, DiskFaultSettings, Lost, Remains, damage, lose_power};
 use tokio::runtime::{Builder, Runtime};
 use workloads::RequestError;
 use workloads::connection::Connection;
@@ -175,18 +175,19 @@ fn a_node_that_syncs_late_loses_its_last_writes_with_the_power_and_none_when_kil
 #[test]
 fn a_full_or_failing_disk_is_seen_by_clients_and_counted() {
     let mut node = Node::start("always");
-    let full = Orders { full: 1.0, ..Orders::default() };
-    let failing = Orders { failing_writes: 1.0, ..Orders::default() };
-    let forgetful = Orders { failing_syncs: 1.0, ..Orders::default() };
+    let full = DiskFaultSettings { full: 1.0, ..DiskFaultSettings::default() };
+    let failing = DiskFaultSettings { failing_writes: 1.0, ..DiskFaultSettings::default() };
+    let forgetful = DiskFaultSettings { failing_syncs: 1.0, ..DiskFaultSettings::default() };
     for (at, orders) in [full, failing, forgetful].iter().enumerate() {
         node.write(0..10);
-        orders.give(&node.faults()).unwrap();
+        orders.write_to(&node.faults()).unwrap();
         let refused = node.ask(&["SET", "key0", "refused"]);
         assert!(matches!(refused, Err(RequestError::Refused(_))), "{orders:?}: {refused:?}");
-        let Hits { failed_writes, failed_syncs, full, .. } = Hits::read(&node.faults()).unwrap();
+        let DiskFaultCounts { failed_writes, failed_syncs, full, .. } =
+            DiskFaultCounts::read(&node.faults()).unwrap();
         let hits = [full, failed_writes, failed_syncs];
         assert!(hits[at] > 0 && hits[at + 1..].iter().all(|&hits| hits == 0), "{hits:?}");
-        Orders::default().give(&node.faults()).unwrap();
+        DiskFaultSettings::default().write_to(&node.faults()).unwrap();
         // An engine that was refused a write accepts no more until it is restarted.
         node.lose_power();
         node.start_again();
@@ -198,11 +199,13 @@ fn a_full_or_failing_disk_is_seen_by_clients_and_counted() {
 fn a_slow_sync_is_waited_for() {
     let mut node = Node::start("always");
     let slow_syncs = Duration::from_millis(300);
-    Orders { slow_syncs, ..Orders::default() }.give(&node.faults()).unwrap();
+    DiskFaultSettings { slow_syncs, ..DiskFaultSettings::default() }
+        .write_to(&node.faults())
+        .unwrap();
     let begin = Instant::now();
     node.write(0..1);
     assert!(begin.elapsed() >= slow_syncs);
-    assert!(Hits::read(&node.faults()).unwrap().slow_syncs > 0);
+    assert!(DiskFaultCounts::read(&node.faults()).unwrap().slow_syncs > 0);
 }
 
 #[test]

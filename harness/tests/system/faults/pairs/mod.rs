@@ -56,7 +56,7 @@ fn the_table_of_pairs_has_every_fault_and_every_kind_of_skew_and_disk_error() {
     assert_eq!(listed, catalogue().iter().map(|it| it.kind.to_owned()).collect());
     for (family, fault, key) in [("clocks", "clock", "skews"), ("disks", "disk", "error")] {
         let entry = catalogue().iter().find(|it| it.kind == fault).unwrap();
-        let choices = entry.parameters.iter().find(|it| it.name == key).unwrap().takes;
+        let choices = entry.parameters.iter().find(|it| it.name == key).unwrap().value_type;
         for choice in choices.trim_start_matches("list of ").split(", ") {
             let name = choice.trim_matches(['{', ' ', '}']);
             assert_has(&json!(table[family]).to_string(), &format!("\"{name}\""));

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-use cluster::network::fabric::{CLIENTS, Carried, Fabric, HARNESS_ADDRESS};
+use cluster::network::fabric::{CLIENTS, Fabric, HARNESS_ADDRESS, LinkCounters};
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 
@@ -232,7 +232,7 @@ pub(super) fn one(from: &str, to: &str, impairment: Impairment) -> Links {
     BTreeMap::from([((from.to_owned(), to.to_owned()), impairment)])
 }
 
-fn of(carried: &BTreeMap<(String, String), Carried>, from: &str, to: &str) -> Carried {
+fn of(carried: &BTreeMap<(String, String), LinkCounters>, from: &str, to: &str) -> LinkCounters {
     carried.get(&(from.to_owned(), to.to_owned())).copied().unwrap_or_default()
 }
 
@@ -245,8 +245,8 @@ pub(super) async fn await_carried(
     fabric: &Fabric,
     from: &str,
     to: &str,
-    is_enough: impl Fn(&Carried) -> bool,
-) -> Result<Carried> {
+    is_enough: impl Fn(&LinkCounters) -> bool,
+) -> Result<LinkCounters> {
     let deadline = Instant::now() + DEADLINE;
     loop {
         let it = of(&fabric.carried(), from, to);
@@ -282,7 +282,7 @@ async fn send_numbers(
             sender.send_to(&number.to_le_bytes(), receiver.local_addr()?)?;
         }
         let sent = u64::from(first + NUMBERS_AT_ONCE);
-        let is_over = |it: &Carried| {
+        let is_over = |it: &LinkCounters| {
             it.packets == sent && it.packets + it.duplicated == it.lost + it.delivered
         };
         let it = await_carried(fabric, from, to, is_over).await?;

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use cluster::network::fabric::Fabric;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
-use sandbox::process::{NodeProcess, Start};
+use sandbox::process::{NodeProcess, StartOptions};
 
 use super::{DEADLINE, PORT, SEED, names, say};
 
@@ -36,7 +36,8 @@ pub(crate) async fn process() -> Result<()> {
     let mut stubborn = start(&fabric, "n2", &["stubborn"]).await?;
     await_log("n2", "will not go").await?;
     say("stubborn", stubborn.terminate(Duration::from_millis(100)).await?)?;
-    let missing = Start { program: "/nonexistent/program".into(), ..Start::default() };
+    let missing =
+        StartOptions { program: "/nonexistent/program".into(), ..StartOptions::default() };
     let failed = NodeProcess::spawn("n1", &missing, fabric.namespace("n1"), &log_of("n1")).await;
     say("missing", failed.err().map_or_default(|e| e.to_string()))
 }
@@ -81,7 +82,8 @@ pub(crate) fn stubborn() -> Result<()> {
 
 async fn start(fabric: &Fabric, node: &str, args: &[&str]) -> Result<NodeProcess> {
     let arguments = args.iter().map(ToString::to_string).collect();
-    let start = Start { program: std::env::current_exe()?, arguments, ..Start::default() };
+    let start =
+        StartOptions { program: std::env::current_exe()?, arguments, ..StartOptions::default() };
     Ok(NodeProcess::spawn(node, &start, fabric.namespace(node), &log_of(node)).await?)
 }
 

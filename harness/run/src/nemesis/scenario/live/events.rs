@@ -30,7 +30,7 @@ impl LiveScenario {
         // Here `leader` is the node that led before the last fault, as in `await exit leader`.
         let must_find_leader = call.step.needs_leader() && self.round.bindings.leaders.is_empty();
         if must_find_leader || *trigger == Trigger::Leader {
-            match self.bind(call, cx) {
+            match self.refresh_bindings(call, cx) {
                 Ok(bindings) => self.rebind(bindings),
                 Err(reason) => return Ok(CallState::Waiting(reason.to_owned())),
             }
@@ -43,7 +43,7 @@ impl LiveScenario {
             Trigger::NewLeader | Trigger::LeaderOf(_) | Trigger::NewLeaderOf(_) => {
                 self.await_leader(trigger, call, cx)?
             }
-            Trigger::Recovery => poll_recovery(&self.round.stopped, cx)?,
+            Trigger::Recovery => poll_recovery(&self.round.stopped_faults, cx)?,
             _ => {
                 if call.listener.is_none() {
                     call.listener = self.start_listener(trigger, &call.step, cx)?;
@@ -52,11 +52,14 @@ impl LiveScenario {
                         return Ok(CallState::Done);
                     }
                 }
-                poll(call.listener.as_mut().expect("all other events have a listener"), cx)?
+                poll_listener(
+                    call.listener.as_mut().expect("all other events have a listener"),
+                    cx,
+                )?
             }
         };
         if let CallState::Done = state {
-            self.record_await_step(trigger.clone(), call.arrived);
+            self.record_await_step(trigger.clone(), call.arrived_at);
         }
         Ok(state)
     }
@@ -70,7 +73,7 @@ impl LiveScenario {
         let bindings = &mut self.round.bindings;
         let wants_new_leader = !matches!(trigger, Trigger::LeaderOf(_));
         let nodes = trigger.candidates(bindings, &cx.cluster.plan.suite)?;
-        let leader = match call.leader.poll(cx.cluster, &nodes) {
+        let leader = match call.leader_query.poll(cx.cluster, &nodes) {
             Ok(leader) => leader,
             Err(reason) if !wants_new_leader => return Ok(CallState::Waiting(reason.to_owned())),
             Err(_) => {
@@ -133,7 +136,7 @@ impl LiveScenario {
     }
 }
 
-fn poll(listener: &mut TriggerListener, cx: &mut RoundContext<'_>) -> Result<CallState> {
+fn poll_listener(listener: &mut TriggerListener, cx: &mut RoundContext<'_>) -> Result<CallState> {
     if listener.has_fired(cx)? {
         return Ok(CallState::Done);
     }

@@ -25,11 +25,11 @@ type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
 impl LiveScenario {
     /// Describes the active faults.
-    pub(crate) fn faults(&self, scheduler: &FaultScheduler) -> ControlAnswer {
+    pub(crate) fn describe_active(&self, scheduler: &FaultScheduler) -> ControlAnswer {
         self.describe("", &|_| true, scheduler)
     }
 
-    pub(super) async fn start(
+    pub(super) async fn start_fault(
         &mut self,
         fault: &FaultStep,
         new_bindings: Option<NodeBindings>,
@@ -39,7 +39,8 @@ impl LiveScenario {
         let mut fault = self.with_unique_label(fault)?;
         let bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
         fault.resolve_overlapping_selectors(&bindings, &cx.cluster.plan.suite)?;
-        let steps = [&self.round.act.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
+        let steps =
+            [&self.round.scenario.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
         validate_across_steps(&steps, &bindings, &cx.cluster.plan.suite)?;
         // Dry-run the step. Its random choices depend on the steps recorded first: `sleep`, and maybe `await: leader`.
         let steps_before = 1 + usize::from(new_bindings.is_some());
@@ -50,14 +51,14 @@ impl LiveScenario {
             if let Some(reason) = cx.scheduler.reason_to_wait(cx.cluster, &planned).await {
                 return Ok(CallState::Waiting(reason));
             }
-            let bound = cx.scheduler.bind(cx.cluster, &planned).await;
+            let bound = cx.scheduler.bind_to_nodes(cx.cluster, &planned).await;
             bound.map_err(refusal)?;
         }
         self.record_sleep_step();
         self.rebind(new_bindings);
-        let earlier = self.numbers(&|_| true);
+        let earlier = self.fault_numbers(&|_| true);
         self.take_step(ScenarioStep::Start(fault), cx).await?;
-        call.faults = Some(self.numbers(&|fault| !earlier.contains(&fault.planned.fault)));
+        call.faults = Some(self.fault_numbers(&|fault| !earlier.contains(&fault.planned.fault)));
         self.await_effect(call, cx)
     }
 
@@ -68,13 +69,13 @@ impl LiveScenario {
         cx: &RoundContext<'_>,
     ) -> Result<CallState> {
         let faults = call.faults.as_deref().unwrap_or_default();
-        if let Some(reason) = faults.iter().find_map(|number| cx.scheduler.wait_reason(*number)) {
+        if let Some(reason) = faults.iter().find_map(|number| cx.scheduler.delay_reason(*number)) {
             return Ok(CallState::Waiting(reason.to_owned()));
         }
         if call.answer.text.is_empty() {
             call.answer = self.describe("", &|it| faults.contains(&it.planned.fault), cx.scheduler);
         }
-        for fault in faults.iter().filter(|_| call.waits) {
+        for fault in faults.iter().filter(|_| call.awaits_effect) {
             let progress = progress(*fault, cx.scheduler);
             let is_unfinished = progress.is_some_and(|progress| progress != FaultProgress::Active);
             if is_unfinished || cx.scheduler.recovering.contains_key(fault) {
@@ -96,20 +97,21 @@ impl LiveScenario {
         cx: &mut RoundContext<'_>,
     ) -> Result<CallState> {
         if call.faults.is_none() {
-            let labels = self.select(pattern, cx.scheduler)?;
+            let labels = self.matching_labels(pattern, cx.scheduler)?;
             let is_selected = |fault: &StepFault| labels.contains(&fault.source.label);
             call.answer = self.describe("healed ", &is_selected, cx.scheduler);
-            call.faults = Some(self.numbers(&is_selected));
+            call.faults = Some(self.fault_numbers(&is_selected));
             if !labels.is_empty() {
                 self.record_sleep_step();
             }
             self.stop(&labels, cx).await?;
         }
-        if !call.waits {
+        if !call.awaits_effect {
             return Ok(CallState::Done);
         }
         let healed_faults = call.faults.as_deref().unwrap_or_default();
-        let awaited = if pattern == ALL_FAULTS { &self.round.stopped } else { healed_faults };
+        let awaited =
+            if pattern == ALL_FAULTS { &self.round.stopped_faults } else { healed_faults };
         let state = poll_recovery(awaited, cx)?;
         if let CallState::Done = state {
             for (index, fault) in healed_faults.iter().enumerate() {
@@ -117,15 +119,15 @@ impl LiveScenario {
                     json!(!cx.scheduler.ineffective.contains_key(fault));
             }
             if !healed_faults.is_empty() && cx.scheduler.recovering.is_empty() {
-                self.record_await_step(Trigger::Recovery, call.arrived);
+                self.record_await_step(Trigger::Recovery, call.arrived_at);
             }
         }
         Ok(state)
     }
 
-    fn select(&self, pattern: &str, scheduler: &FaultScheduler) -> Result<Vec<String>> {
+    fn matching_labels(&self, pattern: &str, scheduler: &FaultScheduler) -> Result<Vec<String>> {
         let labels = self.labels(&|fault| {
-            let act = injected(fault, scheduler);
+            let act = injected_act(fault, scheduler);
             [ALL_FAULTS, &fault.source.label].contains(&pattern)
                 || act.kind() == pattern
                 // Network faults are not matched by node, because every node is on some side of a partition.
@@ -134,7 +136,7 @@ impl LiveScenario {
         // A fault may have ended by itself just before its caller heals it.
         if labels.is_empty()
             && pattern != ALL_FAULTS
-            && !self.started().any(|step| step.label == pattern)
+            && !self.started_steps().any(|step| step.label == pattern)
         {
             let active = self.labels(&|_| true).join(", ");
             bail!(Refused(format!("`{pattern}` matches none of the active faults: [{active}]")));
@@ -159,7 +161,7 @@ impl LiveScenario {
         let unfinished = self.labels(&|it| {
             let fault = it.planned.fault;
             !it.has_begun
-                || cx.scheduler.wait_reason(fault).is_some()
+                || cx.scheduler.delay_reason(fault).is_some()
                 || progress(fault, cx.scheduler).is_some_and(|it| it != FaultProgress::Complete)
         });
         let completed = self.labels(&|fault| !unfinished.contains(&fault.source.label));
@@ -170,7 +172,7 @@ impl LiveScenario {
     }
 
     /// Cancels the faults of a timed-out or disconnected call, if the scheduler has not injected them yet.
-    pub(super) async fn withdraw(
+    pub(super) async fn cancel_delayed(
         &mut self,
         call: &OpenCall,
         cx: &mut RoundContext<'_>,
@@ -178,7 +180,7 @@ impl LiveScenario {
         let faults = call.faults.as_deref().unwrap_or_default();
         let delayed = self.labels(&|it| {
             faults.contains(&it.planned.fault)
-                && cx.scheduler.wait_reason(it.planned.fault).is_some()
+                && cx.scheduler.delay_reason(it.planned.fault).is_some()
         });
         self.stop(&delayed, cx).await
     }
@@ -187,7 +189,7 @@ impl LiveScenario {
     fn with_unique_label(&self, fault: &FaultStep) -> Result<FaultStep> {
         let mut fault = fault.clone();
         if fault.label == fault.spec.kind() {
-            fault.set_label(format!("{}-{}", fault.label, self.started().count() + 1));
+            fault.set_label(format!("{}-{}", fault.label, self.started_steps().count() + 1));
         }
         if fault.label == ALL_FAULTS || self.labels(&|_| true).contains(&fault.label) {
             bail!(Refused(format!("the label `{}` is in use", fault.label)));
@@ -200,12 +202,12 @@ impl LiveScenario {
         act.validate(&cx.cluster.plan.suite, &[])?;
         cx.cluster.links().check_support(act).map_err(refusal)?;
         for tag in [FaultTag::SkewsClock, FaultTag::InterceptsDisk] {
-            if act.has(tag) {
+            if act.has_tag(tag) {
                 self.require_prepared(tag)?;
             }
         }
-        let skews = cx.scheduler.acts().filter(|it| it.has(FaultTag::SkewsClock));
-        if act.has(FaultTag::SkewsClock)
+        let skews = cx.scheduler.current_acts().filter(|it| it.has_tag(FaultTag::SkewsClock));
+        if act.has_tag(FaultTag::SkewsClock)
             && skews.filter(|it| it.nodes == act.nodes).count() >= SKEWS_MAX
         {
             let node = act.nodes.join(" ");
@@ -239,7 +241,7 @@ impl LiveScenario {
     }
 
     pub(super) fn require_prepared(&self, tag: FaultTag) -> Result<()> {
-        if self.round.act.live_tags.as_ref().is_some_and(|it| it.contains(&tag)) {
+        if self.round.scenario.live_tags.as_ref().is_some_and(|it| it.contains(&tag)) {
             return Ok(());
         }
         bail!(Refused(match tag {
@@ -248,8 +250,8 @@ impl LiveScenario {
         }))
     }
 
-    fn started(&self) -> impl Iterator<Item = &FaultStep> {
-        self.round.act.steps.iter().filter_map(ScenarioStep::fault)
+    fn started_steps(&self) -> impl Iterator<Item = &FaultStep> {
+        self.round.scenario.steps.iter().filter_map(ScenarioStep::fault)
     }
 
     pub(super) fn labels(&self, filter: Filter<'_>) -> Vec<String> {
@@ -257,7 +259,7 @@ impl LiveScenario {
         faults.map(|it| it.source.label.clone()).dedup().collect()
     }
 
-    fn numbers(&self, filter: Filter<'_>) -> Vec<u64> {
+    fn fault_numbers(&self, filter: Filter<'_>) -> Vec<u64> {
         self.round.faults.iter().filter(|it| filter(it)).map(|it| it.planned.fault).collect()
     }
 
@@ -270,7 +272,7 @@ impl LiveScenario {
         let mut lines = Vec::new();
         let mut faults = Vec::new();
         for fault in self.round.faults.iter().filter(|it| filter(it)) {
-            let act = injected(fault, scheduler);
+            let act = injected_act(fault, scheduler);
             let label = &fault.source.label;
             lines.push(format!("{prefix}{label}: {act}"));
             faults.push(json!({
@@ -293,14 +295,14 @@ fn progress(fault: u64, scheduler: &FaultScheduler) -> Option<FaultProgress> {
 }
 
 /// Returns the act of `fault` as it was injected, with its final nodes, or as it was planned if it is not active.
-fn injected<'a>(fault: &'a StepFault, scheduler: &'a FaultScheduler) -> &'a Act {
-    scheduler.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.fault.act)
+fn injected_act<'a>(fault: &'a StepFault, scheduler: &'a FaultScheduler) -> &'a Act {
+    scheduler.active.get(&fault.planned.fault).map_or(&fault.planned.act, |it| &it.planned.act)
 }
 
 /// Waits for the nodes of the stopped `faults`. A cluster with a crashed node has not recovered.
 pub(super) fn poll_recovery(faults: &[u64], cx: &mut RoundContext<'_>) -> Result<CallState> {
     if let Some(state) = faults.iter().find_map(|number| cx.scheduler.recovering.get(number)) {
-        let (kind, act) = (state.fault.act.kind(), &state.fault.act);
+        let (kind, act) = (state.planned.act.kind(), &state.planned.act);
         let reason = format!("the cluster is still recovering from {kind} {act}");
         return Ok(CallState::Waiting(reason));
     }

@@ -53,11 +53,11 @@ pub(crate) struct LiveScenario {
 struct OpenCall {
     step: ScenarioStep,
     responder: Responder,
-    arrived: Instant,
+    arrived_at: Instant,
     timeout: Duration,
     /// Whether the reply waits for restarted nodes, commands and membership changes.
-    waits: bool,
-    leader: LeaderQuery,
+    awaits_effect: bool,
+    leader_query: LeaderQuery,
     listener: Option<TriggerListener>,
     /// The numbers of the faults that the call has started or stopped. `None` until it has done so.
     faults: Option<Vec<u64>>,
@@ -73,7 +73,7 @@ enum CallState {
 impl LiveScenario {
     pub(crate) fn new(act: ScenarioAct, cluster: &Cluster) -> LiveScenario {
         let mut round = ScenarioRound::new(0, Arc::new(act), 0);
-        round.bindings = round.members(&[], cluster);
+        round.bindings = round.bind_among_members(&[], cluster);
         LiveScenario {
             round,
             calls: Vec::new(),
@@ -91,10 +91,10 @@ impl LiveScenario {
             Ok(step) => self.calls.push(OpenCall {
                 step,
                 responder,
-                arrived: Instant::now(),
+                arrived_at: Instant::now(),
                 timeout: request.timeout,
-                waits: request.waits,
-                leader: LeaderQuery::default(),
+                awaits_effect: request.waits,
+                leader_query: LeaderQuery::default(),
                 listener: None,
                 faults: None,
                 answer: ControlAnswer { text: String::new(), json: json!({}) },
@@ -104,7 +104,9 @@ impl LiveScenario {
 
     /// Returns when to advance again. A call is polled less often the longer it waits.
     pub(crate) fn poll_interval(&self, max: Duration) -> Duration {
-        self.calls.last().map_or(max, |it| (it.arrived.elapsed() / 4).clamp(POLL_INTERVAL_MIN, max))
+        self.calls
+            .last()
+            .map_or(max, |it| (it.arrived_at.elapsed() / 4).clamp(POLL_INTERVAL_MIN, max))
     }
 
     /// Advances each open call, and replies to those that are finished. An error ends the whole run.
@@ -121,13 +123,13 @@ impl LiveScenario {
         self.stop_completed(cx).await?;
         for mut call in std::mem::take(&mut self.calls) {
             if call.responder.is_cancelled() {
-                self.withdraw(&call, cx).await?;
+                self.cancel_delayed(&call, cx).await?;
                 continue;
             }
             match self.advance_call(&mut call, cx).await {
                 Ok(CallState::Done) => call.responder.send(Ok(call.answer)),
-                Ok(CallState::Waiting(reason)) if call.arrived.elapsed() > call.timeout => {
-                    self.withdraw(&call, cx).await?;
+                Ok(CallState::Waiting(reason)) if call.arrived_at.elapsed() > call.timeout => {
+                    self.cancel_delayed(&call, cx).await?;
                     let reason = format!("timed out after {:?}: {reason}", call.timeout);
                     call.responder.send(Err(CallError::Failed(reason)));
                 }
@@ -155,7 +157,7 @@ impl LiveScenario {
         if !self.round.faults.is_empty() {
             self.record_sleep_step();
         }
-        LiveRecording { steps: std::mem::take(self.round.steps_mut()), awaited: self.awaited }
+        LiveRecording { steps: std::mem::take(self.round.steps_mut()), await_time: self.awaited }
     }
 
     async fn advance_call(
@@ -176,14 +178,14 @@ impl LiveScenario {
         if let ScenarioStep::Await(trigger) = &step {
             return self.await_event(trigger, call, cx);
         }
-        let new_bindings = match self.bind(call, cx) {
+        let new_bindings = match self.refresh_bindings(call, cx) {
             Ok(bindings) => bindings,
             Err(reason) => return Ok(CallState::Waiting(reason.to_owned())),
         };
         let mut bindings = new_bindings.clone().unwrap_or_else(|| self.round.bindings.clone());
         validate_step(&step, &mut bindings, &mut Vec::new(), &cx.cluster.plan.suite)?;
         if let ScenarioStep::Start(fault) = &step {
-            return self.start(fault, new_bindings, call, cx).await;
+            return self.start_fault(fault, new_bindings, call, cx).await;
         }
         self.record_sleep_step();
         self.rebind(new_bindings);
@@ -192,7 +194,7 @@ impl LiveScenario {
 
     /// Looks up the leader if the step targets it, or so that a later `await new-leader` knows the previous leader.
     /// Returns new bindings, `None` if the existing ones still apply, or why the call must wait.
-    fn bind(
+    fn refresh_bindings(
         &self,
         call: &mut OpenCall,
         cx: &RoundContext<'_>,
@@ -205,9 +207,9 @@ impl LiveScenario {
             return Ok(None);
         }
         let may_find_leader =
-            !call.leader.has_completed || call.arrived.elapsed() < OPTIONAL_LEADER_TIMEOUT;
+            !call.leader_query.has_completed || call.arrived_at.elapsed() < OPTIONAL_LEADER_TIMEOUT;
         let steps = std::slice::from_ref(&call.step);
-        match self.round.bindings_around_leader(steps, &mut call.leader, cx) {
+        match self.round.bindings_around_leader(steps, &mut call.leader_query, cx) {
             Err(reason) if is_needed || may_find_leader => Err(reason),
             result => Ok(result.ok()),
         }
@@ -217,7 +219,7 @@ impl LiveScenario {
         if let Some(bindings) = new_bindings {
             self.round.bindings = bindings;
             self.has_leader_changed = false;
-            self.record(ScenarioStep::Await(Trigger::Leader));
+            self.record_step(ScenarioStep::Await(Trigger::Leader));
         }
     }
 
@@ -231,7 +233,7 @@ impl LiveScenario {
     }
 
     /// Appends a step that has already happened.
-    fn record(&mut self, step: ScenarioStep) {
+    fn record_step(&mut self, step: ScenarioStep) {
         self.round.steps_mut().push(step);
         self.round.next_step();
     }
@@ -240,7 +242,7 @@ impl LiveScenario {
     fn record_sleep_step(&mut self) {
         let active = self.last_active.saturating_duration_since(self.recorded_until);
         let pause = self.recorded_until.elapsed().min(active + IDLE_MAX);
-        self.record(ScenarioStep::Sleep(Duration::from_millis(pause.as_millis() as u64 + 1)));
+        self.record_step(ScenarioStep::Sleep(Duration::from_millis(pause.as_millis() as u64 + 1)));
         self.recorded_until = Instant::now();
     }
 
@@ -249,7 +251,7 @@ impl LiveScenario {
         let waited = since.max(self.recorded_until).elapsed();
         self.awaited += self.recorded_until.elapsed().min(waited + IDLE_MAX);
         self.recorded_until += waited;
-        self.record(ScenarioStep::Await(trigger));
+        self.record_step(ScenarioStep::Await(trigger));
     }
 }
 

@@ -8,7 +8,7 @@ use rand::rngs::ChaCha8Rng;
 use tempfile::TempDir;
 use vfs::VfsFile;
 
-use super::super::super::{Hits, Lost, Orders, Remains};
+use super::super::super::{DiskFaultCounts, DiskFaultSettings, Lost, Remains};
 use super::*;
 
 const OWNER: (u32, u32) = (0, 0);
@@ -105,15 +105,17 @@ fn ordered_failures_reach_the_server_and_are_counted() {
     let (scratch, tree) = disk();
     let file = create(&tree, ROOT, "log");
     let orders = scratch.path().join("orders");
-    Orders { failing_syncs: 1.0, ..Orders::default() }.give(&orders).unwrap();
+    DiskFaultSettings { failing_syncs: 1.0, ..DiskFaultSettings::default() }
+        .write_to(&orders)
+        .unwrap();
     tree.write(&file, 0, b"lost").unwrap();
     assert_eq!(tree.sync(&file, false).unwrap_err().raw_os_error(), Some(Errno::EIO as i32));
-    Orders { full: 1.0, ..Orders::default() }.give(&orders).unwrap();
+    DiskFaultSettings { full: 1.0, ..DiskFaultSettings::default() }.write_to(&orders).unwrap();
     assert_eq!(tree.write(&file, 4, b"x").unwrap_err().kind(), io::ErrorKind::StorageFull);
-    Orders::default().give(&orders).unwrap();
+    DiskFaultSettings::default().write_to(&orders).unwrap();
     tree.sync(&file, false).unwrap();
-    let hits = Hits { failed_syncs: 1, full: 1, ..Hits::default() };
-    assert_eq!(Hits::read(&orders).unwrap(), hits);
+    let hits = DiskFaultCounts { failed_syncs: 1, full: 1, ..DiskFaultCounts::default() };
+    assert_eq!(DiskFaultCounts::read(&orders).unwrap(), hits);
     lose_power(&tree);
     assert_eq!(content(&tree, "log").as_deref(), Some(""), "the failed sync has lost it");
 }

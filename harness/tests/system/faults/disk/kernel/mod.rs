@@ -48,7 +48,7 @@ fn allows(model: Model, script: &Script, files: &Files) -> bool {
     let script = script.clone();
     let path = data.path().to_owned();
     disk.spawner.run(move || script.run(&path, None).map(drop)).unwrap();
-    let end = disk.mark().unwrap();
+    let end = disk.current_crash_point().unwrap();
     drop(data);
     let recording = Recording::open(&home.join("recording")).unwrap();
     let point = CrashPoint::at(&recording, model, end).unwrap();

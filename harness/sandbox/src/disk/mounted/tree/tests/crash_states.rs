@@ -193,11 +193,13 @@ fn an_interrupted_fsync_makes_nothing_durable() {
     write(&tree, &file, 0, b"new");
     rename(&tree, ROOT, "f", "g");
     let orders = scratch.path().join("orders");
-    Orders { slow_syncs: Duration::from_mins(1), ..Orders::default() }.give(&orders).unwrap();
+    DiskFaultSettings { slow_syncs: Duration::from_mins(1), ..DiskFaultSettings::default() }
+        .write_to(&orders)
+        .unwrap();
     std::thread::scope(|scope| {
         let syncs =
             [scope.spawn(|| tree.sync(&file, false)), scope.spawn(|| tree.sync_directory(ROOT))];
-        while Hits::read(&orders).unwrap().slow_syncs < 2 && !syncs[0].is_finished() {
+        while DiskFaultCounts::read(&orders).unwrap().slow_syncs < 2 && !syncs[0].is_finished() {
             std::thread::yield_now();
         }
         let outage = tree.stall();
@@ -212,7 +214,9 @@ fn an_interrupted_fsync_makes_nothing_durable() {
 fn a_refused_write_reports_what_it_has_written() {
     let (scratch, tree) = disk();
     let file = durable(&tree, ROOT, "f", &[1; 4000]);
-    Orders { full: 1.0, ..Orders::default() }.give(&scratch.path().join("orders")).unwrap();
+    DiskFaultSettings { full: 1.0, ..DiskFaultSettings::default() }
+        .write_to(&scratch.path().join("orders"))
+        .unwrap();
     tree.write(&file, 4000, &[2; 50]).unwrap_err();
     assert_eq!(file.len().unwrap(), 4000);
     assert_eq!(tree.write(&file, 4000, &[2; 200]).unwrap(), 96);
