@@ -38,14 +38,6 @@ impl Gap {
             Gap::Scope(_) => GapKind::Scope,
         }
     }
-
-    /// Returns what was not checked, or what happened.
-    pub fn detail(&self) -> &str {
-        match self {
-            Gap::Undecided(why) => &why.detail,
-            Gap::Scope(what) => what,
-        }
-    }
 }
 
 impl From<Undecided> for Gap {

@@ -139,12 +139,6 @@ impl Operation {
         }
     }
 
-    /// Whether the reply shows what the key held: a successful read, or an update that reports what
-    /// its client had read before.
-    pub fn is_sight(&self) -> bool {
-        self.is_ok() && (self.f == Function::Read || self.replaced().is_some())
-    }
-
     /// Whether a coordinator served the operation, so that the store's promises to clients apply.
     /// They do not apply to a direct read of one replica.
     pub fn is_coordinated(&self) -> bool {

@@ -54,12 +54,8 @@ pub enum Subject {
 }
 
 impl Survey {
-    /// Reads a file. Images that are present show which services have test templates.
-    pub fn of(file: &str) -> Result<Survey> {
-        Survey::with_overrides(file, Vec::new())
-    }
-
-    /// Reads a file, with further files merged over it.
+    /// Reads a file, with further files merged over it. Images that are present show which services
+    /// have test templates.
     pub fn with_overrides(file: &str, overrides: Vec<String>) -> Result<Survey> {
         let mut options = Options { file: file.to_owned(), overrides, ..Options::default() };
         let mut refusals = Vec::new();

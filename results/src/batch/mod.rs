@@ -21,7 +21,6 @@ mod text;
 mod totals;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use itertools::Itertools as _;
 use serde::Serialize;
@@ -31,8 +30,6 @@ pub use scope::Scope;
 pub use status::Status;
 pub use totals::Totals;
 
-use crate::directory::write_report;
-use crate::report::files::RenderError;
 use crate::run::exercised::Exercised;
 use crate::text::plain::shorten;
 use crate::text::quantity::{count, counted};
@@ -101,12 +98,6 @@ impl Report {
     pub const JUNIT: &str = "junit.xml";
     /// Name of the Markdown summary.
     pub const MARKDOWN: &str = "report.md";
-
-    /// Writes the JUnit file and the Markdown summary to `directory`, and replaces existing ones.
-    pub fn write(&self, directory: &Path) -> Result<(), RenderError> {
-        write_report(&directory.join(Report::JUNIT), self.junit()?.as_bytes())?;
-        Ok(write_report(&directory.join(Report::MARKDOWN), self.markdown().as_bytes())?)
-    }
 
     /// Returns the numbers of runs of all suites.
     pub fn totals(&self) -> Totals {

@@ -24,11 +24,6 @@ pub struct RespStream {
 }
 
 impl RespStream {
-    /// Connects to `server`.
-    pub async fn connect(server: SocketAddr) -> io::Result<RespStream> {
-        RespStream::connect_to(&server.into()).await
-    }
-
     /// Connects to `server`, with its TLS settings and password.
     pub async fn connect_to(server: &Endpoint) -> io::Result<RespStream> {
         let stream = server.connect().await?;

@@ -40,12 +40,8 @@ impl Import {
         self.expired
     }
 
-    /// Fails if the cluster would refuse these values, or keep only some of them.
-    pub fn check(&self, key: &[u8], values: &[Bytes]) -> Result<()> {
-        self.check_expiring(key, values, None)
-    }
-
-    /// [`Import::check`] with an expiry time, in milliseconds since 1970.
+    /// Fails if the cluster would refuse these values, or keep only some of them. The expiry time is
+    /// in milliseconds since 1970.
     pub fn check_expiring(
         &self,
         key: &[u8],

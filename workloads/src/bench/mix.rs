@@ -61,9 +61,6 @@ impl Kind {
         Kind::ReadModifyWrite,
         Kind::CompareAndSet,
     ];
-    /// The kinds of YCSB.
-    pub const ALL: [Kind; 5] =
-        [Kind::Read, Kind::Update, Kind::Insert, Kind::Scan, Kind::ReadModifyWrite];
 
     /// Returns the name in mixes and reports.
     pub fn name(self) -> &'static str {

@@ -188,19 +188,6 @@ impl EtcdClient {
         Ok(())
     }
 
-    /// Writes many keys in one transaction.
-    pub async fn fill(&mut self, pairs: &[(Bytes, Bytes)]) -> Result<(), CallError> {
-        if self.set_all_if(&[], pairs, 0).await?.is_some() {
-            return Ok(());
-        }
-        Err(CallError::Garbled("a transaction without conditions did not succeed".to_owned()))
-    }
-
-    /// Returns whether this member is the leader.
-    pub async fn leads(&mut self) -> Result<bool, CallError> {
-        Ok(self.status().await?.leads())
-    }
-
     /// Returns whether this member is the leader, and the revision of its copy.
     pub async fn standing(&mut self) -> Result<(bool, i64), CallError> {
         let status = self.status().await?;

@@ -101,7 +101,6 @@ pub(crate) enum NodeCall {
     Run {
         environment: BTreeMap<String, String>,
         words: Vec<String>,
-        #[serde(rename = "patience")]
         timeout: Duration,
     },
     /// Begins to measure how long the host's disk takes for an fsync.
@@ -111,7 +110,6 @@ pub(crate) enum NodeCall {
     /// Measures the offset of the server's clock from the host's, without blocking other calls.
     ReadClock {
         client: SocketAddr,
-        #[serde(rename = "patience")]
         timeout: Duration,
     },
 }

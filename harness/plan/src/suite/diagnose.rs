@@ -61,11 +61,6 @@ impl SuiteError {
     pub fn line(&self) -> usize {
         self.line
     }
-
-    /// Returns the column of the error, counted from 1.
-    pub fn column(&self) -> usize {
-        self.column
-    }
 }
 
 fn indented_by_tab(text: &str, line: usize) -> bool {

@@ -70,12 +70,6 @@ impl ClockController {
         self.turn(ClockFunction::NONE)
     }
 
-    /// Returns how often a program with the preloaded library was shown a wrong time because of
-    /// [`set`](Self::set) or [`turn`](Self::turn).
-    pub fn times_wrong(&self) -> io::Result<u64> {
-        self.skewed_reads(0)
-    }
-
     /// Returns how often a program with the preloaded library was shown an error of the skew in `slot`.
     pub fn skewed_reads(&self, slot: usize) -> io::Result<u64> {
         let mut count = [0; SLOT_BYTES - BYTES];

@@ -13,7 +13,7 @@
 //! - the times of files, and deadlines that a program passes to futex(2) itself.
 //!
 //! Such a program appears to have a clock that is right, so check the evidence: how often a wrong
-//! time was shown ([`times_wrong`](super::ClockController::times_wrong)), or what the program answers
+//! time was shown ([`skewed_reads`](super::ClockController::skewed_reads)), or what the program answers
 //! ([`Reading`](super::Reading)).
 
 use std::env;

@@ -40,7 +40,7 @@ pub struct VdsoClock {
     pub function: ClockFunction,
     other_slots: [ClockFunction; SKEWS_MAX - 1],
     /// The count of each server process at its last update.
-    times_wrong: BTreeMap<Pid, u64>,
+    counts: BTreeMap<Pid, u64>,
     /// For each slot, the skewed times that were counted once its skew had contributed to one.
     skewed_reads: [u64; SKEWS_MAX],
 }
@@ -52,7 +52,7 @@ impl VdsoClock {
             port,
             function: ClockFunction::NONE,
             other_slots: [ClockFunction::NONE; SKEWS_MAX - 1],
-            times_wrong: BTreeMap::new(),
+            counts: BTreeMap::new(),
             skewed_reads: [0; SKEWS_MAX],
         }
     }
@@ -68,12 +68,7 @@ impl VdsoClock {
         }
     }
 
-    /// Returns how many skewed times the processes had read at the last update.
-    pub fn times_wrong(&self) -> u64 {
-        self.times_wrong.values().sum()
-    }
-
-    /// Returns how many of them were read since the skew in `slot` first changed one.
+    /// Returns how many skewed times the processes have read since the skew in `slot` first changed one.
     pub fn skewed_reads(&self, slot: usize) -> u64 {
         self.skewed_reads[slot]
     }
@@ -89,7 +84,7 @@ impl VdsoClock {
         let directory = directory_of(pid)?;
         // A process that has ended needs no patch.
         let Ok(process) = Process::new_with_root(directory.clone()) else { return Ok(()) };
-        let is_server = || self.times_wrong.contains_key(&pid) || listens(pid, self.port);
+        let is_server = || self.counts.contains_key(&pid) || listens(pid, self.port);
         // The library maps the clock's file. A process that does not listen may still be loading it.
         let is_clock =
             |path: &MMapPath| matches!(path, MMapPath::Path(it) if it.ends_with("clock"));
@@ -151,7 +146,7 @@ impl VdsoClock {
             let count = number(&memory, counter, COUNT_BYTES)?;
             let acted = number(&memory, counter + COUNT_BYTES, 2)?;
             // `exec` begins a new count.
-            let before = self.times_wrong.insert(pid, count).filter(|_| !is_new).unwrap_or(0);
+            let before = self.counts.insert(pid, count).filter(|_| !is_new).unwrap_or(0);
             for (slot, _) in skews.iter().filter(|(slot, _)| acted >> slot & 1 == 1) {
                 self.skewed_reads[*slot] += count.saturating_sub(before);
             }

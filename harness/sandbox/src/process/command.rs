@@ -23,18 +23,13 @@ impl Drop for KillOnDrop {
     }
 }
 
-/// Runs `words` on this machine, and returns its standard output.
+/// Runs `words` on this machine with further environment variables, and returns its standard output.
 ///
-/// *Errors*: it does not end with exit code 0 within `patience`.
-pub async fn run(words: &[String], patience: Duration) -> Result<String> {
-    run_with(words, &BTreeMap::new(), patience).await
-}
-
-/// Runs `words` as [`run`] does, with further environment variables.
+/// *Errors*: it does not end with exit code 0 within `timeout`.
 pub async fn run_with(
     words: &[String],
     environment: &BTreeMap<String, String>,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<String> {
     let [program, arguments @ ..] = words else { bail!("there is no command") };
     let mut command = tokio::process::Command::new(program);
@@ -42,8 +37,8 @@ pub async fn run_with(
     command.stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0);
     let child = command.spawn().with_context(|| format!("failed to start {program}"))?;
     let mut group = KillOnDrop(child.id().map(|id| Pid::from_raw(id.cast_signed())));
-    let done = timeout(patience, child.wait_with_output()).await;
-    let done = done.map_err(|_| anyhow!("{program} did not exit within {patience:?}"))??;
+    let done = timeout(timeout, child.wait_with_output()).await;
+    let done = done.map_err(|_| anyhow!("{program} did not exit within {timeout:?}"))??;
     group.0.take();
     let said =
         String::from_utf8_lossy(if done.stderr.is_empty() { &done.stdout } else { &done.stderr });

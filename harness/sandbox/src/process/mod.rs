@@ -150,11 +150,6 @@ impl NodeProcess {
         })
     }
 
-    /// Returns the name of the node.
-    pub fn name(&self) -> &str {
-        &self.name
-    }
-
     /// Returns the process id within the run's PID namespace.
     pub fn pid(&self) -> i32 {
         self.pid.as_raw()

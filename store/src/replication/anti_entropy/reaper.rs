@@ -67,12 +67,7 @@ enum RoundError {
 }
 
 impl Reaper {
-    /// Goes through the trees at this interval until `shutdown`.
-    pub async fn run(self, every: Duration, shutdown: CancellationToken) {
-        self.run_with(&|| Box::pin(async { Ok(()) }), None, || false, every, shutdown).await;
-    }
-
-    /// [`Reaper::run`] in a cluster whose members keep checkpoints. Skips passes while `is_paused`.
+    /// Goes through the trees at this interval until `shutdown`. Skips passes while `is_paused`.
     pub(crate) async fn run_with(
         self,
         checkpoint: &Checkpointer,

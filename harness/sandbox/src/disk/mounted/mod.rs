@@ -173,13 +173,8 @@ impl MountedDisk {
         limits
     }
 
-    /// Discards what was not synced, except for a part drawn from `rng`. *Requires* that the server
-    /// was killed.
-    pub fn lose_power(&self, remains: Remains, rng: &mut impl Rng) -> io::Result<Lost> {
-        self.discard_unsynced(remains, rng).map(|report| report.total)
-    }
-
-    /// Carries out [`MountedDisk::lose_power`], and also returns which files changed.
+    /// Discards what was not synced, except for a part drawn from `rng`, and returns which files
+    /// changed. *Requires* that the server was killed.
     pub(super) fn discard_unsynced(
         &self,
         remains: Remains,

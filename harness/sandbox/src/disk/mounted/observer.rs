@@ -130,12 +130,7 @@ impl Observer {
         (state.server, state.is_killed) = (server, false);
     }
 
-    /// Arms a breakpoint, also for servers that start later.
-    pub fn arm(&self, fault: u64, breakpoint: Breakpoint) -> io::Result<()> {
-        self.arm_with(fault, breakpoint, None)
-    }
-
-    /// Arms a breakpoint at which `silence` begins before the server is killed.
+    /// Arms a breakpoint, also for servers that start later. `silence` begins before the kill.
     pub fn arm_with(
         &self,
         fault: u64,
