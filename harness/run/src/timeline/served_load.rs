@@ -43,7 +43,11 @@ struct LoadCounts<'h> {
     length: u64,
     /// The sum of the times that clients waited for replies.
     waited: u64,
+    /// The operations that ended in time, except the abandoned ones.
     ended: usize,
+    /// The updates that clients abandoned on purpose (`abandon`), which say nothing about the server.
+    abandoned: usize,
+
     failures: Vec<&'h Operation>,
 }
 
@@ -85,7 +89,8 @@ impl LoadPeriod {
             self.was_crowded_out || counts.waited * 2 > counts.length * u64::from(config.clients);
         let rate = config.rate.as_ref().filter(|_| were_held_up).map_or(0.0, Rate::lowest);
         let length = Duration::from_nanos(counts.length);
-        let demand = counts.ended.max((rate * length.as_secs_f64()) as usize);
+        let scheduled = (rate * length.as_secs_f64()) as usize;
+        let demand = counts.ended.max(scheduled.saturating_sub(counts.abandoned));
         let served = counts.ended - counts.failures.len();
         if demand < DEMAND_MIN || served * 2 >= demand {
             return None;
@@ -133,20 +138,23 @@ impl<'h> LoadCounts<'h> {
         let Some(first) = operations.iter().find(|op| op.is_ok() && begins_in(op)) else { return };
         let sent =
             || operations.iter().copied().filter(|op| begins_in(op) && op.began >= first.began);
-        let ended = || sent().filter(|op| op.ended.is_some_and(|at| at <= end));
+        let ended =
+            || sent().filter(|op| op.ended.is_some_and(|at| at <= end) && !op.is_abandoned());
         let working: BTreeSet<_> =
             ended().filter(|op| op.is_ok()).map(|op| (&op.node, &op.f)).collect();
         // Expected errors are no failures: a follower may reject all writes, and conflicting transactions abort.
-        let may_refuse = self.expects_errors;
+
         let is_failure = |op: &&Operation| {
             !op.is_ok()
                 && working.contains(&(&op.node, &op.f))
-                && !(op.outcome == Outcome::Fail && (may_refuse || op.f == Function::Txn))
+                && !(op.outcome == Outcome::Fail && (self.expects_errors || op.f == Function::Txn))
         };
+
         self.length += end - first.began;
         self.waited +=
             sent().map(|op| op.ended.map_or(end, |at| at.min(end)) - op.began).sum::<u64>();
         self.ended += ended().count();
+        self.abandoned += sent().filter(|op| op.is_abandoned()).count();
         self.failures.extend(ended().filter(is_failure));
     }
 }
@@ -174,9 +182,11 @@ mod tests {
         let suite = plan::suite::Suite::parse("load", &suite.to_string()).unwrap();
         let lines = (0..10_000 / every_ms).flat_map(|number| {
             let ((kind, node), time) = (answer(number), number * every_ms * MS);
+let error = (kind == "info").then_some(Operation::ABANDONED);
             [("invoke", time), (kind, time + took_ms * MS)].map(|(kind, time)| {
                 let event = json!({
-                    "time": time, "process": 0, "type": kind, "f": "write", "key": "register:1", "value": 1, "node": node,
+                    "time": time, "process": number, "type": kind, "f": "write", "key": "register:1", "value": 1,
+                    "node": node, "error": error.filter(|_| kind != "invoke"),
                 });
                 format!("{event}\n")
             })
@@ -224,6 +234,15 @@ mod tests {
             (time.usable_share(Duration::from_secs(seconds)) * 100.0).round() as u32
         };
         assert_eq!([share(true, 2), share(true, 15), share(false, 2)], [10, 50, 50]);
+    }
+
+    #[test]
+    fn abandoned_updates_are_neither_served_nor_failed() {
+        let cycling = |kinds: &'static [&'static str]| {
+            gap((json!(100), false), (10, 9), |it| (kinds[it as usize % kinds.len()], "n1"))
+        };
+        assert_eq!(cycling(&["ok", "info", "info", "info"]), None);
+        assert_eq!(cycling(&["ok", "info", "info", "info", "fail", "fail"]), Some("low-load"));
     }
 
     #[test]
