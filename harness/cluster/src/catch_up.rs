@@ -1,8 +1,8 @@
 //! Polls nodes until they answer and have caught up with the other replicas, at startup and after restarts.
 //!
 //! A node of the bundled store that starts with an empty directory may have lost acknowledged data. So it refuses reads
-//! until it has synced with every other replica, and `INFO` counts the remaining ones (`catching_up:2`). A run begins
-//! when this count is zero on all nodes. After a fault, a node has *recovered* when it meets a [`RecoveryCondition`].
+//! until it has synced with every other replica. Its *backlog* is the number of replicas left (`catching_up:2` in its
+//! reply to `INFO`), and it has *caught up* at zero. A run begins when all nodes have caught up.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub fn describe_lagging_node(backlog: &CatchUpBacklog) -> Option<String> {
     })
 }
 
-/// Returns the message for a node that has not caught up.
+/// Says that `node` still has to sync with this many `replicas`.
 pub fn describe_backlog(node: &str, replicas: u64) -> String {
     format!("{node} has yet to sync with {replicas} replicas")
 }
@@ -73,7 +73,7 @@ pub struct RestartWatch {
 /// The recovery times of the nodes that one fault had stopped, measured from their restart.
 #[derive(Debug)]
 pub struct RecoveredNodes {
-    /// Number of the fault.
+    /// The number of the fault in the run's plan.
     pub fault: u64,
     /// Time until the last node answered.
     pub answered: Duration,
@@ -88,34 +88,34 @@ pub enum RecoveryCondition {
     Answers,
     /// The node answers, and has caught up with the other replicas.
     CaughtUp,
-    /// The node has reconnected to all peers and then caught up. Only its peers can tell it that its data is stale.
+    /// The node has reconnected to all peers and then caught up. Before it reconnects, it cannot know that it lags.
     Reconnected,
 }
 
 impl RestartWatch {
-    /// Starts to measure the recovery of the `started` nodes, which `fault` has restarted. `nodes` are all members.
+    /// Starts to measure the recovery of the `restarted` nodes, which `fault` had stopped. `nodes` are all members.
     pub fn watch_recovery(
         &mut self,
         fault: u64,
-        started: Vec<String>,
+        restarted: Vec<String>,
         nodes: BTreeMap<String, NodeProbe>,
         recovery: RecoveryCondition,
     ) {
         let must_catch_up = recovery != RecoveryCondition::Answers;
         let start = Instant::now();
-        let watched = started.into_iter().filter_map(|name| {
+        let known = restarted.into_iter().filter_map(|name| {
             let node = nodes.get(&name)?.clone();
             let poller = Arc::clone(self.pollers.entry(name.clone()).or_default());
             Some((name, node, poller))
         });
-        let started: Vec<_> = watched.collect();
+        let watched: Vec<_> = known.collect();
         self.tasks.spawn(async move {
             let answers =
-                started.iter().map(|(_, node, poller)| poller.poll_until(node, start, |_| true));
+                watched.iter().map(|(_, node, poller)| poller.poll_until(node, start, |_| true));
             join_all(answers).await;
             let answered = start.elapsed();
             if must_catch_up {
-                join_all(started.iter().map(async |(name, node, poller)| {
+                join_all(watched.iter().map(async |(name, node, poller)| {
                     if recovery == RecoveryCondition::Reconnected {
                         while node.check_health(nodes.len() - 1, REPLY_TIMEOUT).await.is_err() {
                             sleep(POLL_INTERVAL).await;

@@ -37,8 +37,8 @@ impl Shell for Machine {
 }
 
 impl Machine {
-    /// Measures the offset of the server's clock from that of its own machine, because the clocks of machines differ
-    /// too. `client` is the server's client address.
+    /// Measures the skew of the clock of the server that clients reach at `client`. The query runs on the server's own
+    /// machine, so that the difference between that machine's clock and the harness's does not count as skew.
     pub(super) async fn read_clock(
         &self,
         client: SocketAddr,

@@ -1,6 +1,6 @@
 //! Measures for how long the harness itself did not run, as in a paused container or virtual machine.
 //!
-//! Clients get no replies during such a stall, and the kernel does not count it as a wait for a CPU.
+//! Clients get no replies during such a stall, which is not the servers' fault. Kernel statistics do not show it.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// A measurement in progress. Dropping it ends the measurement.
+/// Measures stalls in a background thread, until it is dropped.
 pub struct StallWatch(Arc<Mutex<Stalls>>);
 
 #[derive(Clone, Copy)]
@@ -22,9 +22,9 @@ impl StallWatch {
     /// Starts a thread that measures how late its own timer fires.
     pub fn start() -> StallWatch {
         let state = Arc::new(Mutex::new(Stalls::new(Instant::now())));
-        let watched = Arc::downgrade(&state);
+        let weak_state = Arc::downgrade(&state);
         thread::spawn(move || {
-            while let Some(state) = watched.upgrade() {
+            while let Some(state) = weak_state.upgrade() {
                 StallWatch(state).sample();
                 thread::sleep(TICK);
             }
@@ -58,7 +58,7 @@ impl Stalls {
         let stall = (now - self.last_tick).saturating_sub(TICK);
         self.last_tick = now;
         self.longest = self.longest.max(stall);
-        // A shorter delay is timer slack, or CPU contention, which the nodes' own CPU wait times already account for.
+        // A shorter delay is timer imprecision, or CPU contention, which is measured separately for the nodes.
         if stall >= TICK {
             self.total += stall;
         }

@@ -106,7 +106,7 @@ pub fn block_on<T>(runtime: &Runtime, future: impl Future<Output = T>) -> T {
     output.expect("the future has completed")
 }
 
-/// Returns the outputs in order. Each wake-up polls all futures, so this suits about one for each node or client.
+/// Runs `futures` concurrently, and returns their outputs in order. Each wake-up polls all, so keep them few.
 pub fn join_all<I: IntoIterator<Item = F>, F: Future>(futures: I) -> JoinAll<F> {
     let mut all = JoinAll { slots: Vec::new(), ends_join: |_| false };
     for future in futures {
@@ -145,7 +145,7 @@ impl<F: Future> Future for JoinAll<F> {
         for (future, output) in &mut *slots {
             let Some(running) = future else { continue };
             match running.as_mut().poll(context) {
-                Poll::Ready(last) if ends_join(&last) => return Poll::Ready(vec![last]),
+                Poll::Ready(ready) if ends_join(&ready) => return Poll::Ready(vec![ready]),
                 Poll::Ready(ready) => (*future, *output) = (None, Some(ready)),
                 Poll::Pending => is_pending = true,
             }

@@ -33,7 +33,7 @@ pub fn invalid_key(path: &[PathSegment], key: &str, message: impl Into<String>) 
     ValidationError::at(&[path, &[key.into()]].concat(), message)
 }
 
-/// Kills `node`, records its exit as evidence, and returns whether it was running.
+/// Kills `node`, records its exit as evidence that the fault took effect, and returns whether it was running.
 pub async fn kill_node(cx: &mut FaultContext<'_>, node: &str) -> Result<bool> {
     let exit = cx.cluster.kill(&[node.to_owned()]).await?.into_values().next().flatten();
     cx.evidence.note("exit", exit.map_or_else(|| NOT_RUNNING.to_owned(), |exit| exit.to_string()));

@@ -20,10 +20,10 @@ const CHECKERS: &Renames = &[
 ];
 const MODELS: &Renames = &[("queue", "fifo-queue")];
 
-/// A format 1 plan after conversion to the current format.
+/// A format 1 plan after conversion to the current format. `text` is its YAML.
 pub(crate) struct Migrated {
-    /// The plan as YAML.
     pub(crate) text: String,
+    /// Whether the plan was recorded with the same simulation of power losses that this release uses.
     has_current_disk_model: bool,
 }
 
@@ -49,7 +49,7 @@ impl Migrated {
     /// Sets the defaults of format 1 in the parsed `plan`, and a warning if its power losses now behave differently.
     pub(crate) fn apply_old_defaults(&self, plan: &mut Plan) {
         if plan.suite.cluster.supports(Capability::FileOperations) {
-            // Without this key, the recording release did not make the files of the first start durable.
+            // Releases that wrote no `settle` did not make the files from the cluster's first start durable.
             plan.suite.cluster.settle.get_or_insert(false);
         }
         let loses_power =
@@ -85,7 +85,7 @@ pub fn migrate_suite(suite: &mut Value) {
     }
 }
 
-/// Adds `varying: false` to a transaction workload that sets one of three size limits, as format 1 implied.
+/// In format 1, setting a size limit also kept transaction sizes from varying. Today that needs `varying: false`.
 fn keep_fixed_shape(options: &mut Value) {
     if let Value::Mapping(options) = options
         && ["keys", "writes-per-key", "max-length"].iter().any(|key| options.contains_key(key))
@@ -94,7 +94,7 @@ fn keep_fixed_shape(options: &mut Value) {
     }
 }
 
-/// Migrates a map from a fault's name to its keys.
+/// Renames a fault and its options, which are written as `NAME: { OPTION: VALUE }`.
 fn migrate_fault(fault: &mut Value) {
     let Value::Mapping(fault) = fault else { return };
     for (name, renames) in FAULT_KEYS {
@@ -112,7 +112,7 @@ fn migrate_steps(value: &mut Value) {
         Value::Sequence(steps) => steps.iter_mut().for_each(migrate_steps),
         Value::Mapping(keys) => {
             if let Some(fault) = keys.get_mut("start") {
-                // A later step stops the fault by its label, which is its name by default.
+                // Later steps refer to the fault by its label `as`, which defaults to its name. Keep the old one.
                 for (former, _) in FAULTS {
                     if let Some(Value::Mapping(keys)) = fault.get_mut(former) {
                         keys.entry("as".into()).or_insert((*former).into());

@@ -1,7 +1,7 @@
 //! The queue of a run's pending steps, ordered by time: phase changes, and the start and end of each fault.
 //!
 //! A fault with `after-operations` is queued at its latest start time, and moved earlier once clients have invoked
-//! enough operations ([`Timeline::observe_operation_count`]). A late fault still lasts half of its planned duration.
+//! enough operations. If a fault starts late, its end is postponed so that it lasts at least half as long as planned.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -14,7 +14,7 @@ use crate::Plan;
 /// One step of a run. A `u64` is the number of a fault in the plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TimelineStep {
-    /// A fault ends. Ordered first, so that at equal times all faults have ended before a phase does.
+    /// A fault ends. This variant sorts first, so that a fault ends before a phase that begins at the same time.
     End(u64),
     /// A phase begins.
     Phase(Phase),
@@ -25,13 +25,13 @@ pub enum TimelineStep {
 /// The phases in which clients work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
-    /// No faults yet.
+    /// Clients run, and no fault has begun yet.
     WarmUp,
     /// Faults are injected and healed.
     Faults,
     /// All faults are healed, and clients go on.
     Recovery,
-    /// Clients stop.
+    /// Clients stop. Histories call this phase `quiesce`.
     Over,
 }
 
@@ -47,7 +47,7 @@ impl Phase {
     }
 }
 
-/// The steps that remain.
+/// The steps of a run that have not happened yet.
 #[derive(Clone, Debug)]
 pub struct Timeline {
     /// Steps by time since the start of the run.
@@ -87,8 +87,8 @@ impl Timeline {
             let count = planned.after_operations;
             waiting.extend(count.map(|operations| WaitingFault { operations, fault, at, lasting }));
         }
-        let faults = phases.warm_up..phases.warm_up + phases.faults;
-        Timeline { steps, waiting, ends, faults_phase: faults }
+        let faults_phase = phases.warm_up..phases.warm_up + phases.faults;
+        Timeline { steps, waiting, ends, faults_phase }
     }
 
     /// Returns the scheduled time of the next step, relative to the start of the run.

@@ -48,13 +48,11 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
     if embedded.is_none() && Path::new(name).join("plan.yaml").is_file() {
         return Err(wrong_kind("run directory, not a suite", "replay"));
     }
-    let text =
-        embedded.map_or_else(|| decoding::read_text(Path::new(name)), Ok).with_context(|| {
-            let known = plan::suite::STORE_SUITES.iter().map(|suite| suite.name).join(", ");
-            format!(
-                "failed to read the suite {name} (a file, or one of the embedded suites: {known})"
-            )
-        });
+    let read = embedded.map_or_else(|| decoding::read_text(Path::new(name)), Ok);
+    let text = read.with_context(|| {
+        let known = plan::suite::STORE_SUITES.iter().map(|suite| suite.name).join(", ");
+        format!("failed to read the suite {name} (a file, or one of the embedded suites: {known})")
+    });
     let text = text.map_err(Failure::usage)?;
     if compose::is_compose_file(&text) {
         if !values.is_empty() {
@@ -66,9 +64,8 @@ pub(crate) fn load_suite_with(name: &str, values: &VariableValues) -> Result<Sui
         let checked = store_options::reject_ignored_options(&text, &suite.cluster);
         checked.map(|()| suite).map_err(|error| SuiteError::semantic(name, &text, error))
     });
-    // No context is added, because a `SuiteError` names the file and shows the line itself.
     if text.len() > yaml::BYTES_MAX / 8 {
-        // A large file is rejected at once, because parsing it again as a plan and as a benchmark would be slow.
+        // Parsing a large file again just to suggest a command would be slow. The error already names the file.
         return parsed.map_err(Failure::usage);
     }
     parsed.map_err(|error| match Plan::parse(name, &text) {

@@ -1,4 +1,4 @@
-//! Parses the expected verdicts that a sweep's table file gives for one configuration under one fault (a cell).
+//! Parses the expected verdicts in one cell of a sweep's table file. A sweep runs a grid of configurations and faults.
 //!
 //! In `LIN✗ inversion NLW✓`, the property `LIN` is predicted to be violated for the reason "inversion", and `NLW` to
 //! hold. The file maps such abbreviations to checkers. `✓` alone means that all hold, and `~` means no prediction.
@@ -30,8 +30,8 @@ impl Prediction {
     }
 
     pub(super) fn covers(&self, keyspace: &str, checker: &str) -> bool {
-        self.keyspace.as_ref().is_none_or(|own| own == keyspace)
-            && self.checkers.iter().any(|own| own == checker)
+        self.keyspace.as_ref().is_none_or(|name| name == keyspace)
+            && self.checkers.iter().any(|name| name == checker)
     }
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn parse(
     Ok(predictions)
 }
 
-/// Refuses a word that is meant as a prediction, but would be read as part of a reason.
+/// Rejects a mistyped prediction such as `NLW✔`, which would otherwise be read as part of the preceding reason.
 fn reject_mistyped_marks(cell: &str, names: &BTreeMap<String, String>) -> Result<(), String> {
     let words = std::iter::once("").chain(cell.split_whitespace()).tuple_windows();
     for (previous, word) in words.filter(|(_, word): &(_, &str)| !word.ends_with(MARKS)) {
@@ -106,8 +106,8 @@ mod tests {
     fn parse_cell(cell: &str) -> Result<Vec<Prediction>, String> {
         let names = [("LIN", "linearizability"), ("NLW", "lost-writes"), ("SIB", "false-siblings")];
         let names = names.map(|(short, name)| (short.to_owned(), name.to_owned()));
-        let judges = ["linearizability", "lost-writes", "crashes"].map(str::to_owned);
-        parse(cell, &names.into(), &judges)
+        let available = ["linearizability", "lost-writes", "crashes"].map(str::to_owned);
+        parse(cell, &names.into(), &available)
     }
 
     #[test]

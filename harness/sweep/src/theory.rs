@@ -1,4 +1,5 @@
-//! Predicts from quorum theory which checkers pass on a keyspace of the bundled store under a sweep's predefined fault.
+//! Predicts from quorum theory which checkers pass on a keyspace of the bundled store under a given fault. A key has N
+//! replicas, of which a read needs R and a write W. A sloppy quorum may count other nodes in place of replicas.
 //!
 //! Strict quorums with R + W > N overlap, so a read sees every completed write. Linearizability also needs reads that
 //! write back, and versions that do not come from clocks, as in the policy `register` (ABD). Its writes read first and
@@ -13,7 +14,6 @@ use workloads::WorkloadSpec;
 
 use super::Fault;
 
-/// A keyspace under a fault.
 struct Case {
     quorum: PartialQuorum,
     policy: Policy,
@@ -26,8 +26,8 @@ struct Case {
 /// Returns N, R and W of a keyspace of the bundled store in one data centre.
 pub(super) fn quorum(suite: &Suite, keyspace: &str) -> Option<PartialQuorum> {
     let cluster = &suite.cluster;
-    let is_plain = cluster.supports(Capability::Placement) && cluster.datacentres.is_empty();
-    let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_plain)?;
+    let is_supported = cluster.supports(Capability::Placement) && cluster.datacentres.is_empty();
+    let keyspace = cluster.keyspaces.get(keyspace).filter(|_| is_supported)?;
     let Keyspace { n, r, w, .. } = *keyspace;
     let [replicas, read, write] = [n, r.of(n)?, w.of(n)?].map(|count| count as u32);
     Some(PartialQuorum { replicas, read, write })
@@ -43,6 +43,7 @@ pub(super) fn expected_verdict(
     let (quorum, settings) = (quorum(suite, keyspace)?, suite.cluster.keyspaces.get(keyspace)?);
     let entry = suite.workloads.iter().find(|entry| entry.workload.keyspace() == keyspace)?;
     let is_register = matches!(entry.workload.without_command(), WorkloadSpec::Register(_));
+    // The rules cover register workloads without siblings (concurrent values), and other workloads with them.
     if is_register == (settings.policy == Policy::Siblings) || !settings.causality.is_default() {
         return None;
     }
@@ -85,10 +86,9 @@ impl Case {
     }
 
     fn lost_writes(&self) -> Expected {
-        let is_outranked = self.policy == Policy::Register && self.non_overlap_reason().is_some();
-        let outranked =
-            MayBreak("a write that reads a stale version loses to an older write".into());
-        self.write_loss().unwrap_or(if is_outranked { outranked } else { Holds })
+        let may_lose = self.policy == Policy::Register && self.non_overlap_reason().is_some();
+        let loss = MayBreak("a write that reads a stale version loses to an older write".into());
+        self.write_loss().unwrap_or(if may_lose { loss } else { Holds })
     }
 
     fn non_overlap_reason(&self) -> Option<&'static str> {
@@ -120,8 +120,8 @@ impl Case {
         let PartialQuorum { replicas, read, write } = self.quorum;
         let larger = read.max(write);
         let smaller = if self.policy == Policy::Register { larger } else { read.min(write) };
-        let fits = smaller <= self.nodes / 2 && larger <= self.nodes.div_ceil(2);
-        fits && (self.is_sloppy || smaller + larger <= replicas)
+        let fits_in_halves = smaller <= self.nodes / 2 && larger <= self.nodes.div_ceil(2);
+        fits_in_halves && (self.is_sloppy || smaller + larger <= replicas)
     }
 }
 

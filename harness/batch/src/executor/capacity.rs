@@ -11,7 +11,7 @@ use procfs::{CurrentSI as _, KernelStats};
 
 /// The interval over which CPU load is measured. It is long enough for a newly started run to begin its work.
 const WINDOW: Duration = Duration::from_millis(700);
-/// The weight of a window in the averages, which thus span about ten seconds.
+/// The weight of the newest `WINDOW` in the moving averages, which therefore cover about the last ten seconds.
 const SMOOTHING: f64 = 0.07;
 /// By default, a run starts only if more than this fraction of the CPU time is idle.
 pub(super) const IDLE_MIN: f64 = 0.25;

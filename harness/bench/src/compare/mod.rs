@@ -28,9 +28,9 @@ pub use self::ratio::{FEWEST_RUNS, Ratio};
 pub use self::side::{BenchRound, read_rounds};
 pub(crate) use self::side::{ComparedRun, ComparisonSide};
 
-/// The false positive rate of a comparison, once for performance and once for violations.
+/// The accepted false positive rate. It applies separately to the performance metrics and to the violations.
 const ALPHA: f64 = 0.05;
-/// More violations with at most this p-value are not significant, but make the result `Unclear`.
+/// An increase in violations that is not significant, but has at most this p-value, makes the result `Unclear`.
 const SUSPICIOUS_P_VALUE: f64 = 0.2;
 
 /// How two sides differ in one respect.
@@ -76,11 +76,11 @@ pub struct Comparison {
     pub(crate) runs: [usize; 2],
     /// The reasons why the verdict is unknown, such as different loads or inconclusive runs.
     pub gaps: Vec<Undecided>,
-    /// Further such reasons, which the runs' own waivers accepted.
+    /// Reasons that would make the verdict unknown, but that the user waived when starting the runs.
     waived: Vec<Waived>,
     /// Whether latencies were left out, because only one side measured them from each operation's scheduled time.
     pub(crate) lacks_latencies: bool,
-    /// If the sides are sweeps, the number of cells (a configuration under a fault) that only one of them has.
+    /// For sweeps (grids of configurations and faults), the number of grid cells that only one side has.
     pub(crate) unmatched_cells: usize,
     /// The properties that were violated on either side.
     pub properties: Vec<PropertyChange>,
@@ -102,7 +102,7 @@ impl Comparison {
             return sweeps::compare([before, after]);
         }
         let (mut before, mut after) = (ComparisonSide::read(before)?, ComparisonSide::read(after)?);
-        // So that one run can be compared with all others of its suite.
+        // Runs on both sides count only as "after", so one run can be compared with the directory that contains it.
         before.runs.retain(|run| after.runs.iter().all(|other| other.directory != run.directory));
         ensure!(!before.runs.is_empty(), "both sides are the same runs");
         let are_paired = retain_paired_runs(&mut before, &mut after);
@@ -114,7 +114,7 @@ impl Comparison {
         Ok(comparison)
     }
 
-    /// Compares two sides at the significance level `alpha`. `are_paired`: they have as many runs, made alternately.
+    /// Compares two sides at the significance level `alpha`. If `are_paired`, the sides took turns, one run each.
     fn with_alpha(
         before: &ComparisonSide,
         after: &ComparisonSide,
@@ -125,16 +125,16 @@ impl Comparison {
         let unknown_runs = after.runs.iter().filter(|run| run.is_unknown).count();
         let all_runs = || before.runs.iter().chain(&after.runs);
         let violated: BTreeSet<_> = all_runs().flat_map(|run| run.violated.clone()).collect();
-        let level = alpha / violated.len().max(1) as f64;
+        let alpha_each = alpha / violated.len().max(1) as f64;
         let properties = violated.into_iter().map(|name| {
             let counts = [before.violation_count(&name), after.violation_count(&name)];
             let is_violated = |run: &&ComparedRun| run.violated.contains(&name);
             let example = after.runs.iter().chain(&before.runs).find(is_violated);
             let example = example.map_or_default(|run| run.directory.clone());
-            // An improvement must hold even if every unknown run hides a violation.
+            // An improvement must hold even if every run with an unknown verdict hides a violation.
             let at_worst = [counts[0], runs[1].min(counts[1] + unknown_runs)];
-            let mut change = compare_violations(counts, runs, level);
-            let is_robust = compare_violations(at_worst, runs, level) == Difference::Better;
+            let mut change = compare_violations(counts, runs, alpha_each);
+            let is_robust = compare_violations(at_worst, runs, alpha_each) == Difference::Better;
             if change == Difference::Better && !is_robust {
                 change = Difference::None;
             }
@@ -142,8 +142,8 @@ impl Comparison {
         });
         let workloads_of =
             |side: &ComparisonSide| side.runs.iter().map(|run| run.workloads.clone()).collect();
-        let all: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
-        let lacks_latencies = all[0] != all[1];
+        let workloads: [BTreeSet<_>; 2] = [workloads_of(before), workloads_of(after)];
+        let lacks_latencies = workloads[0] != workloads[1];
         let mut missing_metrics: BTreeSet<_> = all_runs().flat_map(expected_metrics).collect();
         missing_metrics.retain(|metric| !(lacks_latencies && metric.statistic.is_latency()));
         let mut common = Vec::new();

@@ -11,17 +11,16 @@ use plan::suite::{DURATION_MAX, Moment, OPEN_LOOP_RATE_MAX, Rate};
 use plan::words::duration_or_seconds;
 use serde::Deserialize;
 
-/// The shortest time before the spike, of the spike, and after it.
+/// The minimum length of each part of the benchmark: before, during and after the spike.
 const PART_MIN: Duration = Duration::from_secs(1);
 
-/// A time within a step in which the rate is higher.
+/// An interval in which the request rate is raised to `rate` operations per second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(
     default,
     deny_unknown_fields,
     expecting = "a map such as { rate: 5000, at: 5s, lasting: 10s }"
 )]
-/// An interval in which the request rate is raised to `rate` operations per second.
 pub(crate) struct Spike {
     pub(crate) rate: u32,
     /// The start of the spike, measured from the end of the warm-up.
@@ -54,10 +53,10 @@ impl Spike {
 
     /// Returns the request rate as a function of time, starting with the warm-up.
     pub(crate) fn rate_schedule(&self, base: u32, warm_up: Duration) -> Rate {
-        const EDGE: Duration = Duration::from_nanos(1);
+        const RAMP: Duration = Duration::from_nanos(1);
         let Range { start, end } = self.span();
         let points =
-            [(start, base), (start + EDGE, self.rate), (end, self.rate), (end + EDGE, base)];
+            [(start, base), (start + RAMP, self.rate), (end, self.rate), (end + RAMP, base)];
         Rate::Ramp(BTreeMap::from(points.map(|(at, rate)| (Moment(warm_up + at), rate.into()))))
     }
 

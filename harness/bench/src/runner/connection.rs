@@ -14,17 +14,17 @@ use crate::definition::Benchmark;
 
 /// Pause before a lost connection is opened again, so that a dead server costs no CPU time.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(50);
-/// A reconnect gets the request timeout, but at least this. With a long timeout, it would still be waiting for TCP to
-/// retransmit its SYN after a partition has healed.
+/// The timeout of a reconnect is the request timeout, but at least this. It is kept short because, after a partition
+/// heals, a new attempt succeeds at once, whereas an old one waits for TCP to retransmit its SYN.
 const RECONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(1);
-/// A connection that was idle for so long may have been closed by its server.
+/// After this much idle time, a connection is checked before use, because its server may have closed it.
 const IDLE_MIN: Duration = Duration::from_millis(10);
-/// A node is unreachable if a connection to it cannot be opened for so long.
+/// A node counts as unreachable once attempts to connect to it have failed for this long.
 const UNREACHABLE_MIN: Duration = Duration::from_millis(500);
 
 /// Supplies operations to connections, and receives their results. An operation is *due* at its scheduled send time.
 pub(super) trait OperationSource {
-    /// Returns the next due operation, if any, for a connection to `node` that has had a free slot since `free_since`.
+    /// Returns the next due operation, if any, for a connection to `node` that could have sent it since `free_since`.
     fn next_operation(
         &mut self,
         node: usize,
@@ -52,7 +52,7 @@ pub(super) trait OperationSource {
 #[derive(Clone, Copy)]
 pub(super) struct InFlight {
     pub(super) operation: Operation,
-    /// The index of the server that got it.
+    /// The index of the node to which the operation was sent.
     pub(super) node: usize,
     pub(super) scheduled_at: Instant,
     pub(super) sent_at: Instant,

@@ -1,4 +1,5 @@
-//! Formats every node's copy of one key, as text and as JSON. `@n1:1` is the version of the write that stored a value.
+//! Formats every node's copy of one key, as text and as JSON. `|` separates concurrent values, and `@n1:1` is the
+//! version of the write that stored a value. A fallback node holds a *hint*: a write for a replica that was down.
 //!
 //! ```text
 //! n1  replica   "milk" @n1:1 | "eggs" @n3:1  clock {n1:1 n3:1}
@@ -63,7 +64,7 @@ pub(super) fn build(key: &str, replies: &[NodeReply]) -> Result<KeyReport> {
     })
 }
 
-/// The actors (`NODE/EPOCH`) in all vector clocks. Epochs are long, so a node's actors are shown as `n1`, `n1#2`, ….
+/// The writers (`NODE/EPOCH`) in all vector clocks. Epochs are long, so those of n1 are shown as `n1`, `n1#2`, ….
 struct Actors<'a>(BTreeSet<&'a str>);
 
 impl<'a> Actors<'a> {
@@ -101,7 +102,7 @@ impl<'a> Actors<'a> {
         format!("{values}  clock {{{}}}", self.format_counters(&record.clock, " "))
     }
 
-    fn rows(&self, state: &KeyState, shown: &KeyPlacement) -> Vec<String> {
+    fn rows(&self, state: &KeyState, reported: &KeyPlacement) -> Vec<String> {
         let mut rows: Vec<String> = state.record.iter().map(|record| self.render(record)).collect();
         for (owner, hint) in &state.hints {
             rows.push(format!("hint for {owner}: {}", self.render(hint)));
@@ -112,7 +113,7 @@ impl<'a> Actors<'a> {
         if state.catching_up {
             rows[0] += " (catching up)";
         }
-        if state.placement.replicas != shown.replicas {
+        if state.placement.replicas != reported.replicas {
             rows.push(format!("places the key on {}", state.placement.replicas.join(" ")));
         }
         rows

@@ -1,4 +1,5 @@
-//! The control loop of `schism scale`: polls the members' load, lets `Autoscaler` decide, and adds or removes a node.
+//! The control loop of `schism scale`: polls the load of a cluster's members, lets `Autoscaler` decide, and adds or
+//! removes a node. The *policy* file sets the load thresholds and lists the nodes that may be started.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -22,14 +23,14 @@ use crate::membership;
 /// The timeout for a membership change request. The member's own timeout for reaching consensus is shorter.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// The autoscaler of one cluster.
+/// Scales one cluster according to a policy file.
 pub struct ScaleController {
     policy: PolicyFile,
-    /// The addresses in the latest cluster map. Former members' addresses are dropped: another cluster may reuse them.
+    /// The current members' addresses. Those of former members are dropped, because another cluster may reuse them.
     member_addresses: BTreeSet<Address>,
     options: ConnectOptions,
     launch_template: YamlTarget,
-    /// Turns the members' counters into rates.
+    /// Turns the members' cumulative counters into rates.
     meter: LoadMeter,
     scaler: Autoscaler,
     log: DecisionLog,
@@ -66,15 +67,15 @@ impl ScaleController {
         let (map, _) = first_survey.context("failed to reach the cluster")?;
         self.check_names(&map)?;
         let start = Instant::now();
-        let mut next = start;
+        let mut next_poll = start;
         loop {
-            sleep_until(next).await;
+            sleep_until(next_poll).await;
             self.poll(start).await?;
-            next = (next + self.policy.scale.every).max(Instant::now());
+            next_poll = (next_poll + self.policy.scale.every).max(Instant::now());
         }
     }
 
-    /// Rejects a policy that reuses the name of a member at another address, because scaling down would remove it.
+    /// Rejects a policy with a node that is named like a member at another address: scaling down could remove that one.
     fn check_names(&self, map: &ClusterMap) -> Result<()> {
         for member in &map.members {
             let configured = self.policy.nodes.get(&member.node);
@@ -109,7 +110,7 @@ impl ScaleController {
         }
     }
 
-    /// Logs when the node started last has joined or failed. Until then, reports a pending change in `survey`.
+    /// Logs when the newest node has joined or failed. Until then, marks in `survey` that a change is in progress.
     fn poll_joining(&mut self, map: &ClusterMap, survey: &mut LoadSurvey) -> Result<()> {
         let Some(joining) = &mut self.joining else { return Ok(()) };
         let event = match joining.poll(map)? {

@@ -31,8 +31,8 @@ use crate::tasks::{JoinSet, spawn_blocking};
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a call may take beyond its own timeout. A slower call is assumed to hang on the host's disk.
 const CALL_TIMEOUT: Duration = Duration::from_mins(1);
-/// The connection counts as lost after this time without a message. Partitions expire on the host after `LEASE`, so
-/// this is shorter, and no run continues with an expired partition.
+/// The connection counts as lost after this time without a message. A host removes its partition rules by itself after
+/// `LEASE` without contact. This timeout is shorter, so a run fails before it could miss that removal.
 const SILENCE_TIMEOUT: Duration = LEASE.saturating_sub(Duration::from_secs(2));
 /// The file in the node's log directory that receives standard error of the agent and of `ssh`, `docker` or `kubectl`.
 const TRANSPORT_LOG: &str = "host.log";
@@ -45,7 +45,7 @@ pub(super) struct Connection {
     _tasks: JoinSet<()>,
 }
 
-/// Makes calls to an agent.
+/// A cloneable handle for making calls to an agent.
 #[derive(Clone, Debug)]
 pub struct Agent {
     /// Node and host, for messages: `n1 on ssh://db1`.
@@ -59,10 +59,10 @@ struct State {
     last_call_id: u64,
     pending: BTreeMap<u64, OutstandingCall>,
     status: ProcessStatus,
-    /// When the last heartbeat was answered.
     last_heartbeat: Option<Instant>,
+    /// The longest time by which the reply to a heartbeat was late.
     longest_delay: Duration,
-    /// Whether the agent was told to end, so that the end of the connection is no loss.
+    /// Whether the agent was told to exit, so that the end of the connection is expected.
     is_closing: bool,
     loss_reason: Option<String>,
 }
@@ -82,7 +82,7 @@ pub(super) struct PendingCall {
 }
 
 impl PendingCall {
-    /// Blocks the thread until the reply arrives. A nested `block_on` would consume the wake-ups of its other futures.
+    /// Blocks the thread until the reply arrives. It avoids `block_on`, which could take an outer one's wake-ups.
     pub(super) fn wait<T: DeserializeOwned>(self) -> Result<T> {
         let reply = self.reply.recv_timeout(self.limit);
         let result = reply.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.limit)));
@@ -95,7 +95,7 @@ impl Connection {
     pub(super) async fn open(
         node: &str,
         host: &Host,
-        build: &OwnBinary,
+        binary: &OwnBinary,
         directory: PathBuf,
     ) -> Result<Connection> {
         let name: Arc<str> = format!("{node} on {}", host.via).into();
@@ -103,13 +103,10 @@ impl Connection {
             std::fs::create_dir_all(&directory).and_then(|()| File::create(directory.join(LOG)));
         let log = log.with_context(|| format!("failed to write into {}", directory.display()))?;
         let stderr_log = directory.join(TRANSPORT_LOG);
-        let Transport { child, input, output } =
-            Transport::open(host, build, &stderr_log).await.map_err(|why| {
-                anyhow!(
-                    "{name}: failed to start the agent: {}",
-                    with_stderr_tail(&why, &stderr_log)
-                )
-            })?;
+        let opened = Transport::open(host, binary, &stderr_log).await;
+        let Transport { child, input, output } = opened.map_err(|why| {
+            anyhow!("{name}: failed to start the agent: {}", with_stderr_tail(&why, &stderr_log))
+        })?;
         let (outbox, messages) = unbounded_channel();
         let agent = Agent { name, outbox, state: Arc::default() };
         let mut tasks = JoinSet::default();
@@ -131,7 +128,7 @@ impl Connection {
 }
 
 impl Agent {
-    /// Sends `call` and awaits the reply. `T` is the reply type that the variant's documentation names.
+    /// Sends `call` and awaits the reply. `T` must be the reply type that is documented for that [`NodeCall`].
     pub(crate) async fn call_node<T: DeserializeOwned>(&self, call: NodeCall) -> Result<T> {
         self.call(AgentCall::Node(call)).await
     }

@@ -13,9 +13,9 @@ const ROUND_TRIP_MAX: Duration = Duration::from_millis(20);
 const ATTEMPTS: usize = 5;
 const REPLY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Fails if a round trip to `client`, the still closed client port of `node`, takes too long. Blocks its thread.
+/// Fails if a round trip to `client`, the port on which `node` will listen, takes too long. Blocks its thread.
 pub(super) fn ensure_low_latency(node: &str, client: SocketAddr) -> Result<()> {
-    // If a firewall drops the attempts, the check passes. Should it block the open port too, the node's start fails.
+    // The port is still closed, so this times a refused connection. If a firewall drops it instead, the check passes.
     let shortest = (0..ATTEMPTS).map_while(|_| round_trip(client)).min().unwrap_or_default();
     ensure!(
         shortest <= ROUND_TRIP_MAX,

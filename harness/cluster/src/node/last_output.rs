@@ -1,5 +1,4 @@
-//! Extracts from a node's log why its process exited, for crash reports and start errors: the cause, such as a panic
-//! message, and an excerpt of the last lines.
+//! Reads the end of a node's log to explain why its process exited, for crash reports and start errors.
 
 use std::fs::File;
 
@@ -8,10 +7,11 @@ use logs::ExitSummary;
 use super::Node;
 use crate::instance::LOG;
 
-/// How much of the log's end is searched. A dump of all threads can follow the panic message.
+/// How much of the log's end is searched. It is large because a dump of all threads can follow a panic message.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
 impl Node {
+    /// Summarizes the output of the latest process, which begins at the byte `log_start`: restarts share one log.
     pub(crate) fn summarize_log(&self) -> ExitSummary {
         let log = self.directory.join(LOG);
         self.summarize_log_since(self.log_start).unwrap_or_else(|| ExitSummary {

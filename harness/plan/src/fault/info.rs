@@ -53,20 +53,21 @@ impl FaultInfo {
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct OptionsInfo {
-    /// Whether `nodes: leader` affects only the leader. Otherwise the fault is drawn for random nodes, and the leader
-    /// replaces the most affected one. Other nodes then make up the `at-once` count or the leader's partition side.
+    /// Whether `nodes: leader` affects only the leader. If not, the fault is planned for random nodes, and the leader
+    /// then takes the place of the most affected one. A partition, for example, may cut off other nodes with it.
     pub leader_is_sole_target: bool,
-    /// Whether the nodes are random, so a member may replace one that has not joined. `None`: true if none is selected.
+    /// Whether the fault picks random nodes, so that the run may replace one that has not joined the cluster yet.
+    /// `None` means that it does so unless its options select nodes.
     pub targets_random_nodes: Option<bool>,
     /// Whether the fault affects the links between clients and nodes instead of those between nodes.
     pub affects_client_links: bool,
     /// Whether some nodes keep working while others miss their writes.
     pub is_outage: bool,
-    /// Whether no fault of another entry may overlap it.
+    /// Whether faults from other entries of the suite must not be active at the same time.
     pub is_exclusive: bool,
     /// The entry is skipped, without an error, if the target lacks this capability.
     pub skipped_without: Option<Capability>,
-    /// The tags that it has besides those of its kind.
+    /// The tags that this entry has in addition to [`FaultInfo::tags`].
     pub tags: Vec<FaultTag>,
     /// How `explore` aims this fault at a chosen node.
     pub targeting: Targeting,
@@ -95,17 +96,17 @@ pub struct ActInfo {
     pub subjects: Vec<String>,
     /// All affected nodes: the subjects, or the endpoints of `links`.
     pub nodes: Vec<String>,
-    /// The links that it affects.
+    /// The affected network links: for each receiving node, the senders whose packets are affected.
     pub links: Option<Grudge>,
     /// The delay, loss or other packet impairment that the network must support for this act.
     pub impairment: Option<Impairment>,
-    /// The change of quorums and weights that later faults and the checkers must know.
+    /// The act's change to quorum sizes or node weights, which later faults and the checkers must take into account.
     pub reconfiguration: Option<Reconfiguration>,
-    /// The build of the server that it starts, if it names one.
+    /// The server executable that the act starts, if it names one, as an upgrade does.
     pub program: Option<String>,
-    /// Whether it needs a recording of the file operations.
+    /// Whether the act needs the nodes' file operations to be recorded.
     pub records_disk: bool,
-    /// The tags that it has besides those of its kind.
+    /// The tags that this act has in addition to [`FaultInfo::tags`].
     pub tags: Vec<FaultTag>,
 }
 

@@ -17,7 +17,7 @@ use crate::suite::{PathSegment, Suite, ValidationResult};
 pub struct FaultSpec(Box<dyn ErasedOptions>);
 
 impl FaultSpec {
-    /// Returns an entry of the kind `F`.
+    /// Creates an entry for the kind of fault `F`.
     pub fn new<F: Fault>(options: F::Options) -> FaultSpec {
         FaultSpec(Box::new(TypedOptions::<F>(options)))
     }
@@ -37,7 +37,7 @@ impl FaultSpec {
         self.0.describe()
     }
 
-    /// Returns its tags. A scenario also has those of its steps.
+    /// Returns the tags of the entry's kind and options. A scenario (a script of faults) also has those of its steps.
     pub(crate) fn tags(&self) -> Vec<FaultTag> {
         let OptionsInfo { mut tags, affects_client_links, .. } = self.describe();
         tags.extend(self.0.info().tags);
@@ -45,12 +45,12 @@ impl FaultSpec {
         tags
     }
 
-    /// Whether it has `tag`. A scenario also has the tags of its steps.
+    /// Whether the entry, or a step of it if it is a scenario, has `tag`.
     pub fn has_tag(&self, tag: FaultTag) -> bool {
         self.tags().contains(&tag)
     }
 
-    /// Whether it has [`FaultTag::ChangesMembers`].
+    /// Whether the fault changes the cluster's membership.
     pub fn changes_members(&self) -> bool {
         self.has_tag(FaultTag::ChangesMembers)
     }
@@ -62,10 +62,10 @@ impl FaultSpec {
         }
         let info = self.0.info();
         info.check_support(suite, path)?;
-        let path = &[path, &[info.name.into()]].concat();
-        info.node_selection.validate(&self.common(), path)?;
-        ResolvedSpec::new(self, suite, None, path)?.spec.0.validate(suite, path)?;
-        self.timing().validate(suite, path)
+        let options_path = &[path, &[info.name.into()]].concat();
+        info.node_selection.validate(&self.common(), options_path)?;
+        ResolvedSpec::new(self, suite, None, options_path)?.spec.0.validate(suite, options_path)?;
+        self.timing().validate(suite, options_path)
     }
 
     /// Whether the entry is conditional on a capability that the target lacks, so that the parser drops it.
@@ -78,7 +78,7 @@ impl FaultSpec {
         self.0.options().common()
     }
 
-    /// Returns when it begins, and how long it lasts.
+    /// Returns when the fault begins, and how long it lasts.
     pub fn timing(&self) -> FaultTiming {
         self.0.options().timing()
     }
@@ -93,7 +93,7 @@ impl FaultSpec {
         self.0.options_mut().selectors_mut()
     }
 
-    /// Whether the nodes are chosen at random, so that the run may use a member in place of a node that has not joined.
+    /// Whether the fault picks its nodes at random. If so, the run may replace a picked node that has not joined yet.
     pub fn targets_random_nodes(&self) -> bool {
         let selects_none = || {
             self.clone()
@@ -104,29 +104,29 @@ impl FaultSpec {
         !self.changes_members() && self.describe().targets_random_nodes.unwrap_or_else(selects_none)
     }
 
-    /// Draws the acts for one window of time. *Requires* that the selectors are names of nodes.
+    /// Randomly chooses the acts for one occurrence of the fault. *Requires* selectors resolved to node names.
     pub fn draw(&self, context: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> Vec<TimedAct> {
         self.0.draw(context, rng)
     }
 
-    /// Returns this fault aimed at the first of `nodes`, in the way that its [`Targeting`] specifies.
+    /// Returns this fault with its options edited to hit the first of `nodes`, as its [`Targeting`] specifies.
     #[must_use]
     pub fn with_target_node(&self, nodes: impl FnOnce() -> Vec<String>) -> FaultSpec {
         let mut entry = json!(self);
-        let keys = &mut entry[self.kind()];
+        let options = &mut entry[self.kind()];
         match self.describe().targeting {
             Targeting::Node if self.common().at_once.is_one() => {
-                keys["nodes"] = json!(nodes()[..1]);
+                options["nodes"] = json!(nodes()[..1]);
             }
             Targeting::Majority => {
                 let nodes = nodes();
-                keys["nodes"] = json!(nodes[..=nodes.len() / 2]);
-                keys["at-once"] = json!(AtOnce::All);
+                options["nodes"] = json!(nodes[..=nodes.len() / 2]);
+                options["at-once"] = json!(AtOnce::All);
             }
             Targeting::Halves => {
                 let nodes = nodes();
-                keys["shapes"] = json!([]);
-                keys["groups"] = json!(nodes.split_at(nodes.len() / 2));
+                options["shapes"] = json!([]);
+                options["groups"] = json!(nodes.split_at(nodes.len() / 2));
             }
             Targeting::Node | Targeting::Never => {}
         }

@@ -7,13 +7,13 @@
 pub struct NodeGroup {
     /// Letters, digits, `-` and `_`. Empty for the only group of a target without roles.
     pub name: String,
-    /// The nodes, including spare ones.
+    /// The names of the nodes, including spare ones, which join only in a membership change.
     pub nodes: Vec<String>,
-    /// Whether they get faults, and whether they keep running.
+    /// Whether the nodes receive faults, and whether they keep running.
     pub kind: NodeKind,
-    /// The port on which they serve. `None`: the first of the target's ports.
+    /// The port on which the nodes serve. `None` means the first of the target's ports.
     pub port: Option<u16>,
-    /// Whether clients and final reads use these nodes.
+    /// Whether clients send requests to these nodes, including the reads that check the data at the end of a run.
     pub serves_clients: bool,
     /// Whether the target's membership commands apply to these nodes.
     pub has_membership_commands: bool,
@@ -21,11 +21,11 @@ pub struct NodeGroup {
     pub min_members: usize,
     /// The container image in which they run: a `docker save` archive, an OCI directory or a local Docker image.
     pub image: Option<String>,
-    /// Where the data directory is mounted in the container. `None`: the image's volumes are stored in it.
+    /// Where the node's data directory is mounted in the container. If `None`, it backs the volumes of the image.
     pub volume: Option<String>,
     /// Whether the suite's key `program`, or an upgrade, can replace the executable that these nodes run.
     pub can_replace_program: bool,
-    /// The value of `{{program}}` in templates.
+    /// The server's executable, which replaces `{{program}}` in the target's command templates.
     pub program: Option<String>,
     /// Set if the role runs a built-in target (`like: etcd`) as a separate cluster with its own data.
     pub ready_made: Option<ReadyMadeRole>,
@@ -34,7 +34,7 @@ pub struct NodeGroup {
 /// The properties of a built-in ("ready-made") target that runs as a role of a larger system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadyMadeRole {
-    /// Whether its built-in client can query a node's leadership and replication position.
+    /// Whether the target's client can ask a node whether it is the leader, and how far it has replicated.
     pub can_query_role: bool,
     /// Whether it has a `promote` command, with which the harness performs its failover.
     pub has_promote_command: bool,

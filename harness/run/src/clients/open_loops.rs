@@ -24,28 +24,28 @@ pub(crate) struct OpenLoopSchedules(BTreeMap<(usize, Vec<String>), Arc<Arrivals>
 impl OpenLoopSchedules {
     /// Creates the schedules of `plan` for clients that begin to work at `start`.
     pub(crate) fn new(plan: &Plan, start: Instant, clock: RunClock) -> Result<OpenLoopSchedules> {
-        let mut clients = BTreeMap::<_, u32>::new();
+        let mut group_sizes = BTreeMap::<_, u32>::new();
         // A scripted run needs no schedules, because its script gives the time of each operation.
         for client in plan.clients.iter().filter(|_| plan.script.is_empty()) {
-            *clients.entry(schedule_key(client)).or_default() += plan.copies;
+            *group_sizes.entry(schedule_key(client)).or_default() += plan.copies;
         }
         let mut schedules = BTreeMap::new();
-        let group_count = clients.len() as f64;
-        for (index, ((workload, nodes), clients)) in clients.into_iter().enumerate() {
+        let group_count = group_sizes.len() as f64;
+        for (index, ((workload, nodes), group_size)) in group_sizes.into_iter().enumerate() {
             let spec = &plan.suite.workloads[workload];
             let process = spec.arrival_process();
             let rate = spec.rate.clone().filter(|_| process != ArrivalProcess::ClosedLoop);
             let Some(rate) = rate else { continue };
-            let stream = format!("arrivals/{workload}/{}", nodes.join(","));
-            let random =
-                (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream));
-            let part = f64::from(clients) / f64::from(spec.clients);
-            // Stagger the groups, so that those with the same rate do not send at the same moments.
-            let offset =
-                rate.time_after_operations(Duration::ZERO, index as f64 / group_count / part);
-            let times = ArrivalTimes { rate, rate_fraction: part, rng: random };
-            let arrivals = Arrivals::new(times, offset, start, clock, spec.timeout);
-            let arrivals = arrivals.context("create a timer for the clients")?;
+            let stream_name = format!("arrivals/{workload}/{}", nodes.join(","));
+            let rng =
+                (process == ArrivalProcess::Poisson).then(|| Seed(plan.seed).stream(&stream_name));
+            let rate_fraction = f64::from(group_size) / f64::from(spec.clients);
+            // Group i of n starts i/n of its interval late, so that groups with equal rates do not send together.
+            let operations_before = index as f64 / group_count / rate_fraction;
+            let offset = rate.time_after_operations(Duration::ZERO, operations_before);
+            let times = ArrivalTimes { rate, rate_fraction, rng };
+            let created = Arrivals::new(times, offset, start, clock, spec.timeout);
+            let arrivals = created.context("create a timer for the clients")?;
             schedules.insert((workload, nodes), Arc::new(arrivals));
         }
         Ok(OpenLoopSchedules(schedules))
@@ -58,13 +58,13 @@ impl OpenLoopSchedules {
 
     /// Ends all schedules at `now`. Returns how many operations of each were due, late, never sent or still waiting.
     pub(crate) async fn finish(&self, plan: &Plan, now: Instant) -> Vec<notes::Arrivals> {
-        let mut notes = Vec::new();
+        let mut summaries = Vec::new();
         for ((workload, nodes), arrivals) in &self.0 {
             let keyspace = plan.suite.workloads[*workload].workload.keyspace().to_owned();
             let counts = arrivals.close(now).await;
-            notes.push(notes::Arrivals { keyspace, nodes: nodes.clone(), ..counts });
+            summaries.push(notes::Arrivals { keyspace, nodes: nodes.clone(), ..counts });
         }
-        notes
+        summaries
     }
 }
 

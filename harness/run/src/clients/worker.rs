@@ -1,18 +1,15 @@
-//! A worker: sends operations to the store one at a time, and records them.
+//! A worker: sends operations to the system under test one at a time, and records them in the history.
 //!
 //! ```text
 //! connect -> wait until an operation is due -> record invoke -> send … reply -> record completion
 //! ```
 //!
-//! In the history a worker appears as a sequence of *processes*. A process does one operation at a
-//! time. If an operation ended as `info`, it may still be running, so its process must not begin
-//! another one. The worker then continues as a new process, whose number is greater by the number
-//! of all workers. So numbers are unique, and `process % workers` is the worker.
+//! As in Jepsen's interpreter, a worker appears in the history as a sequence of *processes*. An operation that ended as
+//! `info` (outcome unknown) may still be running, and a process does one at a time. So the worker then continues as
+//! process `process + workers`. Process numbers are thus unique, and `process % workers` is the worker.
 //!
-//! The generator is locked while an event is recorded, always before the recorder's own lock. So it
-//! sees the events of its workload in the order of the file.
-//!
-//! Source: Jepsen's interpreter (process numbers, crashed processes).
+//! The generator stays locked while an event is recorded, so it sees events in the same order as the history file. Its
+//! lock is always taken before the recorder's.
 
 use std::sync::{Arc, Mutex};
 
@@ -39,7 +36,7 @@ pub struct Worker {
     pub slot: ClientSlot,
     /// Source of the operations.
     pub generator: SharedGenerator,
-    /// Records the operations.
+    /// Writes the operations to the history.
     pub recorder: Recorder,
     /// Determines when the next operation begins.
     pub pacing: Pacing,
@@ -48,13 +45,14 @@ pub struct Worker {
 }
 
 impl Worker {
-    /// Works until `stop` becomes true or the generator is exhausted. Then every operation that was
-    /// begun has a completion in the history. An error means that the run cannot continue.
+    /// Works until `stop` becomes true or the generator is exhausted. Then every operation that was begun has a
+    /// completion in the history. An error means that the run cannot continue.
     pub async fn run(self) -> Result<()> {
         let Worker { number, workers, mut slot, generator, recorder, mut pacing, mut stop } = self;
         let mut process = number;
         while !is_stopped(&stop) {
-            // Session guarantees do not carry over to a new client, so continue as a new process.
+            // A worker may abandon an update on purpose, by closing the connection before the reply. If that takes a
+            // new client, the worker becomes a new process, because session guarantees do not carry over.
             if slot.disconnect_for_abandoning() {
                 process += workers;
             }
@@ -68,7 +66,7 @@ impl Worker {
                 due = pacing.wait() => due?,
                 () = wait_for_stop(&mut stop) => break,
             };
-            slot.await_resumed().await;
+            slot.await_resumed().await; // A fault may have paused this node's clients.
             let (node, client) = slot.connection();
             let next = if client.is_read_only() { Generator::next_read } else { Generator::next };
             let Some(invocation) = next(&mut **lock(&generator), number) else { break };
@@ -86,7 +84,7 @@ impl Worker {
     }
 }
 
-/// Records `event` and shows it to the generator, both in the same order.
+/// Records `event` and shows it to the generator under one lock, so that both see events in the same order.
 fn record(
     recorder: &Recorder,
     generator: &SharedGenerator,
@@ -114,8 +112,7 @@ pub fn invoke_event(process: u32, node: &str, invocation: &Invocation) -> Event 
     }
 }
 
-/// Turns the event of an invocation into that of its completion. Without a successful reply, the
-/// event keeps the argument, so that the line shows what may have happened.
+/// Turns an invocation's event into its completion. Unless it succeeded, `value` remains the attempted argument.
 pub fn apply_completion(event: &mut Event, completion: Completion) {
     event.waited = 0;
     match completion {

@@ -19,10 +19,10 @@ impl PacketCaptures {
             };
             for node in fabric.nodes() {
                 let path = directory.captures().join(format!("{node}.pcap"));
-                let capture = std::fs::create_dir_all(directory.captures())
+                let started = std::fs::create_dir_all(directory.captures())
                     .and_then(|()| Capture::start(fabric, node, &path));
                 let capture =
-                    capture.with_context(|| format!("failed to capture to {}", path.display()))?;
+                    started.with_context(|| format!("failed to capture to {}", path.display()))?;
                 captures.push((node.to_owned(), capture));
             }
         }

@@ -1,4 +1,5 @@
-//! Records the replicas that got no traffic. They are untested, so each is a *gap* that makes the verdict Unknown.
+//! Records containers that share a host name with others (replicas of one service), but received no traffic. The run
+//! did not test them, so each is recorded as a *gap* in coverage, which makes the verdict Unknown.
 
 use anyhow::Result;
 use checker::Reason;
@@ -6,7 +7,7 @@ use checker::notes::Backends;
 
 use crate::supervisor::Supervisor;
 
-/// Records the nodes of roles without clients, such as storage behind a router, so that reports do not call them idle.
+/// Records the node groups that no client uses, such as storage behind a router, so reports do not call them idle.
 pub(crate) fn record_backends(supervisor: &Supervisor<'_>) -> Result<()> {
     let plan = supervisor.run.plan;
     let has_client = |node: &String| plan.clients.iter().any(|client| client.nodes.contains(node));

@@ -1,4 +1,4 @@
-//! `schism bugs`: lists the deliberate ("planted") bugs that the bundled store can enable to test the checkers.
+//! `schism bugs`: lists the deliberate ("planted") bugs of schism's own key-value store, which test the checkers.
 
 use clap::Args;
 use plan::suite::EmbeddedSuite;

@@ -16,8 +16,9 @@ use workloads::{Protocol, WorkloadSpec};
 
 use crate::options::{compose, read_suite_text};
 
+/// The target name of schism's own key-value store.
 pub(super) const BUNDLED: &str = "schism";
-/// The keys that a suite for `schism up` may omit.
+/// The keys that a suite for `schism up` may omit. The faults phase lasts a week, so the user ends the session.
 const DEFAULTS: [(&str, &str); 2] = [
     ("workloads", "[]"),
     ("phases", "{ warm-up: 500ms, faults: 168h, recovery: 1s, quiesce: 30s }"),
@@ -38,9 +39,9 @@ pub(super) fn load_suite(sources: &[String], values: &VariableValues) -> Result<
     };
     suite.faults.clear();
     suite.explore_workloads.clear();
-    suite.swarm = false;
+    suite.swarm = false; // It would pick a random subset of the faults.
     suite.cluster.scale = None;
-    suite.found_by = None;
+    suite.found_by = None; // Without the faults, no checker is expected to fail.
     "Repeats the steps of a session of `schism up`.".clone_into(&mut suite.about);
     Ok(suite)
 }
@@ -124,7 +125,7 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
         return parse_with(source, &text, values);
     }
     ensure!(values.is_empty(), "--set needs a suite, but {source} is a Compose file");
-    // The survey guesses each service's role. Its `refusals` name the services that cannot run.
+    // The survey guesses what each Compose service is, and a workload. `refusals` lists services that cannot run.
     let survey = compose::survey(source)?;
     if !survey.options.workload.is_empty() || !survey.refusals.is_empty() {
         return compose::default_suite(source);
@@ -132,7 +133,7 @@ fn file_suite(source: &str, values: &VariableValues) -> Result<Suite> {
     parse(source, &compose::cluster_yaml(&survey)?)
 }
 
-/// Prefixes each workload's keyspace, so that a user's manual write to a key such as `cart:1` causes no false anomaly.
+/// Prefixes the names of all workloads' keys, so that a user's manual write to `cart:1` causes no false anomaly.
 ///
 /// This skips custom clients and checkers, and clients that derive table or stream names from the keyspace.
 pub(super) fn prefix_keyspaces(suite: &mut Suite) -> Result<()> {

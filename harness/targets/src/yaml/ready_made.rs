@@ -1,9 +1,9 @@
 //! Lets a *role*, a named group of nodes, run a built-in ("ready-made") target, as in
 //! `{ name: db, nodes: [n1, n2, n3], like: postgres }`. That target is the role's *base*.
 //!
-//! Such a role inherits from its base instead of the suite's target. Its templates see only its own nodes, and the
-//! harness queries them with the base's client. If it *serves clients*, meaning that workloads connect to it, no other
-//! role may, because checkers treat all nodes that serve clients as one database.
+//! Such a role inherits its settings from its base instead of from the suite's target. Its command templates list only
+//! its own nodes, and the harness queries them with the base's client. If it *serves clients* (workloads connect to
+//! it), no other role may do so, because checkers treat all nodes that serve clients as one database.
 
 use itertools::Itertools as _;
 use plan::registry;
@@ -56,7 +56,8 @@ fn role_error(role: usize, key: &str, message: impl Into<String>) -> ValidationE
     ValidationError::at(yaml_path!["cluster", "target", "roles", role, key], message.into())
 }
 
-/// Picks the role with a base that serves clients, if any. `target` inherits that base's client and replica settings.
+/// Picks the role with a base that serves clients: one that is set to serve them or, if no role is, the first tested
+/// one. `target` inherits the client and replica settings of that base.
 pub(super) fn select_client_role(
     target: &mut Description,
     bases: &[Option<ReadyMadeTarget>],
@@ -92,14 +93,13 @@ pub(super) fn select_client_role(
     }
     let Description { client, operations, replicas, isolated_reads, repair, .. } =
         bases[index].map_or_default(|base| base.description());
-    let rest = Description::default();
     *target = target.merged_over(Description {
         replicas,
         isolated_reads,
         repair,
         client,
         operations,
-        ..rest
+        ..Description::default()
     });
     for (position, role) in target.roles.iter_mut().enumerate() {
         role.clients = Some(position == index);

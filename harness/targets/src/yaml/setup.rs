@@ -1,9 +1,9 @@
 //! Initializes a started cluster: runs the target's `setup` command, creates what the client needs on the servers, and
 //! checks that they support compare-and-set if a workload uses it.
 //!
-//! If the client is a subprocess and there is no `ready` check, a node counts as ready once its port is open, possibly
-//! long before it answers. The client's `init` request is a better sign, but may itself depend on `setup`, or succeed
-//! without connecting. So the harness waits for `init` only for a while, and retries a `setup` that fails.
+//! If the client is a subprocess and the target has no `ready` check, a node counts as ready once its port is open,
+//! possibly long before it answers. A successful `init`, the first request to such a client, is better evidence. But
+//! `init` may need `setup` first, or may never contact the server. So that wait is limited, and `setup` is retried.
 
 use std::time::Duration;
 
@@ -19,8 +19,8 @@ use super::{YamlTarget, has_client};
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The default timeout for creating a stream. NATS places a replica on a server only after a status
-/// broadcast from it. If one is lost while routes connect, the next can take 10 s, or 30 s in older releases.
+/// The default timeout for creating what clients need, such as a NATS stream. It is long because NATS puts a replica on
+/// a server only after that server's status broadcast, and repeats a lost one after 10 s (30 s in older releases).
 const PREPARE_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// `setup` exports a variable by printing a line with this prefix, followed by `NAME=VALUE`.
@@ -47,7 +47,7 @@ async fn run_and_export(node: &NodeContext, command: &[String], limit: Duration)
 }
 
 impl YamlTarget {
-    /// If `nodes` belong to a role, runs the setup of the built-in target that it is `like`, and then the role's own.
+    /// If `nodes` form a role (a named group), runs the `setup` of the built-in target in its `like`, and then its own.
     pub(crate) async fn set_up_role(&self, suite: &Suite, nodes: &[NodeContext]) -> Result<()> {
         let Some(index) = nodes.first().and_then(|node| self.role_index(&node.name)) else {
             return Ok(());
@@ -64,7 +64,7 @@ impl YamlTarget {
         })
     }
 
-    /// Runs the command `setup` with the variables of the first node, unless it is empty.
+    /// Runs the command `setup`, if there is one, on the first node, with that node's template variables.
     pub(super) async fn run_setup(
         &self,
         setup: &[String],
@@ -73,18 +73,18 @@ impl YamlTarget {
     ) -> Result<()> {
         let Some(node) = nodes.first().filter(|_| !setup.is_empty()) else { return Ok(()) };
         let command = self.templates(node.into()).render_command("setup", setup)?;
-        let may_be_early = nodes.iter().any(|node| {
+        let may_not_be_ready = nodes.iter().any(|node| {
             self.description_of(&node.name).ready.is_none()
                 && (matches!(self.protocol_of(&node.name), Protocol::Command(_))
                     || !has_client(node))
         });
-        if may_be_early {
+        if may_not_be_ready {
             let _ = timeout(suite.timeouts.startup() / 2, self.await_init(suite, nodes)).await;
         }
         let (limit, start) = (suite.timeouts.setup(), Instant::now());
         let run = || run_and_export(node, &command, limit);
         let first_result = run().await;
-        while first_result.is_err() && may_be_early && start.elapsed() < limit {
+        while first_result.is_err() && may_not_be_ready && start.elapsed() < limit {
             sleep(RETRY_PAUSE).await;
             if run().await.is_ok() {
                 return Ok(());
@@ -127,7 +127,7 @@ impl YamlTarget {
             match timeout(attempt_timeout, prepared).await {
                 Ok(Ok(())) => break,
                 Ok(Err(error)) => reason = format!("{name}: {error}"),
-                // An earlier error from a server explains more than a timeout.
+                // `reason` stays, because an earlier error from a server explains more than a timeout.
                 Err(_) => attempt_timeout = (attempt_timeout * 2).min(suite.connect_timeout()),
             }
             if Instant::now() > deadline {

@@ -1,5 +1,5 @@
-//! Evaluates one round of final reads, in which a workload's reads were sent to each node: which nodes answered, and
-//! which required answers are missing. "Local" reads return a node's own copy; "ordinary" ones are those of clients.
+//! Evaluates one round of the final reads, which are sent to each node after the faults: which nodes answered, and
+//! which required answers are missing. A "local" read returns the node's own copy of a key.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +20,8 @@ pub(super) struct RoundAnswers<'a> {
     /// When the round's last read ended, in nanoseconds since the run began.
     pub(super) ended: u64,
     pub(super) keys: BTreeSet<String>,
-    /// The nodes that answered no read, each with one of its errors. If the round read only a sample, which consists of
-    /// keys that have failed before, a node must also have been silent in the previous round.
+    /// The nodes that answered no read, each with one of its errors. A round that reads only a sample of the keys picks
+    /// those that failed before, so there a node counts only if it was also silent in the previous round.
     pub(super) silent_nodes: BTreeMap<String, String>,
     pub(super) missing_answers: Vec<MissingAnswer>,
     /// Whether a required node is silent, and so may still be starting.
@@ -32,7 +32,7 @@ pub(super) struct RoundAnswers<'a> {
     pub(super) has_unsupported_error: bool,
     /// Whether a node has said that it is no replica of a key.
     pub(super) has_not_replica_error: bool,
-    /// How the replies to the final transactions differ, if the target cannot compare its replicas itself.
+    /// How the nodes' replies to the same transactions differ. Set only if the target cannot compare its replicas.
     pub(super) comparison: Option<Comparison>,
 }
 
@@ -42,7 +42,7 @@ pub struct MissingAnswer {
     pub(crate) node: String,
     /// The name of the operation, such as `read`.
     pub function: String,
-    /// The key that was read.
+    /// The key of the unanswered read.
     pub key: String,
     /// The node's last error, or `no reply`.
     pub error: String,
@@ -51,11 +51,11 @@ pub struct MissingAnswer {
 /// The nodes whose answers a round needs.
 enum RequiredAnswers<'a> {
     Nobody,
-    /// This many replicas. With 0, every node that does not answer that it is no replica of the key.
+    /// This many replicas of each key. 0 means all nodes, except those that reply that they do not store the key.
     Replicas(usize),
     /// This many replicas, but nodes that answer no read at all are tolerated.
     Responding(usize),
-    /// Each of these nodes, and at least one.
+    /// All of these nodes. If the list is empty, any one node.
     Nodes(&'a [String]),
 }
 
@@ -67,9 +67,9 @@ impl<'a> RoundAnswers<'a> {
         previous: Option<&RoundAnswers<'_>>,
     ) -> RoundAnswers<'a> {
         let kind = round.note.reads;
-        let quorum = RequiredAnswers::for_round(cx, workload, kind);
+        let required = RequiredAnswers::for_round(cx, workload, kind);
         let operations = round.operations(cx.history);
-        // A drain sends many operations for one key, of which the last shows how far it got.
+        // Keep each node's last attempt of each request. A drain, which empties a queue, sends many for one key.
         let request = |read: &Operation| match kind {
             RoundKind::Transactions => format!("{} {}", read.f, read.argument),
             _ => String::new(),
@@ -88,34 +88,34 @@ impl<'a> RoundAnswers<'a> {
         }
         let is_silent = |read: &Operation| silent.contains_key(node_of(read));
         let missing_answers: Vec<_> =
-            reads.values().flat_map(|attempts| quorum.missing(attempts, is_silent)).collect();
+            reads.values().flat_map(|attempts| required.missing(attempts, is_silent)).collect();
         let awaits_recovery = if kind == RoundKind::Drain && !silent.is_empty() {
-            // A node that has served before may hold the missing messages.
+            // A silent node that served this workload earlier may hold the messages that the drain has not found.
             let workload_history = WorkloadHistory::new(&*workload.inner, cx.history);
             silent.keys().any(|node| workload_history.was_served_by(node))
         } else {
             missing_answers.iter().any(|read| is_silent(read))
         };
-        let copies = reads.values().map(|nodes| nodes.values().filter(|read| read.is_ok()).count());
+        let counts = reads.values().map(|nodes| nodes.values().filter(|read| read.is_ok()).count());
         let comparison =
             (kind == RoundKind::Transactions && cx.must_compare_replicas()).then(|| {
                 let reads = reads.values().filter_map(replies);
                 compare_replies(&*workload.inner, cx.history, reads)
             });
-        let silent = silent.into_values().map(MissingAnswer::from_read);
+        let silent_errors = silent.into_values().map(MissingAnswer::from_read);
         let mut answers = RoundAnswers {
             comparison,
             round,
             ended: operations.iter().filter_map(|read| read.ended).max().unwrap_or(round.began),
             keys: operations.iter().filter_map(|read| read.key.clone()).collect(),
-            silent_nodes: silent.map(|answer| (answer.node, answer.error)).collect(),
+            silent_nodes: silent_errors.map(|answer| (answer.node, answer.error)).collect(),
             missing_answers: missing_answers.into_iter().map(MissingAnswer::from_read).collect(),
             awaits_recovery,
-            copies: copies.max().unwrap_or_default(),
+            copies: counts.max().unwrap_or_default(),
             has_unsupported_error: operations.iter().any(|read| has_error(read, NOT_SUPPORTED)),
             has_not_replica_error: operations.iter().any(|read| has_error(read, NOT_A_REPLICA)),
         };
-        answers.add_comparison(&quorum);
+        answers.add_comparison(&required);
         answers
     }
 
@@ -136,15 +136,15 @@ impl<'a> RoundAnswers<'a> {
         })
     }
 
-    /// A `Comparison` round records a summary note instead of its reads, so this takes the answers from that note.
-    fn add_comparison(&mut self, quorum: &RequiredAnswers<'_>) {
+    /// A `Comparison` round records only a summary of its reads in the history, so this takes the answers from that.
+    fn add_comparison(&mut self, required: &RequiredAnswers<'_>) {
         let Some((ended, comparison)) = &self.round.comparison else { return };
         self.ended = *ended;
         self.comparison = Some(comparison.clone());
         self.silent_nodes =
             comparison.silent.iter().map(|node| (node.clone(), NO_REPLY.to_owned())).collect();
         self.copies = if comparison.has_compared { 2 } else { 0 };
-        let RequiredAnswers::Nodes(needed) = quorum else { return };
+        let RequiredAnswers::Nodes(needed) = required else { return };
         let missing = needed.iter().filter(|node| self.silent_nodes.contains_key(*node));
         self.missing_answers.extend(missing.map(|node| MissingAnswer {
             node: node.clone(),
@@ -189,7 +189,7 @@ impl<'a> RequiredAnswers<'a> {
         }
     }
 
-    /// Given each node's attempt of one read, returns the failed attempts that keep this quorum from being reached.
+    /// Given each node's attempt of one read, returns the failed attempts that leave this requirement unmet.
     fn missing<'o>(
         &self,
         reads: &BTreeMap<&str, &'o Operation>,

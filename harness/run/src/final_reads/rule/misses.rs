@@ -1,7 +1,7 @@
-//! Asks a workload's checkers which expected data the latest round of final reads did not return. Per-key checkers
-//! state an [`Obligation`] for each key: what it must show, and the deadline at which that is "due". Until then, an
-//! unmet obligation is pending; afterwards it is violated. Other checkers only tell whether the latest reads lack data,
-//! so reading stops at the first round that still lacks it after the deadline.
+//! Asks a workload's checkers which expected data is missing from the latest round of final reads (the reads that are
+//! sent to every node after the faults). Per-key checkers state an [`Obligation`] for each key: the data that reads
+//! must return by a deadline (`due`). An unmet obligation is pending until then, and violated afterwards. Other
+//! checkers only tell whether any data is missing, and reading stops if some still is after the deadline.
 
 use std::collections::BTreeSet;
 
@@ -34,18 +34,18 @@ impl MissedObligations {
         let Some(last) = rounds.last() else { return MissedObligations::default() };
         let note = &last.round.note;
         let mut misses = MissedObligations::default();
-        let of_checker = |required| undecided_obligations(cx, required, note.reads);
-        let mut obligations: Vec<_> = workload.obligations().flat_map(of_checker).collect();
-        // Whichever checkers the workload has, reads must show that replicas converge if the target cannot.
+        let undecided = |required| undecided_obligations(cx, required, note.reads);
+        let mut obligations: Vec<_> = workload.obligations().flat_map(undecided).collect();
+        // `Ready` means that the target cannot compare its replicas, so reads of each node's own copy must do that.
         if note.reads == RoundKind::Local && cx.cluster_state.target == TargetState::Ready {
-            let equal = Convergence::new(workload.keyspace()).obligations_of_values(cx.history);
-            // Isolated reads may end before the deadline, so a pending difference does not count for them.
-            let mut differing = equal.iter().filter(|obligation| match obligation.status {
+            let equality = Convergence::new(workload.keyspace()).obligations_of_values(cx.history);
+            // Reads of nodes that are partitioned off for them may end early, so there only a violation counts.
+            let mut differing = equality.iter().filter(|obligation| match obligation.status {
                 Status::Pending { .. } => cx.isolated_reads.is_none(),
                 status => status == Status::Violated,
             });
             misses.differing_key = differing.next().map(|obligation| obligation.key.clone());
-            obligations.extend(equal);
+            obligations.extend(equality);
         }
         for Obligation { key, status, went_back, .. } in obligations {
             misses.is_violated |= status == Status::Violated;
@@ -68,7 +68,7 @@ impl MissedObligations {
         }
         misses.lacks_data |= workload.checkers_awaiting(note.reads).any(|(checker, needs)| {
             let finding = checker.check(cx.history);
-            // An early crash state is often too short to decide, and no wait changes that.
+            // After a simulated crash early in a run, the history is often too short for a verdict, so do not wait.
             let is_missing = match finding.verdict() {
                 Verdict::Valid => false,
                 Verdict::Unknown if cx.is_crash_state() => {
@@ -78,7 +78,7 @@ impl MissedObligations {
             };
             is_missing && needs.is_missing_data(&finding)
         });
-        misses.has_regressed |= note.went_back || misses.lacks_data && note.held > 0;
+        misses.has_regressed |= note.went_back || misses.lacks_data && note.held > 0; // `held`: prior rounds passed.
         misses
     }
 }
@@ -91,8 +91,8 @@ fn undecided_obligations(
     kind: RoundKind,
 ) -> Vec<Obligation> {
     let mut obligations = required.evaluate(cx.history, kind);
-    let is_open = |it: &Obligation| it.went_back || it.status != Status::Met;
-    if kind == RoundKind::Ordinary && obligations.iter().any(is_open) {
+    let is_unmet_or_regressed = |it: &Obligation| it.went_back || it.status != Status::Met;
+    if kind == RoundKind::Ordinary && obligations.iter().any(is_unmet_or_regressed) {
         let local = required.evaluate(cx.history, RoundKind::Local).into_iter();
         let violated: BTreeSet<_> =
             local.filter(|it| it.status == Status::Violated).map(|it| it.key).collect();

@@ -1,10 +1,11 @@
-//! Decides when a stage of the final reads ends. A stage repeats rounds of one kind of read for one workload, and a
-//! round sends those reads to each node. A round "passes" if it leaves no missing data or answer to wait for.
-//! - Missing data (a "miss") is read again until its deadline. A round after that is "due": its misses are violations.
-//! - If the machine stalled the nodes during a round of client reads, the round is not due for data that replicas hold.
+//! Decides when a stage of the final reads (the reads after the faults) ends. A stage repeats one kind of read for one
+//! workload in rounds, each of which asks every node. A round "passes" if no data or answer is left to wait for.
+//! - Missing data is read again until its deadline. If a round that begins later still lacks it, that is a violation.
+//! - If an overloaded machine stalled the nodes, client reads get more time to return data that the replicas hold.
 //! - A required node that does not answer is asked again until its timeout.
-//! - The stage ends when three consecutive rounds over all keys pass, after the suite's `background-work`.
-//! - A replica that has regressed (lost data that it had shown) may be resyncing, and must pass more rounds once due.
+//! - The stage ends when three consecutive rounds over all keys pass, once the suite's `background-work` time is over.
+//! - A replica that has regressed (lost data that it had shown) may be resyncing, so more rounds must pass, all after
+//!   the deadline. Times and durations in this file are in nanoseconds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -26,10 +27,10 @@ const ROUNDS_MIN: usize = 3;
 const ROUNDS_AFTER_REGRESSION: usize = 8;
 /// While some keys still miss data, a round reads only a sample of at most this many of them.
 const SAMPLE_KEYS: usize = 64;
-/// The mean pause between rounds that pass, and the shortest mean pause after a miss.
+/// The mean pause between rounds that pass, and the shortest mean pause after a round that does not.
 const PAUSE: u64 = nanos(Duration::from_millis(100));
 const REGRESSION_PAUSE_MAX: u64 = nanos(Duration::from_secs(1));
-/// A shorter stall makes no request between nodes time out.
+/// The shortest stall of the machine that counts. A shorter one cannot make a request between nodes time out.
 const STARVATION_MIN: u64 = nanos(Duration::from_millis(200));
 
 pub(super) struct ReadStage<'a> {
@@ -48,30 +49,31 @@ impl<'a> ReadStage<'a> {
     /// Evaluates the stage from the history. Returns `None` if the workload has no reads of this `kind`.
     pub(super) fn evaluate(
         cx: &'a RuleContext<'a>,
-        checked: &'a CheckedWorkload,
+        workload: &'a CheckedWorkload,
         kind: RoundKind,
     ) -> Option<Self> {
-        let invocations = Some(checked.invocations(cx, kind)).filter(|reads| !reads.is_empty())?;
+        let invocations = Some(workload.invocations(cx, kind)).filter(|reads| !reads.is_empty())?;
         let mut rounds = Vec::new();
-        for round in cx.rounds_of(checked).filter(|round| round.note.reads <= kind) {
-            let answers = RoundAnswers::evaluate(cx, checked, round, rounds.last());
+        for round in cx.rounds_of(workload).filter(|round| round.note.reads <= kind) {
+            let answers = RoundAnswers::evaluate(cx, workload, round, rounds.last());
             rounds.push(answers);
         }
+        // A `Ready` target cannot compare its replicas itself, so the reads must.
         let must_compare_replicas =
             cx.cluster_state.target == TargetState::Ready && kind <= RoundKind::Comparison;
         let mut stage = ReadStage {
             cx,
-            workload: checked,
+            workload,
             kind,
             invocations,
             rounds,
             has_obligations: must_compare_replicas
                 || kind == RoundKind::Transactions
-                || checked.has_obligations(kind)
-                || checked.checkers_awaiting(kind).next().is_some(),
+                || workload.has_obligations(kind)
+                || workload.checkers_awaiting(kind).next().is_some(),
             misses: MissedObligations::default(),
         };
-        stage.misses = MissedObligations::evaluate(cx, checked, stage.own_rounds());
+        stage.misses = MissedObligations::evaluate(cx, workload, stage.own_rounds());
         Some(stage)
     }
 
@@ -90,7 +92,8 @@ impl<'a> ReadStage<'a> {
         }
         let mut recovered_at = Some(self.cx.deadlines.start);
         for rounds in self.rounds.chunk_by(|a, b| a.round.note.reads == b.round.note.reads) {
-            // Messages that a drain leaves unacknowledged are redelivered only after it ends.
+            // The deadline counts from when all required nodes answer. For a drain (reading a queue until it is empty),
+            // it counts from the round's end, because unacknowledged messages are redelivered only then.
             let is_drain = rounds[0].round.note.reads == RoundKind::Drain;
             recovered_at = match rounds.iter().position(|round| !round.awaits_recovery) {
                 Some(0) if !is_drain => recovered_at,
@@ -104,14 +107,14 @@ impl<'a> ReadStage<'a> {
         self.last_round()?.missing_answers.first()
     }
 
-    /// Returns until when the latest round's missing answers are awaited, unless that time is over.
+    /// Returns until when to keep asking the nodes that the latest round lacks answers from. `None`: do not wait.
     fn answers_awaited_until(&self) -> Option<u64> {
         let last = self.last_round().filter(|last| !last.missing_answers.is_empty())?;
         let newest_first = self.rounds.iter().rev();
-        let since = newest_first.take_while(|round| !round.missing_answers.is_empty()).last()?;
+        let oldest = newest_first.take_while(|round| !round.missing_answers.is_empty()).last()?;
         let deadlines = &self.cx.deadlines;
-        let until =
-            deadlines.recovery_deadline().max(since.round.began + deadlines.silence_timeout);
+        let silence_ends = oldest.round.began + deadlines.silence_timeout;
+        let until = deadlines.recovery_deadline().max(silence_ends);
         (last.ended < until || !last.round.is_past_deadline())
             .then(|| until.max(self.deadlines().deadline))
     }
@@ -143,7 +146,7 @@ impl<'a> ReadStage<'a> {
             return true;
         }
         let needed = match self.kind {
-            // A crash search checks many states, and reads each of them twice anyway.
+            // `schism crash-points` checks many simulated crashes, and reads the data after each twice anyway.
             _ if self.cx.is_crash_state() || !self.has_obligations => 1,
             // Draining a queue consumes its messages, so a further round could not confirm them.
             RoundKind::Drain if self.workload.awaits(AwaitedData::Messages) => 1,

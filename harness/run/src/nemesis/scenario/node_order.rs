@@ -1,5 +1,5 @@
-//! Orders the nodes by leadership for one pass through a scenario. Selectors such as `leader` or `minority` pick their
-//! nodes by position in this order (`NodeBindings::order`).
+//! Orders the nodes by leadership for one pass through a scenario (a script of faults). Node selectors such as `leader`
+//! or `minority` pick their nodes by position in this order (`NodeBindings::order`).
 
 use cluster::leadership::LeaderQuery;
 use itertools::Itertools as _;
@@ -7,26 +7,27 @@ use plan::fault::selector::NodeBindings;
 
 use super::RoundContext;
 
-/// Returns the leaders that `query` found, plus the last known ones. The leader of another shard may have answered
-/// `query` too late, and must not be mistaken for a newly elected leader afterwards.
+/// Returns the leaders that `query` found, plus the last known ones. Each shard has a leader, and one that was too slow
+/// to answer `query` would otherwise look newly elected when it answers a later query.
 pub(super) fn known_leaders(query: &LeaderQuery, cx: &RoundContext<'_>) -> Vec<String> {
     query.leaders.iter().chain(cx.cluster.last_known_leaders()).unique().cloned().collect()
 }
 
-/// Sorts the nodes: the leader, its followers (killed or paused ones last), and then other roles.
+/// Puts the leader first, then the rest of its group (killed or paused nodes last), and then the other groups.
 pub(super) fn put_leader_first(
     bindings: &mut NodeBindings,
     query: &mut LeaderQuery,
     cx: &RoundContext<'_>,
 ) -> Result<(), &'static str> {
     let leader = query.poll(cx.cluster, &bindings.order)?;
-    let faulted = cx.scheduler.reserved_nodes();
-    let role = |node: &String| cx.cluster.nodes()[node].probe.node.group();
+    let down = cx.scheduler.reserved_nodes();
+    let group_of = |node: &String| cx.cluster.nodes()[node].probe.node.group();
+    let is_led_by = |node: &String, leader: &str| group_of(node).contains(leader);
     let is_led_by_other = |node: &String| {
-        !role(node).contains(&leader) && query.leaders.iter().any(|it| role(node).contains(it))
+        !is_led_by(node, &leader) && query.leaders.iter().any(|it| is_led_by(node, it))
     };
     bindings.order.sort_by_key(|it| {
-        (is_led_by_other(it), !role(it).contains(&leader), *it != leader, faulted.contains(it))
+        (is_led_by_other(it), !is_led_by(it, &leader), *it != leader, down.contains(it))
     });
     bindings.other_role_count = bindings.order.iter().filter(|node| is_led_by_other(node)).count();
     Ok(())

@@ -22,11 +22,11 @@ pub struct FaultCandidate {
     pub label: String,
     /// How often it is drawn, relative to the others.
     pub weight: usize,
-    /// The fault as an entry of a suite.
+    /// The fault and its options, as a suite would list them.
     pub spec: FaultSpec,
 }
 
-/// Returns a candidate for each preset of each registered fault, for runs that do not take their faults from a suite.
+/// Returns a candidate for each of the `explore_presets` of all faults. Runs use these if no suite supplies faults.
 pub fn catalogue() -> Vec<FaultCandidate> {
     static CATALOGUE: LazyLock<Vec<FaultCandidate>> = LazyLock::new(|| {
         let candidates = registry::faults().flat_map(|fault| {
@@ -96,8 +96,8 @@ pub(super) fn choose<'o>(
     choices.choose(&format!("fault#{slot}"), weighted)
 }
 
-/// Whether the faults of `suite` are valid, and each finds nodes that no other fault holds at that time. Only seed 0 is
-/// tried, so the answer holds for other seeds only if all faults name their nodes and times.
+/// Whether the faults of `suite` are valid, and each can be scheduled on nodes that no other fault controls then. Only
+/// seed 0 is tried, so the answer holds for other seeds only if all faults have fixed nodes and times.
 pub fn is_schedulable(suite: &Suite) -> bool {
     validate_faults(suite).is_ok() && schedule::draw(suite, Seed(0)).1.is_empty()
 }
@@ -126,10 +126,10 @@ fn timings(suite: &Suite, fault: &FaultSpec) -> Vec<(&'static str, FaultSpec)> {
     }
     let mut timings = vec![
         ("usual", default),
-        ("usual", default),
+        ("usual", default), // Listed twice, so that it is chosen twice as often.
         ("twice as fast", default.sped_up(2.0)),
         ("five times as fast", default.sped_up(5.0)),
-        // Inject it last, because later writes could overwrite the damage.
+        // Inject it at the end of the phase, so that no later write can overwrite the damage.
         ("once, at the end", once(phase.saturating_sub(default.lasting), default.lasting)),
     ];
     if suite.cluster.nodes > 1 {

@@ -33,7 +33,7 @@ impl RunIndex {
                 }
                 Default::default()
             });
-            let reused = cached.remove(&directory).filter(|(before, _)| *before == files);
+            let reused = cached.remove(&directory).filter(|(old_files, _)| *old_files == files);
             let run =
                 reused.map(|(_, run)| run).or_else(|| listed_run::read(&directory, &name, &files));
             if let Some(run) = run {

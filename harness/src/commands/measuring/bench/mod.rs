@@ -1,5 +1,5 @@
 //! `schism bench`: measures the latency and throughput of a cluster at a series of request rates (*steps*), and
-//! compares them with thresholds. A *gap* is something that was not measured, and may make the verdict unknown.
+//! compares them with thresholds. A missing measurement (a *gap*) makes the verdict unknown unless the user waives it.
 
 mod gate;
 
@@ -89,6 +89,7 @@ pub(crate) struct BenchArguments {
 
 pub(crate) fn bench(arguments: &BenchArguments) -> Result<u8, Failure> {
     arguments.result.with_reporter("bench", |reporter| {
+        // The regression gate (`--rounds`, `--baseline`) repeats the benchmark, and compares it with a baseline.
         let run = if arguments.gate.is_given() { gate::run } else { measure };
         run(arguments, prepare(arguments)?, reporter)
     })
@@ -135,14 +136,14 @@ fn measure(
     let omitted = omissions(&benchmark);
     let avoids_replicas = benchmark.client_protocol.needs_primary()
         && (!arguments.skip_load || benchmark.has_writes());
-    let (steps, received_steps) = mpsc::channel();
+    let (step_sender, received_steps) = mpsc::channel();
     let session = BenchSession {
         benchmark,
         skip_load: arguments.skip_load,
         seed: Seed(plan.seed),
         origin,
         show_progress: print_error,
-        finished_steps: steps,
+        finished_steps: step_sender,
     };
     let result = if arguments.address.is_empty() {
         info.network_mode =
