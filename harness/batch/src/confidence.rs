@@ -1,4 +1,4 @@
-//! Estimates how likely it is that an intermittent bug remains after several valid replays.
+//! Tells the user how much several passing replays of a failed run prove, if its bug shows only in some runs.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,7 +6,7 @@ use std::str::FromStr;
 /// The significance level: the accepted probability of a wrong conclusion.
 const ALPHA: f64 = 0.05;
 
-/// In how many of the earlier runs a bug occurred.
+/// How often a bug showed before the fix: in `failures` out of `runs` runs. Users write it as `1/14`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct BugRate {
     failures: u32,
@@ -38,6 +38,7 @@ impl fmt::Display for ConsecutivePasses {
         let count = self.count;
         let passes = format!("{count} {}", checker::pluralize("valid run", count as u64));
         let Some(BugRate { failures, runs }) = self.rate else {
+            // The bug rate at which `count` passes in a row have probability `ALPHA`: (1 - rate)^count = ALPHA.
             let bound = ((1.0 - ALPHA.powf(1.0 / count as f64)) * 100.0).ceil();
             return write!(
                 f,

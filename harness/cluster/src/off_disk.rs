@@ -1,5 +1,5 @@
-//! Builds the error messages for a server that keeps data outside its data directory. Disk faults affect only that
-//! directory, so a server that *recovers from* another file, by reading it after a restart, would pass them untested.
+//! Builds the error messages for a server that reads its data back from a file outside its data directory (its *disk*)
+//! after a restart. Disk faults change only that directory, so such a server would pass them without being tested.
 
 use anyhow::Result;
 
@@ -8,8 +8,8 @@ use super::Cluster;
 const REMEDY: &str =
     "keep the server's data in {{data}}, or in an image set `volume` to its directory";
 
-/// Returns the message for a node that read such a file only after its disk fault had healed. That happens if a node
-/// loads its data on demand, or has no health check and so counts as ready before it has loaded its data.
+/// Checks the nodes that had a disk fault for an outside read after the fault healed, and returns the message for one.
+/// A read is that late if a node loads data on demand, or has no health check and so seems ready before it has loaded.
 pub fn find_late_outside_read(cluster: &mut Cluster) -> Result<Option<String>> {
     for node in cluster.watched_disks.clone() {
         if let Some(file) = cluster.disk(&node)?.locate_data()?.recovered_from {
@@ -19,7 +19,7 @@ pub fn find_late_outside_read(cluster: &mut Cluster) -> Result<Option<String>> {
     Ok(None)
 }
 
-/// Returns the message for a `node` that has recovered from a `file` outside its disk.
+/// Returns the message for a `node` that has read its data back from `file`, which is outside its data directory.
 pub fn describe_outside_read(cluster: &mut Cluster, node: &str, file: &str) -> String {
     let remedy = remedy(cluster, node, Some(file));
     format!(
@@ -28,8 +28,8 @@ pub fn describe_outside_read(cluster: &mut Cluster, node: &str, file: &str) -> S
     )
 }
 
-/// Returns advice on moving the data of `node` into its data directory. `missed` is a file known to be outside it.
-pub fn remedy(cluster: &mut Cluster, node: &str, missed: Option<&str>) -> String {
-    let specific = missed.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
+/// Returns advice on moving the data of `node` into its data directory. A known `stray_file` makes it more specific.
+pub fn remedy(cluster: &mut Cluster, node: &str, stray_file: Option<&str>) -> String {
+    let specific = stray_file.and_then(|file| cluster.local_instance(node).ok()?.remedy_for(file));
     specific.unwrap_or_else(|| REMEDY.to_owned())
 }

@@ -1,11 +1,10 @@
 //! The `corruption` fault: flips a bit in one of a node's files or truncates it, while the node is down.
 //!
 //! The node is restarted on the corrupted file. It may react in any way, but must not return values that were never
-//! written. When the fault ends, its disk is erased, and it fetches its data from the other replicas. As with `wipe`,
-//! no second disk may be lost before the node has caught up.
+//! written. When the fault ends, its disk is erased. As with the `wipe` fault, no other disk is lost until the node has
+//! fetched its data again from the other replicas.
 //!
-//! Truncation is opt-in, because a truncated log looks like one whose last write was torn: the node continues without
-//! writes that it had acknowledged, and a quorum may miss them.
+//! Truncation is opt-in, because a node mistakes it for a torn last write, and so silently loses acknowledged writes.
 
 use std::slice::from_ref;
 
@@ -73,15 +72,15 @@ impl Fault for Corruption {
         ..FaultInfo::DEFAULT
     };
 
-    /// Applies the rules of a wipe, because the corrupted disk is replaced at the end.
+    /// Checks that the suite can survive the loss of a disk, because the corrupted disk is erased at the end.
     fn validate(_: &CorruptionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         CommonOptions::validate_disk_loss(suite, path)
     }
 
     fn draw(spec: &CorruptionSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let victims = spec.common().choose_nodes(cx, rng).into_iter();
+        let chosen_nodes = spec.common().choose_nodes(cx, rng).into_iter();
         let act = |node| CorruptionAct { node, files: spec.files.clone(), mode: spec.mode };
-        victims.map(|node| cx.for_whole_period(act(node))).collect()
+        chosen_nodes.map(|node| cx.for_whole_period(act(node))).collect()
     }
 
     fn nemesis(act: CorruptionAct) -> Corruption {

@@ -6,7 +6,7 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
-/// Pauses or resumes a restarting node at each poll. Its act (planned injection) is the name of that node.
+/// The fault and its nemesis, which injects it. A plan stores only the node's name for each injection (`Act`).
 pub struct SlowStart {
     node: String,
     has_killed: bool,
@@ -41,7 +41,7 @@ impl Fault for SlowStart {
 }
 
 impl SlowStart {
-    /// Pauses the node if it is running, or continues it if it is paused.
+    /// Pauses a running node, or resumes a paused one. The scheduler repeats this through `poll` until `heal`.
     async fn toggle_pause(&mut self, cx: FaultContext<'_>) -> Result<()> {
         if !self.has_killed {
             return Ok(());

@@ -18,25 +18,26 @@ use crate::final_reads::unconfirmed::downgrade_unconfirmed_losses;
 use crate::full_disk::downgrade_full_disk_failures;
 pub use crate::history::notes::read_history;
 
-/// Checks the history of a run or a crash state against its plan. `budget` limits the search for each key.
-///
-/// It starts no program, because the plan may be untrusted. So checker commands (external checkers) yield Unknown.
+/// Checks the history of a run or a crash state against its plan. `budget` limits a checker's search for each key.
+/// The plan may be untrusted, so its *checker commands* (the user's own checkers) are not run, and yield Unknown.
 pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<Finding> {
     let mut suite = configuration::at_end(plan, history).applied_to(&plan.suite);
     if history.has_note::<CrashState>() {
         suite.must_recover = true;
         suite.must_elect_within = None;
-        // Data that was never read must not look lost.
+        // Without final reads, the workloads' checkers would report all data as lost, so skip them.
         if history.start_of_final_reads().is_none() {
             suite.workloads.clear();
         }
     }
+    // In these keyspaces a node's own copy could not be read, so replicas cannot be compared.
     let without_local_reads = local_reads::unsupported_keyspaces(history);
     let checkers = applicable_checkers(&suite, budget, &without_local_reads);
     let mut findings = checker::check_all(history, &checkers);
+    // A violation becomes Unknown if the data may still have been in transit, or if the harness's disk was full.
     downgrade_unconfirmed_losses(history, &checkers, &mut findings);
     downgrade_full_disk_failures(history, &mut findings);
-    // Report on Antithesis assertions exactly if a node recorded some. Only the history tells that, not the plan.
+    // Keep a finding on Antithesis SDK assertions only if a node recorded some, which the plan cannot know.
     let assertions = checker::Assertions::default().check(history);
     findings.retain(|finding| *finding != assertions);
     findings.extend(history.has_note::<Assertions>().then_some(assertions));
@@ -44,11 +45,11 @@ pub fn derive_findings(plan: &Plan, history: &History, budget: &Budget) -> Vec<F
     findings.extend(checker::MalformedNotes::find(history));
     find_hidden_anomalies(&plan.suite.known_failures, &checkers, history, budget, &mut findings);
     if history.has_note::<CrashState>() {
-        // An exit on a crash state is a failed recovery, which "no node exited" would contradict.
+        // An exit on a crash state is reported as a failed recovery. Drop the contradictory "no node exited".
         findings.retain(|it| it.checker != checker::Crashes.name() || !it.anomalies.is_empty());
     }
     if plan.suite.workloads.is_empty() {
-        // Without a workload, only these checkers can pass meaningfully, and only if a user's own command ran.
+        // Without a workload, a pass proves nothing. Crashes and assertions do count if a user's command ran.
         let has_command = history.has_note::<CommandExit>();
         let names = [checker::Crashes.name(), checker::Assertions::default().name()];
         findings.retain(|finding| {
@@ -83,7 +84,7 @@ pub fn run_checker_commands(plan: &Plan, history: &History, file: &Path) -> Vec<
     checker_commands(plan).iter().map(|command| command.run(history, file)).collect()
 }
 
-/// Checks a history with all checkers. Runs the checker commands on `file`, unless `saved` has their findings.
+/// Like [`derive_findings`], but fills in the checker commands' findings: from `saved`, or by running them on `file`.
 pub fn check_with_commands(
     plan: &Plan,
     saved: Option<&[Finding]>,

@@ -1,6 +1,6 @@
-//! Truncates the history of a failed run on remote hosts at the last moment at which all those hosts worked. Losing a
-//! host is an unplanned fault that never heals, so it may explain any later anomaly, but no earlier one. What remains
-//! is the history of a run that was interrupted at that moment.
+//! Truncates the history of a run that lost a remote host, at the last moment at which all hosts still worked. The loss
+//! is an unplanned fault that never heals, so a later anomaly need not be a bug, but an earlier one still is. The
+//! truncated history is checked like that of a run that was interrupted at that moment.
 
 use std::fs::OpenOptions;
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -14,12 +14,12 @@ use cluster::hosts::Agent;
 
 use crate::progress::ProgressDisplay;
 
-/// A host that shuts down may stop its node this long before the harness's agent on it stops answering.
+/// A host that shuts down may stop its node up to this long before it stops answering the harness's heartbeats.
 const SHUTDOWN_MAX: Duration = Duration::from_secs(1);
 
 const UNTRUNCATED_FILE: &str = "history-untruncated.jsonl";
 
-/// Finishes and truncates the history of a failed run. Does nothing without `agents`, which run on remote hosts.
+/// Closes and truncates the history of a failed run. `agents` has one entry per remote host, so none for a local run.
 pub(super) fn truncate_history(agents: &[Agent], progress: &ProgressDisplay) -> Result<()> {
     let Some(until) = agents.iter().filter_map(Agent::worked_until).min() else { return Ok(()) };
     let Some(recorder) = progress.recorder() else { return Ok(()) };
@@ -41,22 +41,22 @@ struct HostFailure {
 }
 
 impl HostFailure {
-    /// Removes the events that the failure may explain. *Requires* that the history is finished.
+    /// Removes all events from the first that the failure may explain. *Requires* that nothing writes to `history`.
     fn truncate(self, history: &Path) -> io::Result<()> {
         std::fs::copy(history, history.with_file_name(UNTRUNCATED_FILE))?;
         let mut file = OpenOptions::new().read(true).append(true).open(history)?;
-        let (mut length, mut is_over, mut summaries) = (0, false, Vec::new());
+        let (mut kept_bytes, mut is_past_cut, mut summaries) = (0, false, Vec::new());
         for line in BufReader::new(&file).lines() {
             let line = line?;
             let event = serde_json::from_str(&line)?;
-            is_over |= self.may_explain(&event);
-            if is_over {
+            is_past_cut |= self.may_explain(&event);
+            if is_past_cut {
                 summaries.extend(self.as_summary_note(event));
             } else {
-                length += line.len() as u64 + 1;
+                kept_bytes += line.len() as u64 + 1;
             }
         }
-        file.set_len(length)?;
+        file.set_len(kept_bytes)?;
         summaries.iter().try_for_each(|note| writeln!(file, "{}", serde_json::to_string(note)?))
     }
 
@@ -65,7 +65,8 @@ impl HostFailure {
         Duration::from_nanos(event.time) + margin > self.worked_until
     }
 
-    /// Returns `event` if it must survive truncation: a note that is recorded last, but describes the whole run.
+    /// Returns `event` if it must survive truncation: a note (the harness's own event) that is written at the end
+    /// but describes the whole run. The `Starved` note lists the machines' delays, so the hosts' delay is added to it.
     fn as_summary_note(self, event: Event) -> Option<Event> {
         if let Some(mut note) = Starved::from_event(&event) {
             let delay_ms = u64::try_from(self.longest_delay.as_millis()).ok();

@@ -1,4 +1,4 @@
-//! The grid of a sweep: a row for each configuration, a column for each fault, and a suite to run in each cell.
+//! The grid that `schism sweep` runs: a row for each database configuration, a column for each fault, a suite per cell.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -39,9 +39,9 @@ pub struct Cell {
     pub fault: String,
     /// The suite that combines both.
     pub suite: Suite,
-    /// The predefined fault of its column. `None` for the user's own faults, for which [`theory`] predicts nothing.
+    /// Its column's fault, if that is a predefined one. Only then can [`theory`] derive verdicts from quorum sizes.
     pub(super) preset: Option<Fault>,
-    /// Which properties are expected to hold, according to a table file or to `schism sweep dynamo`.
+    /// Which properties should hold, as declared by the user's YAML table of the sweep or by `schism sweep dynamo`.
     pub predictions: Vec<Prediction>,
     /// The time at the start of a run whose latencies are ignored.
     pub(super) warm_up: Duration,
@@ -71,7 +71,7 @@ impl Grid {
         format!("{}-{}-{}", self.cells.len() + 1, slug(row), slug(column))
     }
 
-    /// Returns a sentence that names the bundled store's conflict policies in these cells. Empty for other targets.
+    /// Returns a sentence that names the conflict-resolution policies in use. Only the bundled store has any.
     pub fn describe_policies(&self) -> String {
         let suites = self.cells.iter().map(|cell| &cell.suite);
         let suites = suites.filter(|suite| suite.cluster.supports(Capability::Placement));

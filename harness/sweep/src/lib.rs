@@ -2,8 +2,8 @@
 //!
 //! A [`Table`] lists configurations (rows) and faults (columns). It expands to a [`Grid`], in which each [`Cell`] is
 //! the suite for one row and column. Each cell runs once per seed, and a [`CellTally`] combines its verdicts. All cells
-//! run with one seed before any gets the next, so changes in the machine's speed affect all of them alike. [`matrix`]
-//! runs the same kind of grid, but only checks predicted verdicts, and measures nothing.
+//! run with one seed before any gets the next, so changes in the machine's speed affect all of them alike. The module
+//! [`matrix`] runs such a grid only to compare each cell's verdict with a predicted one, and measures no latencies.
 
 mod axes;
 mod dynamo;
@@ -63,18 +63,16 @@ impl SweepRunner {
     /// Runs all cells, and calls `report` with a progress line for each run. Returns the results of the finished runs,
     /// together with the error or signal that stopped the sweep early, if any.
     pub fn execute(&self, grid: &Grid, report: impl Fn(&str)) -> (Measurements, Result<()>) {
-        let started = jiff::Timestamp::now();
+        let started_at = jiff::Timestamp::now();
         let start = Instant::now();
         let mut tallies = grid.cells.iter().map(CellTally::new).collect_vec();
         let mut samples = BTreeMap::<(usize, &str), Samples>::new();
         let tasks = iproduct!(self.seeds.iter(), 0..grid.cells.len());
         let total = tasks.size_hint().0;
         let mut runs = 0;
-        let directories: Result<Vec<_>> = grid
-            .cells
-            .iter()
-            .map(|cell| cell.write_suite(&self.output_dir.join("cells")))
-            .collect();
+        let cells_dir = self.output_dir.join("cells");
+        let directories: Result<Vec<_>> =
+            grid.cells.iter().map(|cell| cell.write_suite(&cells_dir)).collect();
         let result = directories.and_then(|directories| {
             let work = |&(seed, index): &(u64, usize)| {
                 self.run(&grid.cells[index], seed, &directories[index])
@@ -107,7 +105,7 @@ impl SweepRunner {
         let sweep = Sweep {
             format: Sweep::FORMAT,
             repeat: self.reproduce_command.clone(),
-            started,
+            started: started_at,
             duration_ms: start.elapsed().as_millis() as u64,
             jobs: self.executor.peak_jobs(),
             runs,
@@ -119,7 +117,7 @@ impl SweepRunner {
         (Measurements { sweep, samples: samples.into_values().collect() }, result)
     }
 
-    /// Runs `cell` with one seed. The history is read in this task, so that reading does not disturb the next run.
+    /// Runs `cell` with one seed. Reads its history before the next run may start, which parsing would slow down.
     fn run(&self, cell: &Cell, seed: u64, directory: &Path) -> Result<(RunOutcome, History)> {
         let plan = Plan::resolve(cell.suite.clone(), seed);
         let outcome = self.executor.run_plan(&plan, &directory.join(seed.to_string()))?;

@@ -17,14 +17,13 @@ use super::AlternatingRuns;
 use super::conditions::RunConditions;
 use super::figure::{ComparedMetric, GeneratorDelay, bench_metrics, is_open_loop, run_metrics};
 
-/// How deep below a directory its runs may be: `runs/compare/TIME/before/0001/SUITE/RUN`.
+/// How many directory levels are searched for runs. The deepest layout is `runs/compare/TIME/before/0001/SUITE/RUN`.
 const DEPTH: usize = 6;
 
-/// One run: the properties that it violated, and its metrics.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ComparedRun {
     pub(crate) directory: PathBuf,
-    /// Each is a checker's name, with its keyspace if it has one: `linearizability (register)`.
+    /// The violated properties, each as a checker's name and its keyspace, if any: `linearizability (register)`.
     pub(crate) violated: BTreeSet<String>,
     /// Whether the verdict on its history is unknown.
     pub(crate) is_unknown: bool,
@@ -48,18 +47,18 @@ pub struct BenchRound {
     pub directory: PathBuf,
     /// The results that were read from it.
     pub bench: Bench,
-    /// If this round was the candidate in a regression gate that did not pass, a clause that says so.
+    /// Set if a regression gate (a comparison with a baseline) did not pass this round: "the gate against X failed".
     pub(crate) failed_gate: Option<String>,
 }
 
 impl BenchRound {
     fn read(directory: PathBuf) -> Result<BenchRound> {
         let bench = read_versioned(&directory.join(Bench::FILE), Bench::FORMAT)?;
-        let file = AlternatingRuns::comparison_directory(&directory)
+        let gate_file = AlternatingRuns::comparison_directory(&directory)
             .map(|parent| parent.join(Gate::FILE))
             .filter(|path| path.is_file());
         let gate: Option<Gate> =
-            file.map(|path| read_versioned(&path, Gate::FORMAT)).transpose()?;
+            gate_file.map(|path| read_versioned(&path, Gate::FORMAT)).transpose()?;
         let failed_gate = gate.and_then(|gate| {
             let outcome = match gate.ruling.verdict() {
                 Verdict::Valid => return None,
@@ -78,7 +77,7 @@ impl BenchRound {
         conditions
     }
 
-    /// Returns the load, machine and result of each of `rounds`, from which a gate decides whether they are comparable.
+    /// Returns the conditions (load, machine, failure) of each round. A regression gate compares only like ones.
     pub fn gate_conditions(rounds: &[BenchRound]) -> Vec<RunConditions> {
         let conditions = |round: &BenchRound| {
             round.conditions().with_rates(round.bench.steps.iter().map(Step::name))

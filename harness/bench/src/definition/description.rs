@@ -23,6 +23,7 @@ impl Benchmark {
             _ => format!("{} bytes", self.value_bytes),
         };
         let arrivals = if self.arrivals == Intervals::Poisson { ", Poisson arrivals" } else { "" };
+        // In a keyspace that keeps concurrent writes as siblings, a write must first read the key's causal context.
         let contexts = match self.protocol {
             BenchProtocol::Siblings(_) => "; each write first reads its context",
             _ => "",
@@ -38,18 +39,17 @@ impl Benchmark {
             let span = spike.span();
             ("spike", format!("{}/s from {:?} to {:?}", spike.rate, span.start, span.end))
         });
-        let all = parts.into_iter().chain(spike).chain(faults(self).map(|text| ("faults", text)));
-        all.map(|(name, text)| (name.to_owned(), text)).collect()
+        let faults = describe_faults(self).map(|text| ("faults", text));
+        parts.into_iter().chain(spike).chain(faults).map(|(key, text)| (key.into(), text)).collect()
     }
 }
 
 /// Names the kinds of faults, with a checksum of their settings, so that a baseline with other faults is detected.
-fn faults(benchmark: &Benchmark) -> Option<String> {
+fn describe_faults(benchmark: &Benchmark) -> Option<String> {
     let suite = &benchmark.suite;
     let kinds = suite.faults.iter().map(FaultSpec::kind).unique().join(", ");
-    let settings =
-        serde_json::to_vec(&(&suite.faults, &suite.phases)).ok().filter(|_| !kinds.is_empty())?;
+    let settings = serde_json::to_vec(&(&suite.faults, &suite.phases)).ok()?;
     let add_byte = |sum: u32, byte: u8| sum.wrapping_mul(31).wrapping_add(u32::from(byte));
     let checksum = settings.into_iter().fold(0, add_byte);
-    Some(format!("{kinds} (settings {checksum:08x})"))
+    (!kinds.is_empty()).then(|| format!("{kinds} (settings {checksum:08x})"))
 }

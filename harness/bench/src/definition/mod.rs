@@ -6,8 +6,9 @@
 //! bench: { mix: b, rates: [1000, 2000], thresholds: { p99: 20ms } }
 //! ```
 //!
-//! Each rate is measured in one *step*. Faults or a *spike* (a temporary overload) divide a step into the *periods*
-//! before, during and after. A test suite can also be run as a benchmark, with the default load.
+//! `mix` sets the shares of reads and writes (here YCSB's workload B). Each rate is measured in one *step*. Faults or a
+//! *spike* (a temporary overload) divide a step into three *periods*: before, during and after them. A test suite can
+//! also be run as a benchmark, with the default load.
 
 mod description;
 mod document;
@@ -51,7 +52,7 @@ const DURATION_MIN: Duration = Duration::from_millis(1);
 pub struct Benchmark {
     /// The cluster and the faults, without workloads.
     pub suite: Suite,
-    /// The protocol of the target's clients.
+    /// The wire protocol that the target (the system under test) speaks to its clients.
     pub client_protocol: Protocol,
     /// The load generator's implementation of that protocol.
     pub protocol: BenchProtocol,
@@ -72,9 +73,9 @@ pub struct Benchmark {
     /// The limits that decide the verdict.
     pub thresholds: Vec<Threshold>,
     pub(crate) spike: Option<Spike>,
-    /// Whether the file has faults that will not be injected.
+    /// Whether the file lists faults that this benchmark leaves out, so that the user can be told.
     pub omits_faults: bool,
-    /// The names of the given settings that have no effect on this benchmark, for a warning.
+    /// The settings that the user gave but that have no effect on this benchmark, for a warning.
     pub unused_settings: Vec<String>,
 }
 
@@ -84,8 +85,9 @@ impl Benchmark {
         has_key(text, "bench") && !has_key(text, "workloads")
     }
 
-    /// Parses and validates `text`, whose load the command-line `options` override. `name` is the file name shown in errors.
+    /// Parses and validates the file `name`, which contains `text`. The command-line `options` override its `bench`.
     pub fn parse(name: &str, text: &str, options: &Options) -> Result<Benchmark> {
+        // Register the file's secrets for masking, and fill in those that it takes from environment variables.
         references::register(Some(name), text);
         let text = &*references::resolve(text, yaml::BYTES_MAX);
         let mut document = if has_key(text, "workloads") && !has_key(text, "bench") {
@@ -97,6 +99,7 @@ impl Benchmark {
             document.remove_faults();
         }
         let mut benchmark = document.resolve(options).map_err(|error| {
+            // Blame the file if it fails at the same key without `options`. Otherwise blame the command-line option.
             let is_in_file = has_key(text, "bench")
                 && document.resolve(&Options::default()).is_err_and(|own| own.path == error.path);
             match &error.path[..] {
@@ -117,12 +120,12 @@ impl Benchmark {
         Ok(benchmark)
     }
 
-    /// Whether the benchmark has faults or a spike, and so periods.
+    /// Whether the benchmark has faults or a spike, which divide its steps into periods.
     pub fn has_faults_or_spike(&self) -> bool {
         self.spike.is_some() || !self.suite.faults.is_empty()
     }
 
-    /// Returns a reason for an unknown verdict if the lowest fixed rate gives too few samples for a percentile.
+    /// Returns why the verdict must be unknown, if the lowest fixed rate yields too few samples for a percentile.
     pub fn sample_shortfall(
         &self,
         percentiles: impl Iterator<Item = Percentile>,

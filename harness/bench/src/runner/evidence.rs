@@ -1,9 +1,9 @@
 //! Checks that a benchmark's step (its measurement at one request rate) is meaningful, beyond meeting its thresholds.
 //!
 //! Operations must succeed outside of faults, the requested load must be applied, and a load spike must overload the
-//! server. Every node must answer its share of the operations: they go to whichever connection is free, so a dead node
-//! barely shows in the percentiles. Most findings are *gaps*, which make the verdict unknown and not invalid.
-//! A `Recording` has a step's raw measurements, with its failure counts in `troubles`; `Step` is its summary.
+//! server. Every node must answer its share of the operations, because they go to any free connection, so a dead node
+//! barely shows in the percentiles. Most problems are *gaps*: they make the verdict unknown, not invalid. A `Recording`
+//! holds a step's raw measurements, and `Step` summarizes it. A `Period` is before, during or after faults or a spike.
 
 use checker::{Reason, Undecided};
 use plan::fault::FaultTag;
@@ -11,10 +11,11 @@ use results::bench::{Check, NodeShare, Period, Recording, Step};
 
 use crate::definition::{Benchmark, Spike, Threshold};
 
-/// The fraction of its fair share that a node must answer at a sustained rate, and when the cluster is saturated.
+/// The fraction of its fair share that a node must answer while the cluster keeps up with the requested rate.
 const SHARE_MIN: f64 = 0.5;
+/// The fraction that it must answer while the cluster is saturated, and after faults.
 const SHARE_AT_SATURATION_MIN: f64 = 0.1;
-/// The period after a spike includes the recovery, in which shares may be uneven.
+/// The fraction that it must answer after a spike. It is low because shares may be uneven while the nodes recover.
 const SHARE_AFTER_SPIKE_MIN: f64 = 0.25;
 /// A fair share of fewer operations than this is not checked, because chance dominates it.
 const OPERATIONS_MIN: f64 = 10.0;
@@ -45,7 +46,7 @@ fn limits_errors(benchmark: &Benchmark, period: Period) -> bool {
     benchmark.thresholds.iter().any(|threshold| threshold.limits_errors(period))
 }
 
-/// Applies the default limit for `errors`. Reports mention it only if it is not met.
+/// Checks the default threshold for `errors`, if the user set none and nothing disturbs the step. `None` if it is met.
 fn default_error_limit(benchmark: &Benchmark, recording: &Recording) -> Option<Problem> {
     let has_own_limit = limits_errors(benchmark, Period::Before);
     if benchmark.has_faults_or_spike() || has_own_limit || recording.scheduled_count() == 0 {
@@ -88,7 +89,7 @@ fn never_successful_kind(recording: &Recording) -> Option<Undecided> {
     (recording.service_times.count() > 0).then(|| Reason::OperationUnused.because(detail))
 }
 
-/// Reports a node that stopped answering, however late in the step, and did not answer the probes after it.
+/// Reports a node that stopped answering and never answered again. Latencies on such a node are only lower bounds.
 fn silent_node(benchmark: &Benchmark, recording: &Recording) -> Option<Undecided> {
     let is_silent = recording.estimates.lower_bounds > 0 && recording.service_times.count() > 0;
     (is_silent && !may_lose_members(benchmark))
@@ -132,12 +133,12 @@ fn uneven_share(
 ) -> Option<Problem> {
     let (nodes, name) = (&recording.nodes, &node.name);
     let is_sustained = step.asked_per_second.is_some() && !step.saturated;
-    let floor = if is_sustained { SHARE_MIN } else { SHARE_AT_SATURATION_MIN };
+    let share_min = if is_sustained { SHARE_MIN } else { SHARE_AT_SATURATION_MIN };
     let detail = if nodes.len() == 1 {
         return None;
     } else if node.was_unreachable {
         format!("{name} took no requests for a while, so the figures are those of the other nodes")
-    } else if let Some(shortfall) = shortfall(nodes, node, Period::Before, floor) {
+    } else if let Some(shortfall) = shortfall(nodes, node, Period::Before, share_min) {
         format!("{name} {shortfall}, so the figures hide it")
     } else if benchmark.suite.faults.is_empty() {
         let shortfall = shortfall(nodes, node, Period::After, SHARE_AFTER_SPIKE_MIN)?;

@@ -1,10 +1,10 @@
-//! Measures one *step* of a benchmark: a warm-up and a measured time, at one request rate or in a closed loop.
+//! Measures one *step* of a benchmark: a warm-up and then the measured time, at a fixed rate or in a closed loop.
 //!
 //! At a fixed rate (an open loop), each operation is *due* at a scheduled time, and its latency counts from then, which
 //! avoids coordinated omission. Each operation due in the measured time is counted once: as answered, as failed, or as
 //! *shed* (dropped because no connection was free within the timeout). The step waits for the last of them, because
-//! omitting the slowest would flatter the percentiles. A read that finds no record fails. With faults or a load spike,
-//! operations are also assigned to the *periods* before, during and after.
+//! omitting the slowest would flatter the percentiles. A read that finds no record counts as failed. If the step has
+//! faults or a spike (a temporary overload), each operation also belongs to a *period*: before, during or after them.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -29,9 +29,10 @@ use super::queue_growth::QueueGrowth;
 use super::stalls::{Lane, Stalls};
 use crate::definition::{Benchmark, Intervals};
 
-/// Latencies are recorded in intervals of about a second, but in no more than this many.
+/// The measured time is split into intervals of about a second, each with its own histograms, but at most this many.
 const INTERVALS_MAX: u64 = 60;
-/// A node is unreachable if it is silent for this long, while the cluster answers this many operations per node.
+/// A node counts as unreachable once it has answered nothing for this long, if the other nodes have meanwhile
+/// answered over `SILENT_OPERATIONS_MAX` operations per node. So a low rate or a cluster-wide stall blames no node.
 const SILENCE_MAX: Duration = Duration::from_secs(2);
 const SILENT_OPERATIONS_MAX: u64 = 10;
 const REPORT_EVERY: Duration = Duration::from_secs(10);
@@ -46,8 +47,8 @@ pub(super) struct Measurement<'s> {
     interval: Duration,
     cpu_time_at_start: Duration,
     next_report: Instant,
-    /// The raw measurements. Its `troubles` count the failed, shed and late operations.
     recording: Recording,
+    /// Estimates the latencies of timed-out and shed operations, from when their *stalled* node next answers.
     pub(super) stalls: Stalls,
     /// For each node, when it last answered, and how many operations the whole cluster had answered by then.
     last_answers: Vec<(Instant, u64)>,
@@ -66,9 +67,9 @@ impl<'s> Measurement<'s> {
         faults: Option<UnboundedReceiver<FaultEvent>>,
     ) -> Measurement<'s> {
         let Benchmark { warm_up, duration, arrivals, spike, .. } = session.benchmark;
-        let count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
-        let (interval, first) = (duration / count, session.origin.elapsed() + warm_up);
-        let intervals = (0..count).map(|index| Interval {
+        let interval_count = duration.as_secs().clamp(1, INTERVALS_MAX) as u32;
+        let (interval, first) = (duration / interval_count, session.origin.elapsed() + warm_up);
+        let intervals = (0..interval_count).map(|index| Interval {
             span: first + interval * index..first + interval * (index + 1),
             latencies: vec![Latencies::default(); Kind::SUPPORTED.len()],
         });
@@ -79,8 +80,8 @@ impl<'s> Measurement<'s> {
         };
         let start = Instant::now();
         let measured = start + warm_up..start + warm_up + duration;
-        let periods = rate.filter(|_| session.benchmark.has_faults_or_spike());
-        let periods = periods.map(|rate| PeriodTracker::new(session, rate, measured.start, faults));
+        let tracked = rate.filter(|_| session.benchmark.has_faults_or_spike());
+        let periods = tracked.map(|rate| PeriodTracker::new(session, rate, measured.start, faults));
         let spike_operations = spike.zip(rate).map(|(spike, rate)| spike.extra_operations(rate));
         Measurement {
             session,
@@ -114,11 +115,11 @@ impl<'s> Measurement<'s> {
     /// Records the load generator's CPU utilization. Called when the last operation has ended.
     pub(super) fn stop(&mut self) {
         let busy = thread_cpu_time().saturating_sub(self.cpu_time_at_start);
-        let in_spike = self.periods.as_ref().map_or(0.0, PeriodTracker::generator_busy);
-        self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(in_spike);
+        let spike_busy = self.periods.as_ref().map_or(0.0, PeriodTracker::generator_busy);
+        self.recording.generator_busy = busy.div_duration_f64(self.start.elapsed()).max(spike_busy);
     }
 
-    /// Returns the measurements. Operations whose node is still stalled get a lower bound as their latency.
+    /// Returns the measurements. If a node is still stalled, its operations get their wait so far as their latency.
     pub(super) fn finish(mut self, now: Instant) -> Recording {
         self.recording.generator_delay = self.delays.total;
         self.recording.estimates = self.stalls.finish(now);

@@ -1,5 +1,5 @@
 //! Combines the active network faults into one state for each link. A `Grudge` is a set of directed links, an
-//! *impairment* is delay, loss or the like, and a *hold* queues packets until its fault heals.
+//! *impairment* is delay, loss or the like, and `Impaired` applies one to links. A *hold* queues packets until healed.
 //!
 //! A link is blocked while any fault partitions it. A link that two faults impair has the sum of their delays, and
 //! loses each packet that either of them drops.
@@ -10,10 +10,10 @@ use plan::fault::Impaired;
 use plan::grudge::Grudge;
 use plan::impairment::Impairment;
 
-/// Partitions and impairments, by the number of the fault that caused them.
+/// The network's permanent impairments, and its active faults. The maps are keyed by the fault's number in the plan.
 #[derive(Debug, Default)]
 pub(crate) struct NetworkFaults {
-    /// The impairment of links between data centres, which no fault ends.
+    /// The permanent impairment of the links between data centres.
     pub(crate) wan: Option<Impaired>,
     /// The permanent impairment of all links.
     pub(crate) lan: Option<Impaired>,

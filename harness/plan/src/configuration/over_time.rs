@@ -9,13 +9,12 @@ use crate::Plan;
 use crate::schedule::PlannedFault;
 use crate::suite::Suite;
 
-/// Returns every configuration of a run of `suite` with these faults, with the time from which it
-/// is active. The first is the initial one.
+/// Returns each configuration that `suite` passes through under `faults`, with its start time, the initial one first.
 ///
-/// A fault with `after-operations` counts at its latest start. A step of a scenario (a scripted sequence of faults)
-/// counts at the scenario's start.
+/// Some times are estimates. A fault that waits for a number of operations (`after-operations`) is placed at the latest
+/// time at which it may start. All steps of a scenario (a scripted sequence of faults) are placed at its start.
 ///
-/// *Errors*: the index of the first fault that leads to a configuration nodes would refuse.
+/// *Errors*: the index of the first fault that leads to a configuration that the nodes would refuse.
 pub fn sequence(
     suite: &Suite,
     faults: &[PlannedFault],
@@ -30,7 +29,7 @@ pub fn sequence(
     changes.sort_by_key(|(at, index, _)| (*at, *index));
     let mut current = Configuration::initial(suite);
     let mut sequence = vec![(Duration::ZERO, current.clone())];
-    // Only the run knows which scenario steps are reached, and it skips an invalid change, so that is no error.
+    // With a scenario, an invalid change is no error: its steps may never be reached, and a run skips such changes.
     let has_scenario = changes.iter().any(|(_, index, _)| faults[*index].act.scenario().is_some());
     for (at, index, change) in changes {
         current = match current.after(&change) {
@@ -55,7 +54,7 @@ pub fn at_end(plan: &Plan, history: &History) -> Configuration {
     let mut windows = history.faults();
     windows.retain(|window| window.begin.is_some());
     windows.sort_by_key(|window| (window.begin, window.fault));
-    // Scenarios never overlap, so an unplanned fault is a step of the scenario that began last.
+    // A fault that is not in the plan was started by a scenario: the one that began last, as scenarios never overlap.
     let mut scenario = None;
     let changes = windows.iter().filter_map(|window| {
         if let Some(planned) = plan.faults.iter().find(|planned| planned.fault == window.fault) {

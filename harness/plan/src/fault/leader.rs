@@ -18,7 +18,7 @@ pub struct ResolvedSpec {
     pub spec: FaultSpec,
     /// Whether its nodes depend on which node is the leader.
     pub follows_leader: bool,
-    /// The placeholder for the leader. `None` with `follows_leader`: the caller uses the act's most affected node.
+    /// The placeholder for the leader. If it is `None` despite `follows_leader`, the most affected node is used.
     pub(crate) leader_placeholder: Option<String>,
     /// The role (node group) in a selector such as `leader:shard1`.
     pub role: Option<String>,
@@ -36,12 +36,8 @@ impl ResolvedSpec {
         let mut bindings = NodeBindings::new(suite.node_names(), &selectors, suite);
         if are_fixed(&selectors) {
             let spec = bindings.bind(entry, suite, path)?;
-            return Ok(ResolvedSpec {
-                spec,
-                follows_leader: false,
-                leader_placeholder: None,
-                role: None,
-            });
+            let (leader_placeholder, role) = (None, None);
+            return Ok(ResolvedSpec { spec, follows_leader: false, leader_placeholder, role });
         }
         let (mut spec, role) = (entry.clone(), leader_role(&selectors).map(str::to_owned));
         for (key, list) in spec.selectors_mut() {
@@ -51,6 +47,7 @@ impl ResolvedSpec {
                 .try_for_each(|text| validate_selector(text, key, &bindings, suite, path))?;
         }
         if entry.targets_leader_and_others() {
+            // Replace `nodes: leader` with all candidates, so that the fault is drawn as for random nodes.
             let (_, nodes) = spec.selectors_mut().swap_remove(0);
             *nodes = bindings.order;
             return Ok(ResolvedSpec { spec, follows_leader: true, leader_placeholder: None, role });
@@ -111,13 +108,13 @@ impl FaultSpec {
 impl Act {
     /// Returns the node with the most affected links, or else the first node, as a placeholder for the leader.
     pub(crate) fn most_affected_node(&self) -> Option<String> {
-        let Some(grudge) = &self.links else { return self.nodes.first().cloned() };
-        most_affected_node(grudge).map(str::to_owned)
+        let Some(links) = &self.links else { return self.nodes.first().cloned() };
+        most_affected_node(links).map(str::to_owned)
     }
 }
 
 impl PlannedFault {
-    /// Returns the nodes that may be the leader this fault targets: those of its role, or else all.
+    /// Returns the nodes among which this fault looks for the leader: those of its `role`, or all nodes if it has none.
     pub fn leader_candidates(
         &self,
         suite: &Suite,

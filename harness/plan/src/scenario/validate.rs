@@ -9,7 +9,7 @@ use crate::fault::selector::{NodeBindings, require_leader};
 use crate::suite::{DURATION_MAX, Suite, ValidationError, ValidationResult, bail_at, yaml_path};
 use crate::targets::Capability;
 
-/// Checks `steps`, whose selectors choose among `nodes`. The YAML path of an error begins at the key `steps`.
+/// Checks `steps`, whose selectors choose among `nodes`. An error's YAML path is relative to the scenario: `steps[2]`.
 pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> ValidationResult {
     let (mut bindings, mut active) = (super::initial_bindings(steps, nodes, suite), Vec::new());
     for (index, step) in steps.iter().enumerate() {
@@ -17,10 +17,11 @@ pub fn validate(steps: &[ScenarioStep], nodes: Vec<String>, suite: &Suite) -> Va
         validate_step(step, &mut bindings, &mut active, suite)
             .map_err(|error| error.within(path))?;
         if *step == ScenarioStep::Await(Trigger::Leader) {
+            // The leader may have changed, so the following steps bind their selectors anew.
             let fresh = super::initial_bindings(&steps[index + 1..], bindings.all, suite);
             bindings = NodeBindings { new_leader: bindings.new_leader, ..fresh };
         }
-        // A kill has its effect at once, but a pause or a partition needs time.
+        // A kill takes effect at once, but a pause or a partition does nothing unless time passes before it is stopped.
         if let Some(fault) = step.fault()
             && fault.spec.has_tag(FaultTag::CausesTimeouts)
             && !fault.has_duration
@@ -45,6 +46,7 @@ pub fn validate_step<'s>(
     suite: &Suite,
 ) -> ValidationResult {
     let invalid = |why: &str| ValidationError::at(&[], why);
+    // Validation assumes that the first node leads, so the second one stands for a newly elected leader.
     let second_node =
         |nodes: &[String]| nodes.get(1).cloned().ok_or(invalid("needs a second node"));
     if step.needs_leader() {

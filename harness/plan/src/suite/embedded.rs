@@ -21,7 +21,7 @@ macro_rules! embedded {
     };
 }
 
-/// The suites for users. The first is the default.
+/// The suites that test the bundled store, schism's own Dynamo-style database. The first is the default suite.
 pub const STORE_SUITES: &[EmbeddedSuite] = embedded!("":
     "smoke"
     "sloppy-handoff"

@@ -22,19 +22,20 @@ use crate::targets::{Capability, Description, TargetSpec};
 /// The bundled store's name as a target.
 pub const BUNDLED_STORE_NAME: &str = "schism";
 
+/// Defines `StoreOptions`. Each `= default` is the value that the field of `ClusterSpec` has if the suite omits it.
 macro_rules! store_options {
     ($($(#[$attribute:meta])* $field:ident: $type:ty = $default:expr,)*) => {
         /// The options of the bundled store.
         #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
         #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
-                pub struct StoreOptions {
+        pub struct StoreOptions {
             $($(#[$attribute])* $field: Option<$type>,)*
         }
 
         const FIELDS: &[&str] = &[$(stringify!($field)),*];
 
         impl StoreOptions {
-            /// Moves the options into `cluster`. The error names a field that `cluster` also sets.
+            /// Moves the options into `cluster`. Fails with the name of a field that `cluster` has already set.
             fn move_into(self, cluster: &mut ClusterSpec) -> Result<(), &'static str> {
                 $(if let Some(value) = self.$field
                     && std::mem::replace(&mut cluster.$field, value.into()) != $default
@@ -62,8 +63,7 @@ store_options! {
     #[serde(with = "maybe_duration")]
     #[schemars(with = "DurationText", extend("default" = "1m"))]
     reap_every: Duration = None,
-    /// The size at which a node flushes its memtable. Use about `4000` to exercise compaction. Default:
-    /// 64 MiB.
+    /// The size at which a node flushes its memtable. Use about `4000` to exercise compaction. Default: 64 MiB.
     #[schemars(extend("default" = 67_108_864))]
     memtable_bytes: usize = None,
     /// The size of all hints that a node keeps. Default: 64 MiB.
@@ -132,9 +132,10 @@ pub fn reject_ignored_options(text: &str, cluster: &ClusterSpec) -> ValidationRe
     error.map_or(Ok(()), |error| Err(error.help("remove it")))
 }
 
-/// Returns a suite as YAML. For other targets it omits the store's defaults, which [`reject_ignored_options`] would reject.
+/// Returns a suite as YAML. If its target is not the store, omits the store's keys, which would be rejected on reading.
 pub fn to_yaml_without_ignored(suite: &Suite) -> serde_yaml::Result<String> {
     let text = references::to_yaml(suite)?;
+    // Only the bundled store has this capability.
     if suite.cluster.supports(Capability::Placement) {
         return Ok(text);
     }

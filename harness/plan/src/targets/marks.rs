@@ -1,5 +1,5 @@
-//! A *coverage mark* shows that a run reached a code path of interest, such as a snapshot transfer. For an unmodified
-//! server, it is a log pattern or a Prometheus counter. This module also compiles the log patterns that fail a run.
+//! Validates *coverage marks*, which show that a run reached a certain code path, such as a snapshot transfer. A target
+//! defines each by a log pattern or a Prometheus counter. This module also compiles the log patterns that fail a run.
 
 use std::fmt;
 
@@ -49,7 +49,7 @@ impl Description {
     }
 }
 
-/// Compiles the patterns of `fail-on-log`.
+/// Compiles the patterns of `fail-on-log`. A server's log line that matches one makes the run invalid.
 pub fn compile_fatal_patterns(patterns: &[String]) -> ValidationResult<Vec<Regex>> {
     let compile = |(index, pattern): (usize, &String)| {
         let path = yaml_path!["cluster", "target", "fail-on-log", index];

@@ -1,13 +1,12 @@
-//! The connection of a worker: which node it uses, and when it changes to another.
+//! The connection of a worker (one sequential client of a test): which node it uses, and when it changes to another.
 //!
 //! A worker has a list of nodes, one of which is its *home*. After a lost connection it reconnects to its home, and if
 //! connecting fails, it tries the next node of the list. While connected to another node, it tries its home again after
 //! a while. Otherwise each kill would move more load to the nodes that were never killed, and a restarted node would
 //! get no requests. If a node refuses writes because it is not the leader, the next node becomes the home.
 //!
-//! A failed connection attempt is not an operation: no request reached the store, so nothing is
-//! recorded. The pause between attempts grows with each failure, also if a node accepts connections
-//! but then closes them. So a dead cluster costs no CPU time and does not fill the history.
+//! A failed connection attempt sends no request, so it is not recorded. The pause between attempts grows with each
+//! failure, also if a node accepts and then closes connections, so a dead cluster wastes no CPU or history space.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -23,7 +22,7 @@ use crate::clients::abandon::Abandoner;
 
 const BACKOFF_MIN: Duration = Duration::from_millis(5);
 const BACKOFF_MAX: Duration = Duration::from_millis(200);
-/// How long a worker uses another node before it tries its home again, at least.
+/// The minimum time for which a worker uses another node before it tries its home again.
 const AWAY_MIN: Duration = Duration::from_secs(1);
 /// If connecting is slow, a worker stays on the other node for this multiple of the time that connecting took.
 const AWAY_FACTOR: u32 = 4;
@@ -31,7 +30,7 @@ const AWAY_FACTOR: u32 = 4;
 /// Name and client address of a node.
 pub type NodeEndpoint = (String, SocketAddr);
 
-/// The connection of a worker to one of its nodes.
+/// Holds a worker's current connection, and replaces it when it is lost.
 pub struct ClientSlot {
     nodes: Vec<NodeEndpoint>,
     home_index: usize,
@@ -47,17 +46,16 @@ pub struct ClientSlot {
     client: Option<Box<dyn Client>>,
     /// Set if the client program itself has failed, so that no other node would help.
     pub(crate) fatal_error: Option<BrokenClient>,
-    /// The nodes whose clients a scenario has paused.
+    /// The nodes to which no requests may be sent for now, because a scenario (a fault script) paused their clients.
     pub(crate) paused_nodes: Option<watch::Receiver<BTreeSet<String>>>,
+    /// *Abandons* some updates: it closes the connection before the reply, to test how the server cancels a request.
     pub(crate) abandoner: Option<Abandoner>,
-    /// Whether the client comes from [`Connector::for_abandoning`].
+    /// Whether `client` comes from [`Connector::for_abandoning`]. Dropping an ordinary, pooled one may close nothing.
     is_for_abandoning: bool,
 }
 
 impl ClientSlot {
-    /// Creates a slot whose home is the node at index `home` modulo the number of nodes.
-    ///
-    /// *Panics* if `nodes` is empty.
+    /// Creates a slot whose home is the node at index `home` modulo the number of nodes. *Panics* if there are none.
     pub fn new(
         nodes: Vec<NodeEndpoint>,
         home: usize,
@@ -92,8 +90,7 @@ impl ClientSlot {
         }
     }
 
-    /// Returns a usable connection, opened if necessary, and the name of its node. Returns `None`
-    /// if `stop` became true first, or if the clients are broken.
+    /// Connects if necessary, and returns the node's name and the client. Returns `None` on `stop` or a `fatal_error`.
     pub async fn client(
         &mut self,
         stop: &mut watch::Receiver<bool>,
@@ -109,9 +106,7 @@ impl ClientSlot {
         self.client.is_some().then(|| self.connection())
     }
 
-    /// Returns the connection that [`ClientSlot::client`] returned last, and the name of its node.
-    ///
-    /// *Panics* if there is none.
+    /// Returns the connection that [`ClientSlot::client`] returned last, and its node's name. *Panics* without one.
     pub(crate) fn connection(&mut self) -> (&str, &mut dyn Client) {
         let client = self.client.as_deref_mut().expect("a client was returned before");
         (&self.nodes[self.current_index].0, client)
@@ -132,7 +127,7 @@ impl ClientSlot {
         }))
     }
 
-    /// Disconnects if the next update will be abandoned and needs a different client. Returns whether it did.
+    /// Disconnects if the next update will be abandoned, which `client` is unfit for. Returns whether it disconnected.
     pub(crate) fn disconnect_for_abandoning(&mut self) -> bool {
         if self.is_for_abandoning || self.connector_for_abandoning().is_none() {
             return false;

@@ -1,6 +1,6 @@
-//! Delays a fault that moves data between nodes (a disk loss, membership change or reconfiguration) until all nodes
-//! have caught up from the previous one. Two such faults together could destroy every copy of a write, which no store
-//! could survive. A fault's *act* says what it does, and to which nodes.
+//! Delays a fault that moves data between nodes (a disk loss, membership change or reconfiguration) until nodes have
+//! *caught up*: fetched the data that they lack after the previous such fault. Otherwise the two could destroy
+//! every copy of a write, which no store survives. A planned fault's *act* says what it does, and to which nodes.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::FaultScheduler;
 
-/// How long one poll waits for the nodes to report whether they have caught up. All other faults wait meanwhile.
+/// How long `reason_to_wait` blocks the scheduler for the nodes' answers. A slower query continues in the background.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(10);
 
 impl FaultScheduler {
@@ -23,7 +23,7 @@ impl FaultScheduler {
         cluster: &Cluster,
         fault: &PlannedFault,
     ) -> Option<String> {
-        // A scenario as a whole never waits. Each fault that its steps start is checked here separately.
+        // A scenario (a script of faults) never waits as a whole. Each fault that it starts is checked here separately.
         if !fault.act.moves_keys() || fault.act.has_tag(FaultTag::IsScenario) {
             return None;
         }
@@ -40,7 +40,7 @@ impl FaultScheduler {
         if self.current_acts().any(Act::moves_keys) {
             return Some("nodes have not caught up since they were reconfigured".to_owned());
         }
-        // Do not ask nodes that never lag: their health checks could outlast the fault, which would cancel it.
+        // Skip the query if this target never lags. It could take longer than the fault lasts, and so cancel the fault.
         if cluster.target.info.is_always_caught_up {
             return None;
         }
@@ -55,15 +55,15 @@ impl FaultScheduler {
     }
 }
 
-/// Returns why no disk may be lost now, if so. `not_caught_up` are the wiped nodes that are still refetching their
-/// data, and `backlogs` holds the number of replicas that each node has yet to catch up with.
+/// Describes a node that has not caught up, if there is one. `wiped_nodes` are still refetching their lost data.
+/// `backlogs` says how many replicas each node must still sync with. A node that gave no answer there blocks nothing.
 fn catch_up_blocker<'n>(
-    not_caught_up: impl IntoIterator<Item = &'n str>,
+    wiped_nodes: impl IntoIterator<Item = &'n str>,
     backlogs: &CatchUpBacklog,
 ) -> Option<String> {
-    let lost = not_caught_up.into_iter().next();
-    let lost = lost.map(|node| format!("{node} has not caught up since its own disk was lost"));
-    lost.or_else(|| {
+    let wiped = wiped_nodes.into_iter().next();
+    let reason = wiped.map(|node| format!("{node} has not caught up since its own disk was lost"));
+    reason.or_else(|| {
         backlogs.iter().find_map(|(node, backlog)| match backlog {
             Ok(0) | Err(_) => None,
             Ok(replicas) => Some(catch_up::describe_backlog(node, *replicas)),

@@ -5,7 +5,7 @@ use cluster::tasks::block_on;
 
 use crate::progress::signals::interrupted;
 
-/// Runs `work` to its end, or until a signal arrives: then the error is an [`Interrupted`](crate::progress::signals::Interrupted).
+/// Runs `work` to completion. On a signal, fails with [`Interrupted`](crate::progress::signals::Interrupted).
 pub fn run_until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
@@ -14,7 +14,7 @@ pub fn run_until_signal<T>(work: impl Future<Output = anyhow::Result<T>>) -> any
         .context("failed to start the runtime")?;
     let result = block_on(&runtime, async {
         tokio::select! {
-            // Signal handlers are installed first: without them a signal would kill this process.
+            // Poll `interrupted` first: that installs the signal handlers, without which a signal kills this process.
             biased;
             signal = interrupted() => Err(signal),
             result = work => result,

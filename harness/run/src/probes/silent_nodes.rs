@@ -1,5 +1,5 @@
-//! Checks at the end of a run that every node responds to requests, even if only with an error, as a follower may. A
-//! node that does not is "silent". [`ResponseBaseline`] decides which failures count, from the nodes' earlier behavior.
+//! Sends *probes* (extra requests at the end of a run) to find *silent* nodes, which no longer reply. A rejection,
+//! as from a follower, is a reply. [`ResponseBaseline`] tells the two apart by how the nodes behaved before the faults.
 
 use anyhow::Result;
 use checker::CorruptValues;
@@ -10,51 +10,47 @@ use super::{FailedProbe, Outcome, ProbeRequest, Prober};
 use crate::clients::slot::NodeEndpoint;
 use crate::evidence::silence::{ResponseBaseline, Silence};
 
-/// Attempts before a node counts as silent: `timeouts.recovery` may be used up, and one timeout may be chance.
+/// The minimum number of attempts, even after the recovery timeout, because a single one may fail by chance.
 const ATTEMPTS_MIN: usize = 2;
 
 impl Prober<'_, '_> {
-    /// Sends each kind of `requests` to the nodes whose latest operation of that kind did not succeed, and records the
-    /// silent ones. Skips a request if `is_probed_later` says that a stricter probe will send it to that node.
+    /// Sends one request of each kind (read, update) to each node whose latest operation of that kind failed or
+    /// is missing, and records silent nodes. Skips requests that a stricter probe will send (`is_probed_later`).
     pub(super) async fn probe_silent_nodes(
         &mut self,
         requests: &[ProbeRequest<'_>],
         is_probed_later: impl Fn(&Self, &str, ProbeRequest<'_>) -> bool,
     ) -> Result<()> {
         let members = self.supervisor.members();
-        // After an unplanned crash the run is invalid anyway, so nothing is waited for.
+        // After an unplanned crash the run is invalid anyway, so waiting for silent nodes would only waste time.
         if members.len() == 1 || self.supervisor.scheduler.has_seen_crash() {
             return Ok(());
         }
-        self.set_recording(false);
-        let baseline = ResponseBaseline::from_history(
-            self.history,
-            self.workload.describe().keyspace,
-            self.timeout,
-        )
-        .with_placement(&self.client_nodes);
+        self.set_recording(false); // Keep these probes out of the history.
+        let keyspace = self.workload.describe().keyspace;
+        let baseline = ResponseBaseline::from_history(self.history, keyspace, self.timeout)
+            .with_placement(&self.client_nodes);
         let requests =
             requests.iter().filter(|request| !matches!(request, ProbeRequest::Function(_)));
         let requests = requests.dedup_by(|one, next| one.kind() == next.kind()).collect_vec();
         for (node @ (name, _), &request) in members.iter().cartesian_product(requests) {
-            let series = self.stats.by_kind.get(request.kind());
-            if series.is_some_and(|series| series.on_node(name).is_serving)
+            let kind_stats = self.stats.by_kind.get(request.kind());
+            if kind_stats.is_some_and(|stats| stats.on_node(name).is_serving)
                 || self.silent_nodes.contains(name)
                 || is_probed_later(self, name, request)
             {
                 continue;
             }
             if let Some(silence) = self.await_answer(node, request, &baseline).await? {
-                self.run
-                    .recorder
-                    .record(&mut silence.to_event(self.run.plan.suite.must_recover))?;
+                let mut event = silence.to_event(self.run.plan.suite.must_recover);
+                self.run.recorder.record(&mut event)?;
                 self.silent_nodes.insert(name.clone());
             }
         }
         Ok(())
     }
 
-    /// Sends `request` to `node` until it responds or the recovery timeout expires. Returns `None` if it responded.
+    /// Retries `request` on `node` until it replies (then returns `None`) or the recovery timeout expires.
     async fn await_answer(
         &mut self,
         node: &NodeEndpoint,

@@ -1,4 +1,4 @@
-//! Runs the target's repair command, for servers that converge only on demand or after a long time.
+//! Runs a server's anti-entropy command (such as `nodetool repair`) after the faults, so that its replicas converge.
 
 use anyhow::Result;
 use checker::Reason;
@@ -7,7 +7,8 @@ use tokio::time::sleep;
 
 use crate::supervisor::{RecoveryTimer, Supervisor};
 
-/// Waits out the suite's `background-work`, which may still update replicas, and then repairs. False if that fails.
+/// Repairs all nodes, if the target has a repair command. Returns false if a repair failed. It first sleeps for the
+/// suite's `background-work`, the time for which the servers may still update replicas on their own.
 pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     if !run.plan.suite.cluster.supports(Capability::Repair) {
@@ -21,8 +22,8 @@ pub(super) async fn repair_after_background_work(supervisor: &mut Supervisor<'_>
     repair_members(supervisor).await
 }
 
-/// Repairs each member in turn, with retries for `timeouts.recovery` each. Returns false if a repair has failed, which
-/// makes the run Unknown: differing replicas are then no violation.
+/// Repairs the cluster's members in turn, and retries each for up to `timeouts.recovery`. If one still fails, records
+/// a *gap* (a reason for an Unknown verdict), because unrepaired replicas may rightly differ, and returns false.
 pub(crate) async fn repair_members(supervisor: &mut Supervisor<'_>) -> Result<bool> {
     let run = supervisor.run;
     let suite = &run.plan.suite;

@@ -1,5 +1,6 @@
-//! Chooses a run's test template by its seed, and merges the template's commands across containers, as Antithesis does.
-//! A template is a directory of test commands in an image. Its drivers and `anytime_` commands run during faults.
+//! Chooses a run's *test template* by its seed, and merges its commands across containers, as Antithesis does.
+//! A template is an image's directory of *test commands*: programs whose name prefix says when they run. *Drivers*,
+//! which generate load, and `anytime_` commands run during faults. If any template has one, only those can be chosen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -12,7 +13,7 @@ use workloads::test_template::containers::{Command, is_command, runs_under_fault
 pub(crate) struct TemplateCandidate {
     pub(crate) name: String,
     pub(crate) programs: Vec<Program>,
-    /// Whether the container exists to test the others.
+    /// Whether this is a workload container: a client that tests the other containers.
     pub(crate) is_workload: bool,
     /// Whether the container has exited and will not restart, like a one-off setup job.
     pub(crate) has_ended: bool,
@@ -48,7 +49,7 @@ impl TemplateChoice {
                     "{TEMPLATES}/{name} of {} would never run: move it into a template, such as {TEMPLATES}/main",
                     container.name
                 );
-                // A job often shares its image with a container that does run the command.
+                // An exited container's command is not skipped if a running container has it too (a shared image).
                 let reason =
                     if !runnable.iter().any(|it| it.template == *template && it.name == *name) {
                         "its container has exited"

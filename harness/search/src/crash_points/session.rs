@@ -1,7 +1,7 @@
-//! Holds the history up to a crash, and the clients that continue it after the server has restarted.
+//! Holds the history up to a simulated crash of one server, and the clients that continue it after the restart.
 //!
-//! New updates must not repeat earlier values, so the generators are fast-forwarded by replaying the history. An
-//! event's worker is its process ID modulo the number of workers. Notes are the harness's own events in a history.
+//! New updates must not repeat earlier values, so the generators are fast-forwarded by replaying the history.
+//! A *note* is an event that the harness records about itself. *Final reads* read the data back for the checkers.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -21,7 +21,7 @@ use workloads::{
 
 /// Process IDs from this one on belong to operations that no generator made, such as setup and final reads.
 const FIRST_EXTRA_PROCESS: u32 = 1 << 30;
-/// The `error` that marks a completion which generators see as it is, but checkers see as indeterminate.
+/// Marks a completion that checkers must treat as indeterminate. Generators still see its real result.
 const EXEMPT_ERROR: &str = "not checked, because a restart may read what a kill has left unsynced";
 
 pub(super) struct WorkloadClient {
@@ -35,11 +35,10 @@ pub(super) struct ClientSession {
     pub(super) node: String,
     pub(super) workloads: Vec<WorkloadClient>,
     pub(super) clients: Clients,
-    /// The events of clients, without notes.
     pub(super) events: Vec<Event>,
-    /// How many events this session has added to those it resumed from.
+    /// How many client events this session has added. The disk recorder stamps file operations with this count.
     pub(super) added_events: Arc<AtomicU64>,
-    /// The index in `events` at which the final reads begin. `None` if there are none, or updates have followed them.
+    /// The index in `events` at which the final reads begin. `None` before they begin, and again once updates follow.
     final_reads: Option<usize>,
     /// The notes of the final reads, each with the number of client events before it.
     final_notes: Vec<(usize, Event)>,
@@ -53,7 +52,7 @@ pub(super) struct ClientSession {
 
 impl ClientSession {
     pub(super) fn new(plan: Arc<Plan>, clients: Clients) -> ClientSession {
-        let load = |(index, workload): (usize, &Arc<dyn Workload>)| WorkloadClient {
+        let new_client = |(index, workload): (usize, &Arc<dyn Workload>)| WorkloadClient {
             workload: Arc::clone(workload),
             connector: clients.connector(&**workload),
             generator: new_generator(&plan, index, &**workload),
@@ -61,7 +60,7 @@ impl ClientSession {
         };
         ClientSession {
             node: plan.suite.node_names().remove(0),
-            workloads: clients.workloads.iter().enumerate().map(load).collect(),
+            workloads: clients.workloads.iter().enumerate().map(new_client).collect(),
             events: Vec::new(),
             added_events: Arc::default(),
             final_reads: None,
@@ -76,8 +75,8 @@ impl ClientSession {
 
     /// Resets the session to the history `events`. Operations that were in flight become indeterminate.
     pub(super) fn resume(&mut self, events: &[Event]) {
-        for (index, load) in self.workloads.iter_mut().enumerate() {
-            load.generator = new_generator(&self.plan, index, &*load.workload);
+        for (index, client) in self.workloads.iter_mut().enumerate() {
+            client.generator = new_generator(&self.plan, index, &*client.workload);
         }
         let mut in_flight: Vec<&Event> = Vec::new();
         for event in events {
@@ -113,7 +112,7 @@ impl ClientSession {
         self.final_notes.push((self.events.len(), Event { time: self.now(), ..note }));
     }
 
-    /// Returns the time of an event that is added now.
+    /// Returns the current history time in nanoseconds: that of the last client event, plus the time elapsed since.
     pub(super) fn now(&self) -> u64 {
         self.events.last().map_or(0, |event| event.time)
             + self.last_event.elapsed().as_nanos() as u64
@@ -123,12 +122,12 @@ impl ClientSession {
         self.add_note(note.to_event(0));
     }
 
-    /// Adds a note. Unlike a client event, it does not advance the position that the disk recorder stores.
+    /// Adds a note after the client events so far. It does not count in `added_events`.
     pub(super) fn add_note(&mut self, event: Event) {
         self.notes.push((self.events.len(), event));
     }
 
-    /// Returns the worker whose generator has made the operation of `event`.
+    /// Returns the worker (logical client) that generated `event`. `send` encodes the worker in the process ID.
     fn worker_of(&self, event: &Event) -> Option<usize> {
         match event.process {
             Process::Client(process @ ..FIRST_EXTRA_PROCESS) => {
@@ -138,7 +137,7 @@ impl ClientSession {
         }
     }
 
-    /// Returns the next operation of `worker`, which must then be sent.
+    /// Returns the next operation of `worker`. The caller must send it, because `resume` replays only what was sent.
     pub(super) fn generate(&mut self, worker: usize) -> Option<Invocation> {
         self.workloads[self.plan.clients[worker].workload].generator.next(worker as u32)
     }

@@ -47,8 +47,9 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
     let is_requested = |bug: &Bug| arguments.bugs.is_empty() || arguments.bugs.contains(bug);
     let bugs: Vec<Bug> = Bug::ALL.iter().copied().filter(is_requested).collect();
     let search = arguments.search.start(reporter)?;
+    // Each row holds the results of one bug, and becomes one test case in the reports.
     let (rows, result) = run_trials(&search, &bugs, print_error);
-    let scope = search.executor.scope();
+    let checked_scope = search.executor.scope();
     for row in &rows {
         let case = reporter.new_case("", &row.bug.to_string(), row.verdict());
         reporter.add(Run {
@@ -57,9 +58,9 @@ fn test_bugs(arguments: &SelftestArguments, reporter: &mut Reporter) -> Result<u
             ..case
         });
     }
-    let text = format_table(&rows);
-    reporter.add_summary_case("", &text, &scope);
-    print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
+    let table = format_table(&rows);
+    reporter.add_summary_case("", &table, &checked_scope);
+    print_text(format!("{table}\n{}", checked_scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(rows.iter().map(bundled::selftest::SelftestRow::verdict));
     let location = if verdict == Verdict::Valid || rows.is_empty() {
         String::new()

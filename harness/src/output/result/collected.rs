@@ -7,16 +7,16 @@ use results::known::KnownOutcome;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SnapshotForm {
-    Full,
-    Outline,
+    Full,    // Each checker's verdict, and each anomaly with its counterexample.
+    Outline, // Only the verdict and the kinds of anomalies.
 }
 
-/// The findings of all runs or histories of a command.
 #[derive(Default)]
 pub(crate) struct CollectedFindings {
     pub(crate) findings: Vec<Finding>,
     /// How the findings match the suite's `known-failures` (its expected violations).
     known: Option<KnownOutcome>,
+    /// Whether some run or search was cut short, so that findings may be missing.
     pub(crate) is_incomplete: bool,
 }
 
@@ -30,7 +30,7 @@ impl CollectedFindings {
         }
     }
 
-    /// Lists what the findings left unchecked. It skips the suite's known failures, which are reported separately.
+    /// Lists what the checkers could not check. Findings that match `known-failures` are reported elsewhere.
     pub(crate) fn not_checked(&self) -> Vec<String> {
         match &self.known {
             Some(known) => Snapshot::not_checked(&known.unexpected_findings(&self.findings)),

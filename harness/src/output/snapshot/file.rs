@@ -9,14 +9,15 @@ use store_cli::OutputGuard;
 
 pub(super) struct SnapshotFile {
     pub(super) name: String,
-    /// Absolute, because a replay may change the working directory.
+    /// Absolute, because a replay may change the working directory. `name` is the path as the user wrote it.
     path: PathBuf,
-    /// `None` if the file does not exist.
+    /// The contents when the file was opened, or `None` if it did not exist.
     pub(super) text: Option<String>,
 }
 
 impl SnapshotFile {
-    /// Reads the snapshot, if it exists. Rejects other files, so that an update cannot overwrite a history or a suite.
+    /// Reads the snapshot, if it exists. Fails if `path` holds anything else, such as a history or a suite, because
+    /// updating the snapshot would overwrite that.
     pub(super) fn open(path: &Path) -> Result<SnapshotFile> {
         let name = path.display().to_string();
         ensure!(!path.exists() || path.is_file(), "the snapshot {name} is not a regular file");
@@ -26,8 +27,8 @@ impl SnapshotFile {
         };
         let is_snapshot =
             || text.as_deref().is_none_or(|text| text.trim().is_empty() || Snapshot::is_in(text));
-        let guard = OutputGuard::default();
-        guard.check_overwrite("--snapshot", path, "a snapshot of version 2", is_snapshot)?;
+        let kind = "a snapshot of version 2";
+        OutputGuard::default().check_overwrite("--snapshot", path, kind, is_snapshot)?;
         let path = path.canonicalize().or_else(|_| std::path::absolute(path))?;
         Ok(SnapshotFile { name, path, text })
     }

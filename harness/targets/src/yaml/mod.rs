@@ -1,6 +1,6 @@
-//! Runs a system under test from a YAML `Description`: templates for its commands and files, health checks, and a
-//! client. The key `like` inherits from a built-in ("ready-made") target, the *base*. *Roles* are named groups of nodes
-//! with their own keys.
+//! Runs a *target* (a system under test) from a YAML `Description`: templates for commands and files, health checks,
+//! and a client. With the key `like`, it inherits from a *base*: a built-in target, of type `ReadyMadeTarget`. A *role*
+//! is a named group of nodes, such as routers or shards, that overrides parts of the description.
 
 pub mod clients;
 mod connection;
@@ -40,7 +40,7 @@ pub use self::ready_made::find_role_base;
 pub struct YamlTarget {
     name: String,
     client: Protocol,
-    /// The services to which `login` may refer.
+    /// The Compose file, if any. The client's `login` settings may refer to its services.
     compose: Option<compose::Compose>,
     base: Option<ReadyMadeTarget>,
     description: Description,
@@ -90,22 +90,22 @@ impl YamlTarget {
             }
         }
         let role_descriptions = ready_made::describe_roles(&description, &role_bases);
-        let tested = description.roles.iter().position(|role| role.kind() == NodeKind::Tested);
-        let name = name.or(tested.and_then(|index| server_name(&role_descriptions[index])));
+        let tested_role = description.roles.iter().position(|role| role.kind() == NodeKind::Tested);
+        let name = name.or(tested_role.and_then(|index| server_name(&role_descriptions[index])));
         let name = ready_made::cluster_name(&description).or(name.cloned()).unwrap_or_default();
         let (compose, base) = (overrides.compose.clone(), base.copied());
         Ok(YamlTarget { name, client, compose, base, description, role_descriptions, role_bases })
     }
 
     fn list_capabilities(&self) -> Vec<Capability> {
-        let reports_position = self.client.can_query_role();
-        let has_program = self.node_descriptions().iter().any(|keys| keys.program.is_some());
+        let reports_log_position = self.client.can_query_role();
+        let has_program = self.node_descriptions().iter().any(|node| node.program.is_some());
         let capabilities = [
             (Capability::Failover, !self.description.promote.is_empty()),
             (Capability::ReplicaReads, !self.client.needs_primary()),
-            (Capability::Digests, reports_position),
-            // A write is logged before it is acknowledged, so equal log positions mean that no replication is pending.
-            (Capability::BackgroundWork, reports_position),
+            (Capability::Digests, reports_log_position),
+            // Writes are logged before they are acknowledged, so equal log positions show that replication is done.
+            (Capability::BackgroundWork, reports_log_position),
             (Capability::Upgrade, has_program),
         ];
         capabilities.into_iter().filter_map(|(name, is_met)| is_met.then_some(name)).collect()

@@ -1,5 +1,5 @@
-//! Compares the nodes' replies to a workload's final transactions. An indeterminate update, such as a timed-out write,
-//! may take effect late, so differences that such updates explain get extra time to spread to all replicas.
+//! Compares the nodes' replies to the final transactions of a run. An indeterminate update, such as a timed-out
+//! append, may apply late. If only some nodes show its *effect* (the appended element), it gets extra time to spread.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -14,13 +14,14 @@ use super::answers::RoundAnswers;
 use super::{CheckedWorkload, RuleContext};
 use crate::evidence::workload_history::WorkloadHistory;
 
-/// Compares the replies to each of `reads`, given the `history` of the updates. The result's `spreading` lists the
-/// groups of effects that have reached only some nodes. `split` parses a reply into one part for each object.
+/// Compares the nodes' replies to each of `reads`. The result's `spreading` lists hashes of the effects that only some
+/// nodes show. Any other difference sets `is_unexplained`. `history` tells which updates are indeterminate.
 pub(crate) fn compare_replies<'v>(
     workload: &dyn Workload,
     history: &History,
     reads: impl Iterator<Item = (Invocation, Vec<&'v Value>)>,
 ) -> Comparison {
+    // Parses a reply into one part per object (such as a list): the indeterminate effects, and the `rest` of its value.
     let split = LazyCell::new(|| {
         let split = workload.final_reads().and_then(|reads| reads.split_replies(history));
         split.unwrap_or_else(ReplyPart::opaque)
@@ -34,18 +35,18 @@ pub(crate) fn compare_replies<'v>(
         }
         comparison.differing.get_or_insert_with(|| read.key.clone());
         let replies = replies.iter().map(|reply| split(&read, reply)).collect_vec();
-        let known_groups = comparison.spreading.len();
+        let groups_before = comparison.spreading.len();
         for object in 0..replies.iter().map(Vec::len).min().unwrap_or_default() {
             let parts = replies.iter().map(|reply| &reply[object]).collect_vec();
             let mut remainders = parts.iter().filter_map(|part| part.rest.as_ref());
             comparison.is_unexplained |= !remainders.all_equal();
             let effects = partial_effects(&parts).map(|it| hash(&format!("{index} {object} {it}")));
             let effects = effects.unique().collect_vec();
-            // Unless the reply lists each update separately, one effect may hide others, so they form one group.
+            // If one update can hide another, as an overwrite does, the effects form one group with a common deadline.
             let group_size = if parts.iter().all(|part| part.is_itemized) { 1 } else { usize::MAX };
             comparison.spreading.extend(effects.chunks(group_size).map(<[_]>::to_vec));
         }
-        comparison.is_unexplained |= comparison.spreading.len() == known_groups;
+        comparison.is_unexplained |= comparison.spreading.len() == groups_before;
     }
     comparison
 }
@@ -60,8 +61,8 @@ fn hash(text: &str) -> String {
     format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(text))
 }
 
-/// Returns until when indeterminate updates may explain the differences in the latest of `rounds`, if they can. Each
-/// group of effects has `phases.quiesce` to reach all nodes, from when its newest effect was first observed.
+/// Returns when the differences in the last of `rounds` (repetitions of the reads) must be gone, or `None` unless
+/// indeterminate updates explain them. A group of effects gets the suite's `phases.quiesce` after its newest appeared.
 pub(super) fn propagation_deadline(
     cx: &RuleContext<'_>,
     workload: &CheckedWorkload,
@@ -71,7 +72,7 @@ pub(super) fn propagation_deadline(
     let comparison =
         last.comparison.as_ref().filter(|it| it.differing.is_some() && !it.is_unexplained)?;
     let mut deadlines = BTreeMap::new();
-    let mut late_observations = 0;
+    let mut overdue_changes = 0;
     for RoundAnswers { round, ended, comparison, .. } in rounds {
         let known = deadlines.len();
         for effect in comparison.iter().flat_map(|result| result.spreading.iter().flatten()) {
@@ -79,11 +80,12 @@ pub(super) fn propagation_deadline(
                 .entry(effect)
                 .or_insert_with(|| last.round.deadline_after_sighting(round, *ended));
         }
-        late_observations += usize::from(round.is_past_deadline() && deadlines.len() > known);
+        overdue_changes += usize::from(round.is_past_deadline() && deadlines.len() > known);
     }
-    // In a reply that cannot be parsed, any new value looks like an effect. But an update changes a node only once.
+    // In an unparsable reply, every new value looks like an effect and would extend the deadline forever. A real
+    // update changes each node only once, which limits how many overdue rounds can show a new effect.
     let updates = WorkloadHistory::new(&*workload.inner, cx.history).count_indeterminate_updates();
-    let is_plausible = updates > 0 && late_observations <= updates * cx.cluster_state.members.len();
+    let is_plausible = updates > 0 && overdue_changes <= updates * cx.cluster_state.members.len();
     let groups = comparison.spreading.iter().filter(|_| is_plausible);
     groups.filter_map(|effects| effects.iter().map(|effect| deadlines[effect]).max()).min()
 }

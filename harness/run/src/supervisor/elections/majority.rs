@@ -9,8 +9,7 @@ use plan::targets::NodeGroup;
 
 use crate::nemesis::FaultScheduler;
 
-/// Returns the running members of `group` that reach each other and no other member, in the order
-/// of their names, if they are a majority.
+/// Returns a majority of `group`, sorted by name, whose nodes are running and reach each other but no other member.
 pub(super) fn connected_majority(
     group: &NodeGroup,
     cluster: &mut Cluster,
@@ -33,7 +32,8 @@ pub(super) fn connected_majority(
     can_elect.then_some(side)
 }
 
-/// Whether a fault only kills or pauses nodes (`SharesNodes`), or blocks links in both directions and on all ports.
+/// Whether an act (one injection of a fault) only stops nodes, or splits the network into sides. Kills, pauses and
+/// power losses have the tag `SharesNodes`. A partition with the tag `NeedsNamespaces` blocks only some ports.
 fn is_clean_outage(act: &Act) -> bool {
     act.has_tag(FaultTag::SharesNodes)
         || act.sides().is_some() && !act.has_tag(FaultTag::NeedsNamespaces)

@@ -1,9 +1,9 @@
-//! Measures a period in which a connected majority has no leader or several, for the check of `must-elect-within`.
+//! Measures an *unsettled* period, in which a connected majority has no leader or several, for `must-elect-within`.
 //!
-//! The period begins and ends by the cluster's *journal* of last known roles, which may be stale. Its duration counts
-//! only between *sightings*: queries that the whole majority answered, and that showed no leader or several. Nodes
-//! answer at different times, so a change from one pair of leaders to another can look like a single leader. The period
-//! therefore ends only if the journal still shows a single leader after the nodes were asked again.
+//! The cluster's *journal* holds each node's last known role. It starts and ends the period, but may be stale. Time is
+//! counted only between *sightings*: role queries that the whole majority answered, and that showed it to be unsettled.
+//! Nodes answer at different times, so a change from one pair of leaders to another can look like a single leader. The
+//! period therefore ends only if the journal still shows a single leader after the nodes were asked again.
 
 use std::time::Duration;
 
@@ -30,12 +30,11 @@ pub(super) struct UnsettledPeriod {
     pub(super) concurrent_leaders: Vec<String>,
     pub(super) have_leaders_changed: bool,
     state: State,
-    /// The times of the first and the last sighting.
     pub(super) first_seen_at: Instant,
     pub(super) last_seen_at: Instant,
     /// The time that counts against the deadline: the intervals between sightings, minus stall time.
     counted_duration: Duration,
-    /// The maximum that `counted_duration` has reached. CPU starvation can reset that count.
+    /// The maximum that `counted_duration` has reached. That count restarts if CPU starvation disturbs an election.
     pub(super) longest_duration: Duration,
     /// How long the nodes have been polled while unsettled, whether or not they answered.
     polling_duration: Duration,
@@ -94,9 +93,9 @@ impl UnsettledPeriod {
     /// Keeps querying the nodes for their roles, which also updates the journal. `leaders` come from the journal.
     pub(super) fn poll(&mut self, cluster: &Cluster, leaders: &[String]) {
         self.advance_to(Instant::now());
-        let stall_meter = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
+        let stall_timer = self.stall_timer.get_or_insert_with(|| StallTimer::start(cluster));
         if let Some(Ok(roles)) = self.query.try_join_next() {
-            let stall_time = stall_meter.total(cluster);
+            let stall_time = stall_timer.total(cluster);
             self.observe(&roles, Instant::now(), stall_time);
         } else {
             self.follow_journal(leaders);
@@ -120,7 +119,8 @@ impl UnsettledPeriod {
         self.state != State::Unsettled
     }
 
-    /// Whether the election may have missed `deadline`. A slow `leader` check gets extra time to report the winner.
+    /// Whether the election may have missed `deadline`: the sightings span more than that, or polling has found no
+    /// single leader for at least twice as long. The extra time lets a slow role query report the winner.
     pub(super) fn may_exceed(&self, deadline: Duration) -> bool {
         self.last_seen_at - self.first_seen_at > deadline
             || !self.has_separate_shards()

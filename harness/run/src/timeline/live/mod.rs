@@ -1,9 +1,7 @@
 //! Interactive sessions: the cluster stays up and takes faults from `schism ctl`, until a client ends the session.
 //!
-//! ```text
-//! schism ctl -ControlRequest-> server -ControlCall-> LiveScenario -> ScenarioRound -> FaultScheduler
-//!                                                 -> queries, which change nothing
-//! ```
+//! `server` reads requests from the control socket. `queries` answers those that change nothing. The others are steps
+//! of a scenario (start a fault, stop it, wait for an event), which `LiveScenario` passes to the `FaultScheduler`.
 
 mod queries;
 mod server;
@@ -33,12 +31,13 @@ impl<'s> Controller<'s> {
     pub(crate) fn start(session: &'s LiveSession, supervisor: &Supervisor<'_>) -> Result<Self> {
         let mut tasks = JoinSet::default();
         let calls = server::listen(&session.listener, &mut tasks)?;
+        // Hide the progress line, because the user's command needs the terminal.
         supervisor.run.progress.set_hidden(true);
         let scenario = LiveScenario::new(session.scenario.clone(), &supervisor.cluster);
         Ok(Controller { session, calls, scenario, tasks })
     }
 
-    /// Advances the requested faults, and waits up to `interval` for a new request. False once the session is over.
+    /// Continues the steps in progress, and waits up to `interval` for one request. Returns false after `Finish`.
     pub(crate) async fn serve(
         &mut self,
         supervisor: &mut Supervisor<'_>,
@@ -55,10 +54,8 @@ impl<'s> Controller<'s> {
             }
             ControlRequest::Status => {
                 supervisor.record_crashes()?;
-                let status = queries::status(
-                    supervisor,
-                    self.scenario.describe_active(&supervisor.scheduler),
-                );
+                let active_faults = self.scenario.describe_active(&supervisor.scheduler);
+                let status = queries::status(supervisor, active_faults);
                 self.tasks.spawn(async move { responder.send(Ok(status.await)) });
             }
             ControlRequest::Show { key } => {
@@ -72,6 +69,7 @@ impl<'s> Controller<'s> {
                 supervisor.run.recorder.record_note(&CommandExit { command, code: exit_code })?;
                 if exit_code != 0 {
                     let reason = format!("the command failed with exit code {exit_code}");
+                    // A gap makes the verdict unknown.
                     supervisor.run.recorder.record_gap(Reason::CommandFailed.because(&reason))?;
                 }
                 supervisor.run.progress.set_hidden(false);

@@ -1,13 +1,13 @@
 //! Generates ("draws") the random plans of `schism explore`, by varying a user's suite or building a new suite.
 //!
 //! ```text
-//! a suite          -> `faults`, `chain` or `scenarios` -> `clients`: other keys and rates -> Plan
-//! `SuiteGenerator` -> a whole suite, built with the same modules                          -> Plan
+//! a user's suite   -> add faults (random ones, a chain or a scenario) -> vary the clients' keys and rates -> Plan
+//! `SuiteGenerator` -> draw a cluster and workloads too, then add faults with the same modules             -> Plan
 //! ```
 //!
 //! *Invariant*: a run is checked only for properties that its cluster guarantees under its faults, so that every
-//! violation is a bug. A user's suite keeps its servers and keyspaces. It gets only faults that a server must tolerate
-//! if it tolerates the suite's own (see `implied`), because nothing else says what the server guarantees.
+//! violation is a bug. Only a user's suite says what its server guarantees, so its servers and keyspaces are kept, and
+//! it gets only faults that its own faults imply: a server that tolerates partitions must tolerate delays, for example.
 
 pub mod chain;
 mod choices;
@@ -35,11 +35,11 @@ use serde::{Deserialize, Serialize};
 
 /// The longest faults phase of a varied suite, unless one of its faults needs more.
 const FAULTS_PHASE_MAX: Duration = Duration::from_secs(15);
-/// The longest recovery phase of a varied suite. A run waits for its servers afterwards anyway.
+/// The longest recovery phase of a varied suite. It can be short, because the run then waits for its servers anyway.
 const RECOVERY_PHASE_MAX: Duration = Duration::from_secs(2);
 /// The shortest warm-up of an external cluster, during which each node must answer clients at least once.
 const WARM_UP_MIN: Duration = Duration::from_secs(3);
-/// The attempts to draw a run with a fault that the user asked for. Some faults suit only one cluster in twenty.
+/// How often `draw` tries to find a cluster that supports a requested fault. Some faults suit only one in twenty.
 const DRAWS_MAX: usize = 300;
 
 /// Draws a whole suite for the default target, if the user has named none to vary.
@@ -48,14 +48,14 @@ pub type SuiteGenerator = fn(&SearchSpace, &mut Choices) -> Suite;
 /// All runs that an exploration may draw.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct SearchSpace {
-    /// The suites to vary. Empty: a [`SuiteGenerator`] draws them.
+    /// The suites to vary. If there are none, a [`SuiteGenerator`] draws suites.
     #[serde(with = "plan::through_yaml")]
     pub suites: Vec<Suite>,
-    /// The numbers of nodes. Empty: that of the suite, or as the generator chooses.
+    /// The cluster sizes to choose from. If there are none, the suite or the generator decides.
     pub nodes: Vec<usize>,
-    /// The kinds of faults. Empty: those of the suite, or all.
+    /// The kinds of faults to inject. If there are none, a suite's own faults decide, and a generator may use any.
     pub faults: Vec<String>,
-    /// A bug to plant in the target.
+    /// A deliberate defect to switch on in the target.
     pub bug: Option<PlantedBug>,
     /// Whether this machine cannot intercept the file operations of external servers.
     #[serde(default)]
@@ -80,8 +80,8 @@ impl SearchSpace {
                     anyhow!("cannot explore {name} with `nodes: {nodes}`: {error}")
                 })?;
             }
-            let resizes_own_faults = self.faults.is_empty() && !self.nodes.is_empty();
-            for fault in suite.faults.iter().filter(|_| resizes_own_faults) {
+            let keeps_faults_on_new_sizes = self.faults.is_empty() && !self.nodes.is_empty();
+            for fault in suite.faults.iter().filter(|_| keeps_faults_on_new_sizes) {
                 let is_valid = |&nodes| faults::can_add(&self.without_faults(suite, nodes), fault);
                 let kind = fault.kind();
                 ensure!(self.nodes.iter().any(is_valid), "`{kind}` of {name} needs other --nodes");
@@ -102,12 +102,12 @@ impl SearchSpace {
 
     /// Draws a plan, retrying if its cluster supports none of the requested faults. *Requires* a valid space.
     pub fn draw(&self, generate: SuiteGenerator, choices: &mut Choices) -> Plan {
-        let mut draws = 1..if self.faults.is_empty() { 1 } else { DRAWS_MAX };
+        let mut retries = 1..if self.faults.is_empty() { 1 } else { DRAWS_MAX };
         loop {
             let suite =
                 if self.suites.is_empty() { generate(self, choices) } else { self.vary(choices) };
-            if !suite.faults.is_empty() || draws.next().is_none() {
-                // Random faults may compete for nodes, so do not report those that could not be scheduled.
+            if !suite.faults.is_empty() || retries.next().is_none() {
+                // `unplaced` reports faults that found no free node. That is normal for random faults, so clear it.
                 return Plan { unplaced: Vec::new(), ..Plan::resolve(suite, choices.seed()) };
             }
             choices.start_over();
@@ -124,10 +124,10 @@ impl SearchSpace {
         if !original.must_recover {
             suite.phases.recovery = original.phases.recovery.min(RECOVERY_PHASE_MAX);
         }
-        let others = std::mem::take(&mut suite.explore_workloads);
-        if !others.is_empty() && choices.one_in("another workload", 2) {
+        let alternatives = std::mem::take(&mut suite.explore_workloads);
+        if !alternatives.is_empty() && choices.one_in("another workload", 2) {
             let labelled =
-                others.into_iter().map(|load| (load.workload.keyspace().to_owned(), load));
+                alternatives.into_iter().map(|load| (load.workload.keyspace().to_owned(), load));
             suite.workloads = vec![choices.choose("workload", labelled)];
         }
         self.add_faults(&mut suite, original, choices);
@@ -147,7 +147,7 @@ impl SearchSpace {
         } else {
             faults::catalogue().into_iter().filter(|fault| self.allows(&fault.spec)).collect()
         };
-        // A chain sets the nodes and times of its faults, so it can use only faults that fix neither.
+        // A chain (overlapping faults) chooses their nodes and times, so it needs periodic faults on random nodes.
         let mut chainable = candidates.clone();
         chainable.retain(|fault| {
             fault.spec.targets_random_nodes()

@@ -43,7 +43,7 @@ impl From<FormatName> for Format {
     }
 }
 
-// `Independent` is named after `jepsen.independent`, which writes such tuples.
+// The checker calls this setting `Independent`, after `jepsen.independent`, which writes `[key value]` tuples.
 impl From<Tuples> for Independent {
     fn from(tuples: Tuples) -> Independent {
         match tuples {
@@ -54,20 +54,20 @@ impl From<Tuples> for Independent {
     }
 }
 
-/// A value of `--property`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NamedProperty {
     pub(super) property: Property,
-    /// Whether the name is an alias, such as `repeatable-read`, that equals `property` only without predicate reads.
+    /// Whether the user wrote `repeatable-read` or `PL-2.99`. That level allows phantoms but is checked as
+    /// `serializable`, so it must be refused for a history with predicate reads.
     pub(super) is_item_only: bool,
 }
 
-/// Returns the parser for `--property`, which also accepts older names.
+/// Returns the parser for `--property`. It also accepts aliases and former names, which the help does not list.
 pub(super) fn property_parser() -> impl TypedValueParser<Value = NamedProperty> {
     PropertyParser(PossibleValuesParser::new(Property::all().map(Property::name)))
 }
 
-/// Parses a property. For an Elle consistency model that schism lacks, the error suggests the nearest isolation level.
+/// Parses a property. For a model that only Elle (Jepsen's checker) has, the error suggests a similar isolation level.
 #[derive(Clone)]
 struct PropertyParser(PossibleValuesParser);
 
