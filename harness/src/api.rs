@@ -1,4 +1,4 @@
-//! Everything that a test suite in Rust needs. [The guide] has a complete example.
+//! The public API for adding your own servers, clients, workloads, checkers and faults. [The guide] has an example.
 //!
 //! | To | Implement | Then call |
 //! |---|---|---|
@@ -8,7 +8,7 @@
 //! | check them | [`SequentialModel`] or [`Checker`] | [`ModelChecker::new`], or [`check`] without a cluster |
 //! | inject your own fault | [`CustomFault`], which gets the [`Cluster`] | [`register_fault`] |
 //!
-//! Register these at the start of your binary, and then call [`run_cli`]. Tests run it with a [`Runner`].
+//! Register these in your `main`, and then call [`run_cli`]. A `cargo test` starts that binary with a [`Runner`].
 //!
 //! [The guide]: https://github.com/OWNER/schism/blob/main/docs/guides/library.md
 
@@ -24,8 +24,7 @@ pub use {
         Finding, Function, Gap, History, ModelChecker, Needs, Operation, Reason, ReplicaReads,
         SequentialModel, TypedHistory, Undecided, Value, Verdict, check, check_within,
     },
-    cluster::Cluster,
-    cluster::{Disk, Links},
+    cluster::{Cluster, Disk, Links},
     faults::{CustomFault, Evidence, Injection, register as register_fault},
     plan::Plan,
     plan::configuration::Configuration,

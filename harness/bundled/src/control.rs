@@ -21,18 +21,17 @@ pub async fn ping(node: SocketAddr, timeout: Duration) -> Result<()> {
 /// Background work that a node reports. A node is quiescent when all numbers are zero.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BackgroundWork {
-    /// Hints not yet delivered to their owners.
+    /// Writes that the node keeps for replicas that missed them (hinted handoff), and has not delivered yet.
     pub hints_pending: u64,
     /// Requests that still await replies from replicas, which may lead to hints or read repairs.
     pub awaiting_replies: u64,
     /// Members that the node has marked down.
     pub nodes_down: u64,
-    /// Replicas with which the node has yet to compare its copies before it answers reads.
+    /// The number of other replicas with which the node must still synchronize its data before it answers reads.
     pub catching_up: u64,
 }
 
 impl BackgroundWork {
-    /// Parses the reply to `INFO`.
     pub(crate) fn from_info(info: &str) -> Result<BackgroundWork> {
         Ok(BackgroundWork {
             hints_pending: info_field(info, "hints_pending")?,
@@ -42,7 +41,7 @@ impl BackgroundWork {
         })
     }
 
-    /// Describes the first kind of pending work as a predicate for the node's name, such as "has 3 hints to hand over".
+    /// Describes the first kind of pending work in words that follow a node's name: "has 3 hints to hand over".
     pub fn describe_pending(&self) -> Option<String> {
         let kinds = [
             ("has", self.hints_pending, "hints to hand over"),
@@ -57,7 +56,7 @@ impl BackgroundWork {
 
 pub(crate) async fn status(node: SocketAddr, timeout: Duration) -> Result<Status> {
     let info = info(node, timeout).await?;
-    // A healthy node under load always waits for some replies.
+    // Outstanding replies do not make a node degraded, because a healthy node under load always has some.
     let work = BackgroundWork { awaiting_replies: 0, ..BackgroundWork::from_info(&info)? };
     Ok(Status {
         catching_up: work.catching_up,
@@ -85,7 +84,7 @@ pub(crate) async fn info(node: impl Into<Endpoint>, timeout: Duration) -> Result
     Ok(String::from_utf8_lossy(&text).into_owned())
 }
 
-/// Returns the name and Merkle root of every replica set that a node belongs to.
+/// Returns the name and Merkle root of each replica set (nodes that share keys) that the node belongs to.
 pub async fn merkle_roots(node: SocketAddr, timeout: Duration) -> Result<Vec<(String, String)>> {
     let Reply::Array(rows) = request(node, &["KV.ROOTS"], timeout).await? else {
         bail!("KV.ROOTS did not return a list")
@@ -112,7 +111,6 @@ pub(crate) async fn request(
     connection.request(arguments).await.map_err(|error| anyhow!("{error}"))
 }
 
-/// Returns a numeric field of `INFO`.
 pub(crate) fn info_field(info: &str, name: &str) -> Result<u64> {
     let value = info.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
     let value = value.with_context(|| format!("INFO has no field {name}"))?.trim();

@@ -1,7 +1,7 @@
 //! Applies network faults to the links between nodes: partitions, impairments (such as delay or loss), blocked ports,
-//! and *holds*, which queue packets until the fault heals. A `Grudge` is a set of directed links. The network consists
-//! of namespaces, remote hosts, or *relays*: TCP proxies on loopback, which hold data back instead of dropping it.
-//! The parameter `fault` is always the number of a fault in the plan.
+//! and *holds*, which queue packets until the fault heals. A `Grudge` (Jepsen's term) is a set of directed links.
+//! Nodes talk through network namespaces, between remote hosts, or through *relays*: TCP proxies on loopback, which
+//! cannot drop packets and hold data back instead. The parameter `fault` is always the number of a fault in the plan.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +28,6 @@ pub struct Links {
     /// The namespaces, relays or hosts that carry the packets.
     pub network: Network,
     faults: NetworkFaults,
-    /// The packet filters in the nodes' namespaces, created when a port is first blocked.
     firewalls: BTreeMap<String, Firewall>,
 }
 
@@ -66,12 +65,13 @@ impl Links {
         if !matches!(self.network, Network::Namespaces(_)) {
             return self.partition(fault, links);
         }
+        // Only impaired links pass through a packet queue, so add an impairment that changes nothing.
         self.impair(fault, &Impaired { links: links.clone(), how: Impairment::default() })?;
         self.faults.holds.insert(fault, links.clone());
         self.apply_holds()
     }
 
-    /// Ends the partition and the impairment of `fault`. Those of other faults remain.
+    /// Ends the hold, the impairment and the partition of `fault`. Those of other faults remain.
     pub fn heal(&mut self, fault: u64) -> Result<()> {
         if self.faults.holds.remove(&fault).is_some() {
             self.apply_holds()?;
@@ -83,7 +83,7 @@ impl Links {
     }
 
     fn heal_partition(&mut self, fault: u64) -> Result<()> {
-        // Hosts have no firewall in a run without partitions.
+        // Skip the update if `fault` had no partition: in a run without partitions, remote hosts have no firewall.
         self.faults.partitions.remove(&fault).map_or(Ok(()), |_| self.apply_partitions())
     }
 
@@ -96,16 +96,16 @@ impl Links {
                 Network::Hosts(hosts) => {
                     hosts.call_firewall(node, FirewallCall::BlockPort { fault, port, peers })
                 }
-                _ => self
-                    .firewall(node)
-                    .and_then(|firewall| Ok(firewall.block_port(fault, port, &peers, false)?)),
+                _ => self.firewall(node).and_then(|firewall| {
+                    Ok(firewall.block_port(fault, port, &peers, /* is_leased */ false)?)
+                }),
             };
             result.with_context(|| format!("failed to block port {port} of {node}"))?;
         }
         Ok(())
     }
 
-    /// Opens the port that `fault` blocks on `links`, and returns the packets that it has dropped.
+    /// Opens the port that `fault` blocks on `links`, and returns how many packets were dropped on each link.
     pub fn unblock_port(&mut self, fault: u64, links: &Grudge) -> Result<DroppedPackets> {
         let mut dropped = DroppedPackets::new();
         for to in links.nodes() {

@@ -1,8 +1,8 @@
-//! The `file-corruption` fault: corrupts a data file. Unlike with `corruption`, the node keeps the file afterwards.
+//! The `file-corruption` fault: corrupts a data file for good. The `corruption` fault, in contrast, is temporary.
 //!
 //! The node may exit when it notices the corruption, at once or much later. That is correct behaviour, and the harness
 //! restarts it with an empty directory. Any corrupted node can thus lose its data at any time, so a suite may corrupt
-//! only a minority, and may not destroy other disks. The node of a one-node cluster gets its intact files back instead.
+//! only a minority of nodes, and may not destroy other disks. In a one-node cluster, the intact files are restored.
 
 use std::slice::from_ref;
 
@@ -40,6 +40,7 @@ pub struct FileCorruptionAct {
 impl_affected!(FileCorruptionAct.node);
 
 impl FileCorruptionSpec {
+    /// Returns the options that select the node to corrupt: one of `nodes`, or by default the suite's first node.
     fn victim_options(&self, suite: &Suite) -> CommonOptions {
         let first = suite.node_names()[..1].to_vec();
         let nodes = if self.nodes.is_empty() { first } else { self.nodes.clone() };
@@ -47,12 +48,12 @@ impl FileCorruptionSpec {
     }
 }
 
-/// The `file-corruption` fault: restarts one node with a corrupted file.
+/// The state of one active `file-corruption` fault.
 pub struct FileCorruption {
     act: FileCorruptionAct,
     /// Whether `inject` has killed the node or, in the mode `old-copy`, has saved a copy of its files.
     has_begun: bool,
-    /// Whether the node was restarted on a corrupted file, and has not caught up yet.
+    /// Whether the node was restarted on a corrupted file, and has not yet recovered from that restart.
     is_recovering: bool,
 }
 
@@ -82,6 +83,7 @@ impl Fault for FileCorruption {
 
     fn validate(_: &FileCorruptionSpec, suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         let invalid = |message: &str| Err(ValidationError::at(path, message));
+        // A fault on the leader corrupts one node that is unknown yet. It adds the list of nodes that may lead.
         let (mut corrupted, mut leader_candidates) = (Vec::new(), Vec::new());
         for fault in faults_and_steps(suite, path)? {
             if let Ok(ResolvedSpec { spec, follows_leader, role, .. }) =

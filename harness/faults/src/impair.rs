@@ -1,7 +1,7 @@
 //! The `impair` fault: delays, loses, duplicates, reorders, corrupts or rate-limits packets, like netem.
 //!
-//! The links are selected with the shapes of `partition`: the fault impairs the links that such a partition would
-//! block, which may be those of one node or one direction. Overlapping impairments add up.
+//! Links are selected by a *shape*, as for the `partition` fault: `isolate` selects all links of one node, and
+//! `shatter` every link. If several faults impair one link, their effects add up.
 
 use cluster::LinkStatistics;
 use plan::fault::direction::Direction;
@@ -14,19 +14,19 @@ use super::prelude::*;
 fault_options! {
     /// Parameters of impaired links.
     pub struct ImpairSpec {
-        /// Impairs the links that such a partition would block; default: every link.
+        /// Impairs the links that a partition of this shape would block; default: every link.
         #[serde(default = "every_link", skip_serializing_if = "is_every_link")]
         pub links: Vec<Shape>,
-        /// Or the links between these groups.
+        /// Impairs links between these groups.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[serde(deserialize_with = "selector::lists")]
         #[schemars(with = "Vec<Selectors>")]
         pub groups: Vec<Vec<String>>,
-        /// A delay of 50 ± 10 ms, or one packet in five lost.
+        /// A preset: 50 ± 10 ms of delay, or 20 % packet loss.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub like: Option<Preset>,
-        /// Or these impairments; absent ones have no effect. `delay`, `jitter` and `tail` are durations, `rate` is in bits
-        /// per second, `tail-shape` makes the tail Pareto-distributed, and the others are fractions of packets.
+        /// Custom impairments, instead of `like`. `delay`, `jitter` and `tail` (a random extra delay) are durations,
+        /// `rate` is in bits/s, `tail-shape` makes the tail Pareto-distributed, and the rest are fractions of packets.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub how: Option<Impairment>,
         /// Impairs the links between the chosen nodes and their clients instead, by default those of all nodes. Needs network namespaces.
@@ -87,7 +87,6 @@ impl ImpairSpec {
 /// The state of one active `impair` fault. Its act (planned injection) holds the links and their impairment.
 pub struct Impair {
     act: Impaired,
-    /// The packet counters of all links when the fault began.
     before: LinkStatistics,
 }
 
@@ -142,8 +141,7 @@ impl Fault for Impair {
         if let Some(how) = how {
             validate_impairment(how, &[path, &["how".into()]].concat())?;
         }
-        // A packet that is still under way when the fault ends does not count as delayed, so the
-        // fault must last longer than the delay.
+        // Only a packet that arrives during the fault proves its effect, so the fault must outlast the delay.
         let Impairment { delay, jitter, tail, .. } = spec.impairment();
         if (delay + jitter + tail) * 2 > spec.lasting {
             let message = "delays packets by more than half of the fault's duration";

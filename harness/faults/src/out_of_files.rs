@@ -4,17 +4,16 @@
 //! serving its existing clients and peers, must not close its log, and must accept new connections again afterwards. A
 //! closed connection frees a descriptor, so the harness lowers the limit again until a new client gets no answer.
 //!
-//! A starting node is skipped until it serves clients. Without descriptors it could only exit, which would be no bug.
+//! The fault waits until a starting node serves clients, because a node may rightly exit if it cannot open its files.
 
 use sandbox::process::FilesEvidence;
 
 use super::prelude::*;
 
-/// The state of one active `out-of-files` fault. Its act (planned injection) is the name of the node.
+/// The state of one active `out-of-files` fault. Its *act*, the entry in the plan, is only the name of the node.
 pub struct OutOfFiles {
     node: String,
     is_limit_lowered: bool,
-    /// Whether a new client was refused, or got no answer.
     refuses_clients: bool,
 }
 
@@ -45,7 +44,7 @@ impl Fault for OutOfFiles {
 }
 
 impl OutOfFiles {
-    /// Lowers the limit to the files in use, and checks whether a new client is served.
+    /// Lowers the limit, and records whether a new client is served. Does nothing if the node is down or starting.
     async fn lower_limit(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let Some(FilesEvidence { open, limit }) =
             cx.cluster.node(&self.node)?.exhaust_descriptors().await?

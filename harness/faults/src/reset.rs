@@ -17,14 +17,15 @@ use super::prelude::*;
 
 /// The time between two rounds, in which nodes can reconnect.
 const INTERVAL: Duration = Duration::from_millis(200);
+/// In each round, one receiving node is paused this long before its reset, so that unread data piles up.
 const FIRST_RECEIVER_PAUSE: Duration = Duration::from_millis(60);
-/// Just long enough for a signal to stop a running thread.
+/// The other receivers are paused only until the stop signal has reached all their threads.
 const OTHER_RECEIVER_PAUSE: Duration = Duration::from_millis(2);
 
 fault_options! {
     /// Parameters of connection resets.
     pub struct ResetSpec {
-        /// Or the links between these groups.
+        /// Resets links between these groups.
         #[serde(default, deserialize_with = "selector::lists", skip_serializing_if = "Vec::is_empty")]
         #[schemars(with = "Vec<Selectors>")]
         groups: Vec<Vec<String>>,
@@ -45,7 +46,7 @@ impl ResetSpec {
     }
 }
 
-/// One planned injection (an *act*): the directed links (Jepsen's grudge) whose connections are reset.
+/// One planned injection (an *act*): the directed links whose connections are reset.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ResetAct {
@@ -56,7 +57,7 @@ pub struct ResetAct {
 
 impl_affected!(ResetAct.links);
 
-/// The `reset` fault: resets TCP connections in rounds.
+/// The state of one active `reset` fault.
 pub struct Reset {
     act: ResetAct,
     rounds: u64,
@@ -114,7 +115,7 @@ impl Nemesis for Reset {
             node_addresses.chain([(CLIENTS.to_owned(), HARNESS_ADDRESS.into())]).collect_vec();
         let receivers = self.act.links.pairs().map(|(_, to)| to);
         let receivers = receivers.filter(|node| *node != CLIENTS).unique().collect_vec();
-        // Only the first receiver is paused for long. The receivers take turns, so that each direction loses data.
+        // Rotate the long pause by fault number and round, so that each direction of a link loses data at some time.
         let first = (cx.fault + self.rounds) as usize % receivers.len().max(1);
         for (index, node) in receivers[first..].iter().chain(&receivers[..first]).enumerate() {
             let senders = addresses.iter().filter(|(sender, _)| self.act.links.cuts(sender, node));
@@ -142,9 +143,8 @@ impl Nemesis for Reset {
             cx.evidence
                 .note(FaultWindow::REASON, "the nodes had no matching TCP connection to reset");
         } else if self.total.discarded_bytes == 0 {
-            cx.evidence.note_unchecked(
-                "whether nodes resend lost data: a `reset` hit only idle connections",
-            );
+            let unchecked = "whether nodes resend lost data: a `reset` hit only idle connections";
+            cx.evidence.note_unchecked(unchecked);
         }
         Ok(Healed::Over)
     }

@@ -21,7 +21,7 @@ pub fn to_yaml(document: &impl Serialize) -> serde_yaml::Result<String> {
     if document == original { Ok(text) } else { serde_yaml::to_string(&document) }
 }
 
-/// Returns `text` with secrets in place of references. Invalid YAML is unchanged, so that the parser reports it.
+/// Returns `text` with secrets in place of references. Invalid YAML is returned as it is, for the caller to report.
 pub fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
     if secrets::references(text).is_empty() {
         return text.into();
@@ -33,7 +33,7 @@ pub fn resolve(text: &str, bytes_max: usize) -> Cow<'_, str> {
     resolved.map_or(text.into(), Cow::Owned)
 }
 
-/// Registers the secrets in a suite's `text` for masking. `file` is its path, or `None` if no file has this text.
+/// Registers the secrets in a suite's `text`, so that all output masks them. `file` is the suite's path, if it has one.
 pub fn register(file: Option<&str>, text: &str) {
     match yaml::parse::<Value>(text) {
         Ok(document) => {
@@ -47,7 +47,6 @@ pub fn register(file: Option<&str>, text: &str) {
     }
 }
 
-/// Returns `values` with secrets in place of references.
 pub(crate) fn resolve_values(values: &VariableValues) -> VariableValues {
     let resolve = |(name, text): (&String, &String)| {
         let mut value = Value::from(&**text);
@@ -68,7 +67,7 @@ pub fn require_secrets(suite: &Suite) -> Result<()> {
     Ok(())
 }
 
-/// Exempts the names of a suite and its nodes from masking, because results are looked up by these names.
+/// Never masks the names of a suite and its nodes, even if one equals a secret, because results are looked up by them.
 pub(super) fn exempt_names_from_masking(suite: &Suite) {
     for name in suite.node_names().iter().chain(&suite.support_node_names()).chain([&suite.suite]) {
         secrets::add_public_name(name);

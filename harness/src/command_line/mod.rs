@@ -1,7 +1,7 @@
 //! The `schism` command: parses the command line, runs the command and returns the exit code.
 //!
-//! The exit codes are those of Jepsen: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 the
-//! harness failed. If several histories are checked, the worst verdict decides.
+//! The exit codes are those of Jepsen: 0 valid, 1 invalid, 2 unknown, 254 wrong usage, 255 harness error. The worst
+//! verdict decides. The *bundled store* is schism's own Dynamo-style database, in which known bugs can be *planted*.
 
 use std::panic::catch_unwind;
 
@@ -128,10 +128,9 @@ enum Command {
 
 /// Runs the command line, and returns the exit code.
 ///
-/// A panic returns [`HARNESS_FAILED`], because the default exit code of a panic (101) is no verdict.
-/// The panic hook has printed its message already.
+/// After a panic it returns [`HARNESS_FAILED`], because Rust's usual code 101 is not one of schism's exit codes.
 ///
-/// *Requires* a process with one thread, because only such a process can enter namespaces.
+/// *Requires* a process with one thread, because Linux lets only such a process enter a user namespace.
 ///
 /// ```no_run
 /// fn main() -> std::process::ExitCode {

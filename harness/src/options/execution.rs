@@ -16,7 +16,7 @@ use store_cli::Failure;
 use super::check::CheckerOptions;
 use crate::output::{exit_code, print_error};
 
-/// The time that a stopped run has to stop its nodes and write its reports, besides the time budget of its checkers.
+/// How long a cancelled run may take to stop its nodes and write its reports. Its checkers' time budget is added.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Default, PartialEq, Args)]
@@ -25,14 +25,14 @@ pub(crate) struct ExecutorOptions {
     #[arg(long, value_name = "SEEDS")]
     pub(crate) seeds: Option<Seeds>,
     /// Concurrent runs, or `auto` to follow the CPU load; too many delay the nodes
-    #[arg(long, value_name = "COUNT", value_parser = jobs)]
+    #[arg(long, value_name = "COUNT", value_parser = parse_jobs)]
     jobs: Option<Jobs>,
     /// Stop after this time, such as 90s or 20m; unfinished runs never count as valid
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     pub(crate) time_limit: Option<Duration>,
 }
 
-/// `None` stands for `auto`.
+/// The value of `--jobs`: the number of concurrent runs, or `None` for `auto`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Jobs(Option<usize>);
 
@@ -45,7 +45,7 @@ fn parse_jobs(text: &str) -> Result<Jobs, &'static str> {
 }
 
 impl ExecutorOptions {
-    /// *Requires* a default for `--seeds`.
+    /// Returns the value of `--seeds`. *Panics* if the option is absent and the command has set no default for it.
     pub(crate) fn seeds(&self) -> Seeds {
         self.seeds.expect("the command sets a default")
     }

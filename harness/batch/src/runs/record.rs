@@ -1,7 +1,8 @@
-//! The *record*, `batch.json`: each invocation of `schism` (`calls`), what it was asked to run, and its runs' results.
+//! Reads and writes the *record* `batch.json`. It lists each invocation of `schism` under `calls`, with the suites and
+//! seeds that it was asked to run, and their results. The keys in the first line below are computed on each write.
 //!
 //! ```text
-//! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …  derived, for programs; never read back
+//! { "format": 5, "verdict": "invalid", "totals": { "invalid": 1, … }, …
 //!   "merged": false, "unread": [],
 //!   "calls": [ { "started": …, "suites": […], "seeds": "1..20", "shard": "2/4", "ending": "complete", "runs": […] },
 //!              { "started": …, "arguments": "sweep --seeds 1", "ending": "failed", "error": …, "runs": […] } ] }
@@ -20,8 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::exploration::MergedExploration;
 use super::invocation::Invocation;
 
-/// The version of the file format. Formats 2 to 4 only added statuses and fields with defaults. Format 5 renamed faults
-/// and anomalies, whose old names `results` still reads.
+/// The version of the file format. Older files still parse: new fields have defaults and old names are accepted.
 const FORMAT: u64 = 5;
 
 /// The content of `batch.json`.
@@ -43,7 +43,6 @@ pub struct BatchRecord {
 impl BatchRecord {
     /// The name of the record's file.
     pub const FILE: &str = "batch.json";
-    /// The record and its reports.
     pub(crate) const FILES: [&str; 3] = [BatchRecord::FILE, Report::JUNIT, Report::MARKDOWN];
 
     /// Parses a record that was read from `directory`. Its run directories are looked up there, and not at their
@@ -67,7 +66,8 @@ impl BatchRecord {
         Ok(record)
     }
 
-    /// Adds the invocations of `part` in order of start time. Of duplicates, the one with more run directories is kept.
+    /// Adds the invocations of `part` in order of start time. If both records contain the same invocation, the copy
+    /// with more run directories on disk is kept.
     pub fn merge_from(&mut self, part: BatchRecord) {
         for invocation in part.calls {
             let first = self.calls.partition_point(|known| known.started < invocation.started);
@@ -85,7 +85,7 @@ impl BatchRecord {
         self.unread.dedup();
     }
 
-    /// Adds an exploration that was merged from the files of some invocations.
+    /// Adds the merged results of `schism explore`, and marks their test cases as coming from that command.
     pub fn add_exploration(&mut self, mut exploration: MergedExploration) {
         for case in &mut exploration.cases {
             case.command = Some("explore".to_owned());
@@ -118,7 +118,7 @@ impl BatchRecord {
         serde_json::to_string_pretty(&file).context("failed to encode the record")
     }
 
-    /// Atomically writes the record and its JUnit and Markdown reports to `directory`, if their file name is `wanted`.
+    /// Atomically writes the record and its JUnit and Markdown reports to `directory`, each if `wanted` accepts it.
     pub fn save(&self, directory: &Path, wanted: impl Fn(&str) -> bool) -> Result<()> {
         let report = self.report();
         let junit = report.junit().context("failed to save the reports")?;

@@ -1,19 +1,19 @@
 //! Decides whether a run with an unknown verdict may be retried.
 //!
-//! Retries would let a server that fails intermittently pass in the end. So a run is retried only if the test or the
-//! machine clearly caused the unknown verdict, and nothing points to the server.
+//! Retries would let a server that fails intermittently pass in the end. So a run is retried only if the cause was
+//! clearly the harness or its machine, such as a fault that happened to have no effect, or too little CPU time.
 
 use checker::{FaultWindow, Finding, Reason, Verdict};
 
-/// Whether a run with these `findings` and `faults` is unknown only because of the test or the machine.
-/// `had_light_load` says that its own servers cannot have made the machine busy.
+/// Whether a run with these `findings` and `faults` is unknown only because of the harness or the machine.
+/// `had_light_load` says that the tested servers had too little work to be the cause of a busy machine.
 pub(super) fn is_transient(
     findings: &[Finding],
     faults: &[FaultWindow],
     had_light_load: bool,
 ) -> bool {
     let is_environmental = |reason| match reason {
-        // Every fault must have run fully. One that did not may have waited in vain for the server to elect a leader.
+        // A fault that never began or finished may have waited for a leader that a buggy server never elected.
         Reason::FaultWithoutEffect | Reason::FaultNotScheduled => faults.iter().all(|fault| {
             fault.begin.is_some()
                 && fault.incomplete().is_none()
@@ -46,25 +46,17 @@ mod tests {
 
     #[test]
     fn any_other_reason_or_a_violation_rules_a_retry_out() {
-        let idle = unknown(Reason::FaultWithoutEffect);
+        let no_effect = unknown(Reason::FaultWithoutEffect);
         let retried = |had_light_load| {
             let all = Reason::ALL.iter().copied();
-            let all =
-                all.filter(|it| is_transient(&[idle.clone(), unknown(*it)], &[], had_light_load));
+            let all = all
+                .filter(|it| is_transient(&[no_effect.clone(), unknown(*it)], &[], had_light_load));
             all.map(Reason::name).collect::<Vec<_>>().join(" ")
         };
         assert_eq!(retried(false), "fault-not-scheduled fault-without-effect");
         assert_eq!(retried(true), retried(false) + " final-reads-cut-short starved");
-        assert!(!is_transient(
-            &[idle.with_anomalies(vec![checker::Anomaly::named(
-                "a",
-                None,
-                Vec::new(),
-                String::new()
-            )])],
-            &[],
-            true
-        ));
+        let anomaly = checker::Anomaly::named("a", None, Vec::new(), String::new());
+        assert!(!is_transient(&[no_effect.with_anomalies(vec![anomaly])], &[], true));
     }
 
     fn fault(kind: &str, node: &str, begin: Option<u64>, took_effect: bool) -> FaultWindow {

@@ -14,11 +14,12 @@ use serde_json::Value;
 
 use crate::definition::Benchmark;
 
-/// The rise in the error rate that makes a comparison unknown, and the rise that fails a regression gate.
+/// A comparison is unknown if the candidate's mean error rate exceeds the baseline's highest by more than this.
 const ERROR_RISE_UNKNOWN: f64 = 0.001;
+/// A comparison fails if the error rate of every candidate run exceeds the baseline's highest by more than this.
 const ERROR_RISE_INVALID: f64 = 0.01;
 
-/// The circumstances and the result of one run or round.
+/// The circumstances and the result of one run of a suite or benchmark. A *step* is a benchmark's time at one rate.
 #[derive(Clone, Debug, Default)]
 pub struct RunConditions {
     /// The settings that define the load, as text by name.
@@ -29,9 +30,8 @@ pub struct RunConditions {
     network_mode: Option<String>,
     /// Why the run failed, as a clause for a message. `None` if it did not fail.
     pub(crate) failure: Option<String>,
-    /// Whether the load generator had no CPU time to spare in some step.
     is_generator_busy: bool,
-    /// For each step (request rate) of a benchmark, its name and the fraction of failed or dropped operations.
+    /// For each step, its name and the fraction of operations that failed or were *shed* (never sent, for overload).
     error_rates: Vec<(String, f64)>,
     undecided: Vec<Undecided>,
     waived: Vec<Waived>,
@@ -77,16 +77,16 @@ impl RunConditions {
         }
     }
 
-    /// Describes a finished run. `suite` is `None` if its plan cannot be read. The suite's known failures are ignored.
+    /// Describes a finished run. `suite` is `None` if its plan cannot be read. Failures listed as known are ignored.
     pub(super) fn from_run(
         suite: Option<&Suite>,
         summary: &Summary,
         findings: &[Finding],
     ) -> RunConditions {
-        let unlisted = summary.unlisted(findings);
-        let violated = unlisted.iter().find(|finding| finding.verdict() == Verdict::Invalid);
-        let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unlisted);
-        // Keep the gaps only of an unknown run. An invalid run has gaps too, but its violation is compared instead.
+        let unexpected = summary.unlisted(findings);
+        let violated = unexpected.iter().find(|finding| finding.verdict() == Verdict::Invalid);
+        let Ruling { mut undecided, waived, .. } = Ruling::of_findings(&unexpected);
+        // Gaps matter only if they made the run unknown. For an invalid run, the comparison reports the violation.
         undecided.retain(|_| summary.conclusion() == Verdict::Unknown);
         undecided.extend(late_workload(summary));
         undecided.extend(suite.is_none().then(|| {
@@ -101,7 +101,7 @@ impl RunConditions {
         }
     }
 
-    /// Adds the `names` of a benchmark's steps to the load, because a regression gate needs equal steps on both sides.
+    /// Adds the `names` of a benchmark's steps to the load, so that sides with different rates are not comparable.
     #[must_use]
     pub fn with_rates(mut self, mut names: impl Iterator<Item = String>) -> RunConditions {
         self.load.insert("rates".to_owned(), names.join(", "));
@@ -109,7 +109,7 @@ impl RunConditions {
     }
 }
 
-/// Returns the gaps of a comparison. If the sides ran alternately (`are_paired`), their machines are not compared.
+/// Returns the gaps between baseline (`before`) and candidate (`after`). *Paired* runs took turns on one machine.
 pub fn gaps(before: &[RunConditions], after: &[RunConditions], are_paired: bool) -> Vec<Undecided> {
     let failure = before.iter().find_map(|run| run.failure.as_ref());
     let between_sides = [
@@ -148,7 +148,6 @@ pub(super) fn check_error_rates(
     step_names.unique().filter_map(compare).collect()
 }
 
-/// Returns the gaps that the waivers of these runs have accepted.
 pub(super) fn waived(before: &[RunConditions], after: &[RunConditions]) -> Vec<Waived> {
     let all = before.iter().chain(after).flat_map(|run| &run.waived);
     all.unique_by(|waived| (waived.gap.reason, &waived.gap.node, &waived.waiver)).cloned().collect()

@@ -1,8 +1,8 @@
 //! Injects faults while a benchmark is measured, by executing the fault schedule as a test run without workloads.
 //!
-//! The load generator first stores its records, and signals `loaded`. The `Conductor` then executes the faults, and
-//! each begin and end in its history is forwarded to the generator, which splits its measurements into before, during
-//! and after. Finally the history is checked for crashes, and for faults that had no effect.
+//! The load generator first stores its initial records. The nemesis (fault injector) then executes the schedule. The
+//! generator is told when each fault begins and ends, so that it can split its measurements into before, during and
+//! after the fault. Finally the run's history is checked for crashes, and for faults that had no effect.
 
 use std::sync::{Arc, Mutex};
 
@@ -30,14 +30,19 @@ use tokio::time::Instant;
 
 use super::{BenchChecks, BenchSession, Servers};
 
-/// An event that the nemesis sends to the generator, in the order of time.
 pub(super) enum FaultEvent {
     /// The warm-up begins, so the generator may start.
     Start,
-    /// Fault `number` begins. This is sent again once the fault has chosen its nodes.
-    Begin { number: u64, name: String, at: Instant },
-    /// Fault `number` has healed.
-    End { number: u64, at: Instant },
+    /// Fault `number` begins. It is sent a second time, with the nodes in `name`, once the fault has chosen them.
+    Begin {
+        number: u64,
+        name: String,
+        at: Instant,
+    },
+    End {
+        number: u64,
+        at: Instant,
+    },
 }
 
 /// The generator's ends of the channels to the nemesis. It signals `loaded` once the initial records are stored.
@@ -51,7 +56,7 @@ struct Forwarder(mpsc::UnboundedSender<FaultEvent>);
 impl Observer for Forwarder {
     fn observe(&mut self, event: &Event) {
         let at = Instant::now();
-        // A scenario only encloses the faults of its steps.
+        // Skip a scenario (a scripted sequence of faults), because each of its faults has events of its own.
         let fault =
             Fault::from_event(event).filter(|fault| fault.kind.as_deref() != Some("scenario"));
         let forwarded = match fault {
@@ -90,9 +95,10 @@ impl FaultRun<'_> {
         let FaultRun { plan, directory, journal, clients } = *self;
         let (loaded, has_loaded) = oneshot::channel();
         let (sender, events) = mpsc::unbounded_channel();
-        let measurement =
-            session.start_generator(servers, Some(NemesisChannels { loaded, events }));
+        let channels = NemesisChannels { loaded, events };
+        let measurement = session.start_generator(servers, Some(channels));
         if cluster.supervise_during(has_loaded).await?.is_err() {
+            // The generator ended before it had stored its records, so its result holds the reason.
             return measurement.await;
         }
         let scrapers = marks::MetricScrapers::start(&plan.suite, &cluster);
@@ -126,7 +132,8 @@ impl FaultRun<'_> {
     }
 }
 
-/// Checks the history of the faults. Returns a failed check for each violation, and each reason for an unknown verdict.
+/// Returns a failed `Check` for each violation in `history`, and an `Err` for each *gap*: a reason why a checker could
+/// not decide. The gap `NoWorkload` is left out, because this history never has client operations.
 fn problems(plan: &Plan, history: &History) -> Vec<Result<Check, Undecided>> {
     let mut findings = derive_findings(plan, history, &Budget::default());
     findings.push(fault_checker(plan).check(history));

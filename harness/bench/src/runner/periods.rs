@@ -17,8 +17,7 @@ pub(super) struct PeriodTracker {
     pub(super) timeline: Timeline,
     events: Option<UnboundedReceiver<FaultEvent>>,
     spike: SpikeState,
-    /// Shows a line of progress.
-    report: fn(&str),
+    show_progress: fn(&str),
 }
 
 #[derive(Clone, Copy)]
@@ -26,7 +25,7 @@ enum SpikeState {
     Pending(Spike),
     /// Holds the CPU time that the load generator had used when the spike began.
     Active(Spike, Duration),
-    /// Holds the fraction of the spike for which the load generator was busy.
+    /// Holds the load generator's CPU utilization during the spike, from 0 to 1. `Over(0.0)` also means "no spike".
     Over(f64),
 }
 
@@ -42,17 +41,16 @@ impl PeriodTracker {
             timeline: Timeline::new(session.benchmark.duration, rate),
             events,
             spike: session.benchmark.spike.map_or(SpikeState::Over(0.0), SpikeState::Pending),
-            report: session.show_progress,
+            show_progress: session.show_progress,
         }
     }
 
-    /// Adds an operation that was scheduled for the time `due`, after the warm-up, and returns its period.
+    /// Adds an operation and returns its period. `due` is its scheduled time, which must be after the warm-up.
     pub(super) fn record(&mut self, due: Instant, outcome: Outcome, now: Instant) -> Period {
         self.apply_events(now);
         self.timeline.record(due - self.start, outcome)
     }
 
-    /// Adds the begins and ends of faults and of the spike that have happened by `now` to the timeline.
     pub(super) fn apply_events(&mut self, now: Instant) {
         while let Some(event) = self.events.as_mut().and_then(|events| events.try_recv().ok()) {
             match event {
@@ -75,7 +73,7 @@ impl PeriodTracker {
             && now >= self.start + spike.span().start
         {
             let name = format!("spike to {}/s", spike.rate);
-            (self.report)(&format!("        {name}"));
+            (self.show_progress)(&format!("        {name}"));
             self.timeline.begin(Timeline::SPIKE, name, spike.span().start);
             self.spike = SpikeState::Active(spike, thread_cpu_time());
         }

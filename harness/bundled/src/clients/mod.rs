@@ -1,4 +1,5 @@
-//! The clients of the bundled store, one for each datatype.
+//! The clients of the bundled store. Each datatype has a *mapping*, which translates a workload's operations into
+//! RESP (Redis protocol) requests. `Siblings` is a multi-value register, whose reads return all concurrent versions.
 
 mod mapping;
 mod objects;
@@ -17,7 +18,7 @@ use workloads::{Connector, Datatype, Driver, Operations};
 
 use self::mapping::RespConnector;
 
-/// Says which operations the bundled store supports, and creates the client for a workload's datatype.
+/// Declares which operations the bundled store supports, and creates the client for a workload's datatype.
 pub struct StoreDriver;
 
 impl Driver for StoreDriver {
@@ -49,11 +50,13 @@ impl Driver for StoreDriver {
         }
     }
 
+    /// These clients connect quickly and read the latest data, so the harness need not connect early or repeat reads.
     fn is_direct(&self) -> bool {
         true
     }
 }
 
+/// Whether `f` belongs to the `pipeline` workload, which sends several commands without waiting for their replies.
 fn is_pipeline(f: &Function) -> bool {
     matches!(f.name(), "pipeline" | "observe")
 }

@@ -1,4 +1,5 @@
-//! The client for counters and leased locks on the bundled store. `acquire` returns a fencing token.
+//! The client for counters and leased locks on the bundled store. `acquire` returns a fencing token, or `false` if the
+//! lock is taken. `IFEQ owner` applies a command only if the key holds `owner`; `DELEX` is a conditional delete.
 //!
 //! | operation | request |
 //! |---|---|
@@ -43,6 +44,7 @@ impl RespMapping for ObjectMapping {
                 if !set_if(connection, &["SET", key, owner, "NX", "PX", lease]).await? {
                     return Ok((Value::Bool(false), None));
                 }
+                // The prefix `UNCERTAIN` makes the operation indeterminate, not failed: the client may hold the lock.
                 let uncertain = |error| {
                     let message = format!("UNCERTAIN acquired, but without a token: {error}");
                     RequestError::Refused(message)
@@ -61,7 +63,8 @@ impl RespMapping for ObjectMapping {
     }
 }
 
-/// Takes the next token, then confirms that `owner` still holds the lock. Otherwise tokens could be out of order.
+/// Takes the next token, then confirms that `owner` still holds the lock. Without that check, a client whose lease
+/// has expired could get a higher token than the next holder.
 async fn fencing_token(
     connection: &mut Connection,
     key: &str,

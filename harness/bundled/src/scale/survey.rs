@@ -14,12 +14,10 @@ use store::cluster::map::ClusterMap;
 
 use crate::control;
 
-/// How long a member may take for one answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Returns the newest cluster map (member list) known at any of `addresses`, and the load reports of its members.
-///
-/// *Errors*: no node at `addresses` answers.
+/// Returns the newest cluster map (member list) that a node at `addresses` knows, and the load reports of its members.
+/// Fails if none of these nodes answers.
 pub(crate) async fn collect(
     addresses: &BTreeSet<Address>,
     options: &ConnectOptions,
@@ -44,7 +42,6 @@ pub(crate) async fn collect(
     Ok((map, LoadSurvey { members, change }))
 }
 
-/// Describes the membership change that is in progress or still needed, if there is one.
 fn pending_change(map: &ClusterMap) -> Option<String> {
     if let Some(change) = &map.change {
         return Some(format!("a membership change is in progress (phase `{}`)", change.phase));

@@ -1,8 +1,8 @@
-//! The selftest: does the harness find planted bugs, and report nothing for a correct store?
+//! `schism selftest`: checks that the harness finds *planted* bugs, which are deliberate bugs that can be switched on
+//! in the bundled store, and that it reports nothing without them.
 //!
-//! Each planted bug has a suite in which a given checker must find it. The control run is the same
-//! suite without the bug, and must be valid with the same seeds. A harness that has never found a
-//! bug has proven nothing, and one with false alarms is soon ignored.
+//! Each bug has a suite in which a given checker must find it. The *control run* is the same suite without the bug, and
+//! must be valid with the same seeds. A *trial* is one search for a bug, or one control run.
 //!
 //! ```text
 //! bug × seed ─┬─► search: runs until the checker finds it, or time is up ─► seconds and operations it took
@@ -29,15 +29,15 @@ pub fn run_trials(
     bugs: &[Bug],
     print: impl Fn(&str),
 ) -> (Vec<SelftestRow>, Result<()>) {
-    // Seed by seed, so that a selftest that stops early has tried every bug.
+    // The seed is the outer loop, so that a selftest that stops early has still tried every bug.
     let trials = itertools::iproduct!(search.seeds.iter(), bugs, [false, true]);
     let trials = trials.map(|(seed, &bug, is_control)| SelftestTrial { bug, seed, is_control });
-    let (mut rows, mut done, all) = (BTreeMap::new(), 0, trials.size_hint().0);
+    let (mut rows, mut done, total) = (BTreeMap::new(), 0, trials.size_hint().0);
     let work = |trial: &SelftestTrial| trial.execute(search);
     let result = search.executor.for_each(trials, work, |trial, report| {
         done += 1;
         let repro_hint = if report.is_as_expected() { String::new() } else { trial.repro_hint() };
-        print(&format!("{done}/{all}  {trial}: {report}{repro_hint}"));
+        print(&format!("{done}/{total}  {trial}: {report}{repro_hint}"));
         rows.entry(trial.bug).or_insert_with(|| SelftestRow::new(trial.bug)).add(&report);
         Ok(())
     });

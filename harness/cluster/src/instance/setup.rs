@@ -24,32 +24,30 @@ use super::{Footprint, Instance, disk_of, write_file};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct NodeSetup {
     pub(crate) name: String,
-    /// The node's directory.
+    /// The node's directory. It contains the data directory, and `files`, which maps file names to their contents.
     pub(crate) home: PathBuf,
     pub(crate) start: StartOptions,
-    /// Files to be written into the directory, by name.
     pub(crate) files: BTreeMap<String, String>,
     pub(crate) controls: FaultControls,
     /// Whether the plan skews clocks. Reading a skewable clock is slower than reading the system clock.
     pub(crate) has_clock_faults: bool,
     /// Whether the plan injects disk faults. Intercepting file operations slows them down.
     pub(crate) has_disk_faults: bool,
-    /// Whether all file operations are recorded, to enumerate crash states.
+    /// Whether all file operations are recorded, to compute each state in which a crash could leave the disk.
     pub(crate) records_disk: bool,
 }
 
 /// How clock and disk faults are injected into a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum FaultControls {
-    /// The server injects them itself. Its options `--clock` and `--disk-faults` name the control files.
+    /// The server injects them itself, as told by files that the harness names in `--clock` and `--disk-faults`.
     Options,
     /// The server is unmodified: a clock library is preloaded into it, and its data directory is on FUSE.
     Outside {
-        /// The server itself, not a shell that starts it.
+        /// The server's executable. It differs from `start.program` if a shell starts the server.
         program: PathBuf,
         /// Advice for the error message if `program` is not installed.
         remedy: String,
-        /// The server's client port.
         port: u16,
         /// `None`: the stop signal of the container image, or else SIGTERM.
         stop_signal: Option<StopSignal>,
@@ -70,6 +68,7 @@ impl Instance {
         }
         let data = DataDirectory::create(&home)
             .with_context(|| format!("failed to create {}", disk_of(&home).display()))?;
+        // The footprint tracks the files that the server writes, so it ignores those that the harness writes.
         let mut footprint =
             Footprint::new(home.canonicalize()?, rootfs.as_ref().map(Rootfs::overlay));
         for (file, text) in &files {
@@ -79,14 +78,14 @@ impl Instance {
         let clock = setup.has_clock_faults.then(|| create_clock(&home)).transpose()?;
         let fault_dir = has_disk_faults.then(|| home.join("disk-faults"));
         let namespace = network.as_ref().filter(|_| has_disk_faults);
-        let silence =
+        let packet_blocker =
             namespace.map(|netns| Silence::prepare(netns.as_fd()).map(Arc::new)).transpose()?;
         let mut instance = Instance {
             name,
             directory: home,
             start_options: start,
             network,
-            packet_blocker: silence,
+            packet_blocker,
             rootfs,
             clock,
             fault_dir,
@@ -119,7 +118,7 @@ impl Instance {
 
     /// Resets a stopped node to its state before the first start, and moves the directory `data` in as its data.
     pub fn reset(&mut self, data: &Path) -> Result<()> {
-        // The data is replaced next, but seeding also fills the image's volumes that are outside the data directory.
+        // The data directory is replaced next, but this call also fills the image's volumes that lie outside it.
         self.populate_new_disk()?;
         self.data.replace_with(data)?;
         (self.is_disk_new, self.assertions) = (false, None);

@@ -18,7 +18,7 @@ pub(crate) enum NodeRunner {
 }
 
 impl NodeRunner {
-    /// Executes a synchronous operation on files, clock or disk. `T` is the reply type that the variant documents.
+    /// Operates on the node's files, clock or disk, and blocks. Each `MachineRequest` documents its reply type `T`.
     pub(crate) fn request<T: DeserializeOwned>(&mut self, request: MachineRequest) -> Result<T> {
         let reply = match self {
             NodeRunner::Local(instance) => instance.handle_request(request),
@@ -27,14 +27,14 @@ impl NodeRunner {
         Ok(serde_json::from_value(reply?)?)
     }
 
-    /// Starts or signals the process, and awaits the effect. `T` is the reply type that the variant documents.
+    /// Starts or signals the process, and awaits the effect. Each `ProcessCommand` documents its reply type `T`.
     pub(crate) async fn control<T: DeserializeOwned>(
         &mut self,
-        order: ProcessCommand,
+        command: ProcessCommand,
     ) -> Result<T> {
         let reply = match self {
-            NodeRunner::Local(instance) => instance.execute(order).await,
-            NodeRunner::Remote(agent) => agent.call_node(NodeCall::Order(order)).await,
+            NodeRunner::Local(instance) => instance.execute(command).await,
+            NodeRunner::Remote(agent) => agent.call_node(NodeCall::Order(command)).await,
         };
         Ok(serde_json::from_value(reply?)?)
     }
@@ -62,7 +62,7 @@ impl NodeRunner {
         }
     }
 
-    /// Kills a process on this machine without waiting for its end.
+    /// Kills a local node's process without waiting for it to exit. Does nothing for a remote node.
     pub(crate) fn kill_without_wait(&mut self) {
         if let NodeRunner::Local(instance) = self {
             instance.kill_without_wait();

@@ -1,4 +1,4 @@
-//! Parses the options of a custom fault into its own type.
+//! Parses the options of a custom fault (one that a library user wrote in Rust) into the type that the user declared.
 //!
 //! Unknown keys are errors even if the type lacks `deny_unknown_fields`. The deserializer tracks the current key, so
 //! that an error can point to its line in the suite file.
@@ -16,23 +16,22 @@ pub(super) fn parse<T: DeserializeOwned>(
     options: &Options,
     path: &[PathSegment],
 ) -> ValidationResult<T> {
-    let mut parser = Parser { options, key: None };
+    let mut parser = Parser { options, current_key: None };
     T::deserialize(&mut parser).map_err(|error| {
-        let key = parser.key.map(PathSegment::from);
+        let key = parser.current_key.map(PathSegment::from);
         ValidationError::at(&[path, key.as_slice()].concat(), error.to_string())
     })
 }
 
 struct Parser<'de> {
     options: &'de Options,
-    /// The key that is being parsed.
-    key: Option<&'de str>,
+    current_key: Option<&'de str>,
 }
 
 impl Parser<'_> {
     fn refuse_unknown_keys(&mut self, known: &'static [&'static str]) -> Result<(), Error> {
-        self.key = self.options.keys().map(String::as_str).find(|key| !known.contains(key));
-        self.key.map_or(Ok(()), |key| Err(Error::unknown_field(key, known)))
+        self.current_key = self.options.keys().map(String::as_str).find(|key| !known.contains(key));
+        self.current_key.map_or(Ok(()), |key| Err(Error::unknown_field(key, known)))
     }
 }
 
@@ -43,7 +42,7 @@ impl<'de> Deserializer<'de> for &mut Parser<'de> {
         let mut entries = self.options.iter().map(|(key, value)| (key.as_str(), value));
         visitor.visit_map(MapDeserializer::new(std::iter::from_fn(|| {
             let entry = entries.next();
-            self.key = entry.map(|(key, _)| key);
+            self.current_key = entry.map(|(key, _)| key);
             entry
         })))
     }

@@ -1,7 +1,6 @@
-//! The policy of automatic scaling: limits, thresholds and times.
+//! The autoscaling policy, which says at what load a cluster gains or loses a node (a *member*).
 //!
-//! Each metric has two thresholds. The cluster grows above one and shrinks below the other, and nothing
-//! changes in between (hysteresis).
+//! Each metric has two thresholds. The cluster grows above one, shrinks below the other, and stays as it is in between.
 
 use std::time::Duration;
 
@@ -100,7 +99,6 @@ pub(super) enum ScalingMetric {
 }
 
 impl ScalingMetric {
-    /// Describes a value of this metric, such as `120 operations/s for each member`.
     pub(super) fn describe(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value:.0} operations/s for each member"),
@@ -110,7 +108,6 @@ impl ScalingMetric {
         }
     }
 
-    /// Formats a threshold of this metric, without the metric's name.
     pub(super) fn format_threshold(self, value: f64) -> String {
         match self {
             ScalingMetric::Operations => format!("{value}"),
@@ -122,18 +119,17 @@ impl ScalingMetric {
 }
 
 impl Policy {
-    /// Returns the current value and the thresholds of each metric that this policy watches.
     pub(super) fn gauges(&self, load: &ClusterLoad) -> Vec<Gauge> {
         let members = load.members as f64;
         // The factor by which each member's share of the load rises if one member leaves.
-        let rise = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
+        let share_factor = if load.members > 1 { members / (members - 1.0) } else { f64::INFINITY };
         let proportional = |metric, value: f64, thresholds: Option<Thresholds>| {
-            let after_shrink = if value > 0.0 { value * rise } else { 0.0 };
+            let after_shrink = if value > 0.0 { value * share_factor } else { 0.0 };
             thresholds.map(|thresholds| Gauge { metric, value, after_shrink, thresholds })
         };
         let p99 = self.p99.map(LatencyThresholds::in_seconds).map(|thresholds| {
             let value = load.p99.unwrap_or_default().as_secs_f64();
-            // How latency depends on the number of members is unknown.
+            // The latency with one member less cannot be predicted, so assume that it stays the same.
             Gauge { metric: ScalingMetric::P99, value, after_shrink: value, thresholds }
         });
         let operations = load.operations_per_second / members;

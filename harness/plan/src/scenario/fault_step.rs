@@ -27,7 +27,7 @@ pub(super) type RawStep = BTreeMap<String, BTreeMap<String, Value>>;
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(try_from = "RawStep")]
 pub struct FaultStep {
-    /// The fault, with placeholders for its times.
+    /// The fault. Its `at` is a dummy value, and so is its `lasting` unless `has_duration` is set.
     pub spec: Box<FaultSpec>,
     /// The name by which a later step stops the fault.
     pub label: String,
@@ -69,7 +69,7 @@ impl Serialize for FaultStep {
 }
 
 impl FaultStep {
-    /// Sets the label, also in the form that plans record.
+    /// Sets the label, also in `raw`, so that a saved plan has it.
     pub fn set_label(&mut self, label: String) {
         for keys in self.raw.values_mut() {
             keys.insert("as".to_owned(), json!(label));
@@ -87,13 +87,14 @@ impl FaultStep {
     }
 
     /// Replaces the selectors with node names if a replay could put one node on both sides of a link, as `groups:
-    /// [leader, n1]` does once n1 leads. A fault that leaves permanent corruption also gets fixed nodes.
+    /// [leader, n1]` does once n1 leads. It also does so for a fault that corrupts a node permanently.
     pub fn resolve_overlapping_selectors(
         &mut self,
         bindings: &NodeBindings,
         suite: &Suite,
     ) -> ValidationResult {
-        // There are three independent families: fixed nodes, `new-leader`, and positions such as `leader` or `others`.
+        // Selectors of different families may pick the same node. The families are fixed nodes (`None`), `new-leader`
+        // (`Some(true)`), and the other selectors that depend on state, such as `leader` or `others` (`Some(false)`).
         let selector_family = |text: &String| {
             Selector::parse(text).state().map(|state| state == NodeState::NewLeader)
         };
@@ -121,7 +122,7 @@ impl FaultStep {
         !selectors.is_empty() && are_fixed(&selectors)
     }
 
-    /// Returns the step's change of quorums or weights, if any. It depends on neither the round nor the seed.
+    /// Returns how the step changes quorum sizes or node weights, if it does. That is not random, so any seed will do.
     pub(crate) fn reconfiguration(&self, suite: &Suite) -> Option<Reconfiguration> {
         if !self.spec.has_tag(FaultTag::ChangesPlacement) {
             return None;

@@ -8,7 +8,7 @@ use results::UPGRADE_HELP;
 use super::locate::{PathSegment, locate};
 use super::{ValidationError, parser_error, store_options};
 
-/// For a longer source line, an error gives only the line number.
+/// A source line that is longer than this is not quoted. The error then gives only its position.
 const QUOTED_BYTES_MAX: usize = 2_000;
 
 /// Why a suite or a plan was refused.
@@ -32,6 +32,7 @@ impl SuiteError {
         let help = if indented_by_tab(text, line) {
             Some("indent with spaces: YAML does not allow tabs")
         } else {
+            // An unknown key or value may come from a newer release of schism.
             message.contains("unknown ").then_some(UPGRADE_HELP)
         };
         let (message, help) = (simplify_message(&message), help.map(str::to_owned));
@@ -40,6 +41,7 @@ impl SuiteError {
 
     /// Returns a semantic error: the YAML is well-formed, but `error` rejects one of its values.
     pub fn semantic(file: &str, text: &str, mut error: ValidationError) -> SuiteError {
+        // Options of the bundled store can be written in two places. Point to the one that this file uses.
         error.path = store_options::path_as_written(text, &error.path).unwrap_or(error.path);
         let (line, column) = nearest_position(text, &error.path);
         let (message, help) = (error.to_string(), error.help);
@@ -94,7 +96,6 @@ fn nearest_position(text: &str, path: &[PathSegment]) -> (usize, usize) {
     (0..=path.len()).rev().find_map(|length| locate(text, &path[..length])).unwrap_or((1, 1))
 }
 
-/// Returns the byte offset of a line and column, clamped to the text.
 fn byte_offset(text: &str, line: usize, column: usize) -> usize {
     let start: usize = text.split_inclusive('\n').take(line - 1).map(str::len).sum();
     let rest = text.get(start..).unwrap_or_default();

@@ -13,7 +13,7 @@ impl ClusterSpec {
         self.try_target().expect("a valid suite has a valid target")
     }
 
-    /// Returns the target of a suite that is not validated yet. An invalid node count is clamped.
+    /// Returns the target of a suite that may be invalid. The node count is clamped, because validation reports it.
     pub fn try_target(&self) -> ValidationResult<Arc<ResolvedTarget>> {
         self.resolved.resolve(self.target.as_ref(), self.node_names(self.nodes.clamp(1, NODES_MAX)))
     }
@@ -24,13 +24,13 @@ impl ClusterSpec {
         let Some(project) = self.project() else { return numbered() };
         let mut names = project.nodes();
         if self.spares > 0 {
-            // The last nodes are the spares, and only servers can join.
+            // The last names become the spares, which join the cluster later. Only servers can join, so sort them last.
             names.sort_by_key(|node| project.container(node).kind == compose::Kind::Server);
         }
         names
     }
 
-    /// Returns the keys under `target` in the suite itself, without inherited ones.
+    /// Returns the keys that the suite itself sets under `target`, not those inherited from a built-in target.
     pub fn target_overrides(&self) -> Description {
         self.target.as_ref().map_or_default(TargetSpec::description)
     }
@@ -53,7 +53,7 @@ impl ClusterSpec {
         self.target().supports(capability)
     }
 
-    /// Returns the target's name in messages.
+    /// Returns the name by which messages refer to the target.
     pub fn target_name(&self) -> String {
         self.target().info.name.clone()
     }
@@ -64,12 +64,13 @@ impl ClusterSpec {
         description.program.as_deref()
     }
 
-    /// Whether the harness needs partitions even without faults: to fence a primary, or to read a replica in isolation.
+    /// Whether the harness needs partitions even without faults. It uses them to isolate a former primary after a
+    /// failover, and to isolate a replica so that a read shows only that replica's own data.
     pub(crate) fn needs_partitions(&self) -> bool {
         let target = self.target();
-        let mut roles = target.info.groups.iter().filter_map(|group| group.ready_made);
+        let mut built_in_roles = target.info.groups.iter().filter_map(|group| group.ready_made);
         target.supports(Capability::Failover)
-            || roles.any(|role| role.has_promote_command)
+            || built_in_roles.any(|role| role.has_promote_command)
             || target.info.isolated_reads.is_some()
     }
 
@@ -78,14 +79,15 @@ impl ClusterSpec {
         self.settle.unwrap_or(true) && self.supports(Capability::FileOperations)
     }
 
-    /// Whether a run must show that tombstones were removed.
+    /// Whether a run must show that tombstones were removed ("reaped"), because the suite sets `reap-every`.
     pub fn must_reap_tombstones(&self) -> bool {
         self.reap_every.is_some() && self.supports(Capability::Placement)
     }
 }
 
 impl Suite {
-    /// Returns each replica set that elects no leader, so that the harness must promote its primary.
+    /// Returns each replica set that elects no leader, so that the harness must promote a new primary. Such a set
+    /// is the main cluster, or a *role* (named node group) that runs a built-in ("ready-made") target.
     pub fn failover_sets(&self) -> Vec<Vec<String>> {
         let main_set = self.cluster.supports(Capability::Failover).then(|| self.client_nodes());
         let mut roles = self.tested_groups();

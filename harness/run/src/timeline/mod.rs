@@ -2,6 +2,7 @@
 //! phase changes and of each fault's start and end. The timeline's clock pauses while its next step has to wait, for
 //! example for the first acknowledged update or for an election, so all later steps keep their spacing. After the last
 //! step, the clients continue until the cluster has been available for the length of `phases.recovery`.
+//! A *gap* is a recorded reason why the run proves less than intended. It usually makes the verdict Unknown.
 
 pub mod container_workloads;
 mod cpu_share;
@@ -39,11 +40,11 @@ use crate::timeline::scaling::Scaling;
 use crate::timeline::served_load::LoadPeriod;
 use crate::timeline::warm_up::WarmUp;
 
-/// Interval between two checks while a fault waits for operations or a scenario runs.
+/// Interval between two checks while a fault waits for a number of operations, or a fault script (scenario) runs.
 const FAST_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// A longer pause of the timeline is announced in the progress output.
 const SILENT_DELAY_MAX: Duration = Duration::from_secs(1);
-/// How many operations clients may add while the run is extended. This bounds the history if they have no rate limit.
+/// How many operations clients may add after the planned end. This bounds the history if they have no rate limit.
 const EXTRA_OPERATIONS_MAX: u64 = 200_000;
 
 struct TimelineRunner<'a, 'r> {
@@ -51,18 +52,18 @@ struct TimelineRunner<'a, 'r> {
     supervisor: &'a mut Supervisor<'r>,
     machine_load: &'a mut MachineLoad,
     leader_changes: &'a mut LeaderChanges,
-    /// When the clients started.
     start: Instant,
-    /// For how long the timeline has been paused in total.
     delay: Duration,
     last_poll: Option<Instant>,
     success_count: u64,
     last_success_at: Instant,
     timeline: Timeline,
     workers: Workers,
+    /// Tracks the requests that clients abandon on purpose, by disconnecting before the reply.
     abandonment: AbandonState,
     warm_up: WarmUp,
     recovery_gate: RecoveryGate,
+    /// Pauses in the faults that a workload's *test commands* (the user's Antithesis scripts) request.
     quiet_periods: QuietPeriods,
     /// `None` unless the suite scales the cluster with its load.
     scaling: Option<Scaling>,
@@ -71,28 +72,28 @@ struct TimelineRunner<'a, 'r> {
 /// Runs the clients and the timeline. Returns the workloads' generators, and the timer for `timeouts.recovery`.
 pub(crate) async fn run_timeline(
     supervisor: &mut Supervisor<'_>,
-    machine: &mut MachineLoad,
-    leaders: &mut LeaderChanges,
+    machine_load: &mut MachineLoad,
+    leader_changes: &mut LeaderChanges,
 ) -> Result<(Vec<SharedGenerator>, RecoveryTimer)> {
     let run @ RunContext { plan, clients, recorder, .. } = supervisor.run;
     let warm_up = WarmUp::watch(plan, recorder);
-    let gate = RecoveryGate::watch(plan, recorder);
+    let recovery_gate = RecoveryGate::watch(plan, recorder);
     run.availability.subscribe_to(recorder);
-    let quiet = QuietPeriods::listen(&clients.workloads)?;
+    let quiet_periods = QuietPeriods::listen(&clients.workloads)?;
     let abandonment = AbandonState::new(plan);
     let mut slots = create_slots(plan, clients, &abandonment).await;
     for slot in &mut slots {
         slot.paused_nodes = Some(supervisor.scheduler.paused_clients());
     }
-    let delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
+    let machine_delays = supervisor.cluster.watch_delays(run.directory.path()).await?;
     let (cpu_time_before, began) = (cpu_share::cpu_time(), recorder.clock().now());
     let start = Instant::now();
     let open_loops = OpenLoopSchedules::new(plan, start, recorder.clock())?;
     let mut runner = TimelineRunner {
         run,
         supervisor,
-        machine_load: machine,
-        leader_changes: leaders,
+        machine_load,
+        leader_changes,
         start,
         delay: Duration::ZERO,
         last_poll: None,
@@ -102,8 +103,8 @@ pub(crate) async fn run_timeline(
         workers: Workers::start(plan, clients, recorder, slots, start, &open_loops),
         abandonment,
         warm_up,
-        recovery_gate: gate,
-        quiet_periods: quiet,
+        recovery_gate,
+        quiet_periods,
         scaling: Scaling::from_plan(plan),
     };
     let result = runner.run_steps().await;
@@ -122,28 +123,27 @@ pub(crate) async fn run_timeline(
     run.begin_phase(Phase::Over.name())?;
     let (end, period) = (Instant::now(), began..recorder.clock().now());
     let generators = runner.stop().await?;
-    // Only the time that clients have waited in vain counts against `timeouts.recovery`.
+    // `timeouts.recovery` restarts if the cluster has recovered. Otherwise it runs on, minus the time to stop clients.
     if has_recovered {
         timer = RecoveryTimer::start(supervisor);
     } else {
         timer.exclude_time(end);
     }
     open_loops.finish(plan, end).await.iter().try_for_each(|note| recorder.record_note(note))?;
-    machine.record(delays.finish().await?, recorder)?;
+    machine_load.record(machine_delays.finish().await?, recorder)?;
     let is_available = has_recovered && plan.suite.expects_recovery();
     let recovery = if is_available { plan.suite.phases.recovery } else { Duration::ZERO };
-    let was_crowded_out = cpu_share::was_crowded_out(machine.period, cpu_time_before);
-    LoadPeriod { period, recovery, stalls: machine.period, was_crowded_out }
-        .record_gaps(plan, recorder)?;
+    // Record a gap if too few operations succeeded. "Crowded out" means that other programs took the CPU.
+    let stalls = machine_load.period;
+    let was_crowded_out = cpu_share::was_crowded_out(stalls, cpu_time_before);
+    LoadPeriod { period, recovery, stalls, was_crowded_out }.record_gaps(plan, recorder)?;
+    // Measuring fails if the packet counters prove that the suite's emulated LAN or WAN was not applied.
+    let mut packet_counters = || supervisor.cluster.links().packet_counters();
     if let Some(lan) = plan.suite.lan() {
-        fault::measure_wan(&lan, &supervisor.cluster.links().packet_counters())
-            .context("`cluster.lan`")?;
+        fault::measure_wan(&lan, &packet_counters()).context("`cluster.lan`")?;
     }
     if let Some(wan) = plan.suite.wan() {
-        recorder.record_note(&fault::measure_wan(
-            &wan,
-            &supervisor.cluster.links().packet_counters(),
-        )?)?;
+        recorder.record_note(&fault::measure_wan(&wan, &packet_counters())?)?;
     }
     Ok((generators, timer))
 }
@@ -156,7 +156,6 @@ impl<'r> TimelineRunner<'_, 'r> {
         self.supervisor.cluster.supervise_during(self.workers.finish()).await?
     }
 
-    /// Whether the clients may work for longer than planned.
     fn may_extend(&self) -> bool {
         let suite = &self.run.plan.suite;
         // The `liveness` checker has its own deadline, which a success during an extension would wrongly satisfy.

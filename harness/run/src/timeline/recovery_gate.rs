@@ -1,6 +1,6 @@
-//! Holds back the next fault, and the end of the run, until it is known whether the application recovered from the
+//! Delays the next fault, and the end of the run, until it is known whether the tested application recovered from the
 //! previous fault. Otherwise a fault that restarts the application could hide that it never reconnected to its
-//! database. Only workloads with a `RecoveryTracker`, which follows their requests after each fault, close this gate.
+//! database. This applies only to workloads with a `RecoveryTracker`, which watches whether requests succeed again.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -14,7 +14,6 @@ use crate::lock;
 
 pub(crate) struct RecoveryGate {
     trackers: Vec<Arc<Mutex<RecoveryTracker>>>,
-    /// The longest request timeout of the tracked workloads.
     request_timeout: Duration,
 }
 
@@ -33,8 +32,8 @@ impl RecoveryGate {
         gate
     }
 
-    /// Whether a step that was planned for `waited` ago must wait longer: a tracker has seen neither a recovery nor an
-    /// outage yet ("is undecided"), and the time that it may need for that has not passed.
+    /// Whether the next fault or phase, which is already delayed by `waited`, must wait longer. It must while a tracker
+    /// has seen neither a recovery nor a lasting outage, but at most for the time that the tracker needs to decide.
     pub(crate) fn is_closed(&self, waited: Duration) -> bool {
         self.trackers.iter().any(|tracker| {
             let tracker = lock(tracker);

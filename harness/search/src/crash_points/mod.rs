@@ -1,7 +1,8 @@
 //! `schism crash-points`: crashes a server at each of its file operations, and checks that it recovers.
 //!
-//! A single node runs once on a recording disk, and the crate `crash` restarts it on each state that a crash could have
-//! left. The other nodes of a cluster cannot be rewound, so there each state needs a [`live`] run.
+//! A single node runs once while its file operations are recorded. The crate `crash` then computes each disk state that
+//! a crash could have left, and restarts the node on it. That does not work in a cluster, whose other nodes cannot be
+//! rewound to the moment of the crash. There, [`live`] runs the whole cluster again for each state.
 
 pub mod live;
 

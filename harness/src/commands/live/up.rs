@@ -1,8 +1,8 @@
 //! `schism up`: starts a cluster, runs the user's command or shell in its network, and checks the run when that command
-//! exits. In this *session*, the user injects faults with `schism ctl`. They are saved as a replayable suite.
+//! exits. During this *session* the user injects faults with `schism ctl`, which are saved as a replayable suite.
 //!
-//! The process forks. The child is the harness of an ordinary run. The parent keeps the terminal, and is a client of
-//! the control socket like `schism exec`, except that it ends the session.
+//! The process forks. The child runs the cluster as in an ordinary test, and listens on a Unix *control socket*. The
+//! parent keeps the terminal, runs the user's command, and then tells the child over that socket to end the session.
 
 use std::ffi::OsString;
 use std::os::fd::AsFd;
@@ -89,14 +89,13 @@ pub(crate) struct UpArguments {
     result: ResultOptions,
 }
 
-/// Faults for which a server must start in a special way.
+/// Faults that must be prepared when a server starts: with a preloaded clock library, or a FUSE data directory.
 #[derive(Clone, Copy, Debug, PartialEq, ValueEnum)]
 enum FaultPreparation {
     Clock,
     Disk,
 }
 
-/// A session that is about to start.
 struct PendingSession<'a> {
     arguments: &'a UpArguments,
     /// The suite to which the session's faults are added when it is saved. It keeps its workloads even if none runs.
@@ -114,9 +113,9 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         let sockets = SocketDirectory::open().map_err(Failure::usage)?;
         let (name, listener) =
             sockets.bind(arguments.name.as_deref(), &suite.suite).map_err(Failure::usage)?;
-        let without_steps =
+        let plan_without_faults =
             Plan::resolve(LiveRecording::default().to_suite(&plan.suite), plan.seed);
-        let directory = create_run_dir(&without_steps, &arguments.runs, reporter)?;
+        let directory = create_run_dir(&plan_without_faults, &arguments.runs, reporter)?;
         let session = PendingSession { arguments, suite, plan, directory };
         let Some(harness) = Background::fork().map_err(Failure::harness)? else {
             return session.run_harness(listener, reporter);
@@ -125,7 +124,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
         let client = ControlClient { sockets, name };
         session.run_command(&client, &harness);
         let code = harness.wait().map_err(Failure::harness)?;
-        // Listing the clusters removes this one's stale socket. After an error, a later listing does.
+        // `running` deletes stale sockets, such as this session's. If it fails, the next call deletes the socket.
         let _ = client.sockets.running();
         // The child process has already written the result, so the parent must not write another.
         std::process::exit(code)
@@ -133,6 +132,7 @@ pub(crate) fn up(arguments: &UpArguments) -> Result<u8, Failure> {
 }
 
 impl UpArguments {
+    /// Returns the suite to save, and the plan to run. The plan has workloads only if the user wants them to run.
     fn resolve(&self, seed: u64) -> Result<(Suite, Plan)> {
         let mut suite = source::load_suite(&self.sources, &self.variables.values())?;
         suite.waive.extend_from_slice(&self.waive.waivers);
@@ -140,7 +140,7 @@ impl UpArguments {
         ensure!(!self.workload || !suite.workloads.is_empty(), "{source} has no workload");
         let wants_workload = self.workload || !(self.no_workload || source::is_target(source));
         let running_suite = if wants_workload && !suite.workloads.is_empty() {
-            source::prefix_keyspaces(&mut suite)?;
+            source::prefix_keyspaces(&mut suite)?; // Keeps the workloads' keys apart from the user's own.
             suite.clone()
         } else {
             let mut idle = Suite { workloads: Vec::new(), must_recover: false, ..suite.clone() };
@@ -157,7 +157,6 @@ impl UpArguments {
         Ok((suite, Plan::live(&running_suite, seed, self.fault_tags(&running_suite))))
     }
 
-    /// Returns the tags of the faults for which the cluster must be prepared.
     fn fault_tags(&self, suite: &Suite) -> Vec<FaultTag> {
         let mut tags = vec![FaultTag::CutsLinks, FaultTag::ChangesMembers];
         if !self.without.contains(&FaultPreparation::Clock) {

@@ -4,8 +4,8 @@
 //! DIR/<path of a history>.snap      DIR/<suite>/seed-<seed>.snap
 //! ```
 //!
-//! A snapshot is *left over* if the command checks a whole directory or seed range, and no history or seed matches it.
-//! That fails the command. The file is never deleted, because another command may still use it.
+//! If the command checks a whole directory or seed range, a snapshot that matches no history or seed is a *leftover*.
+//! A leftover fails the command, but is never deleted, because another command may still use it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -94,18 +94,21 @@ impl SnapshotDirectory<'_> {
                 codes.push(exit_code(Verdict::Invalid));
             }
         }
+        // The lowest non-zero exit code is the worst result: 1 (invalid) outranks 2 (unknown).
         Ok(codes.into_iter().filter(|code| *code != 0).min().unwrap_or(0))
     }
 
-    /// Returns the directory for the `snapshots` of the histories in `root`. Usually that is `DIR`. But if `DIR`
-    /// mirrors an ancestor of `root`, it is the matching subdirectory: `snapshots/etcd` for `histories/etcd`.
+    /// Returns the directory for the `snapshots` of the histories in `root`. Usually that is `DIR`. But if `DIR` was
+    /// written for all of `histories/`, and only `histories/etcd` is checked now, it is `DIR/etcd`.
     fn snapshot_directory(self, root: &Path, snapshots: &[PathBuf]) -> PathBuf {
         let absolute = Path::new(".").join(root).canonicalize().unwrap_or_default();
         let names: Vec<_> = absolute.iter().skip(1).collect();
-        // The candidates are `DIR` plus each suffix of `root`'s path, unless a subdirectory of `root` maps there too.
+        // For `/a/b`, try `DIR/a/b` and `DIR/b`. Skip `DIR/b` if `/a/b/b` exists, whose snapshots belong there.
         let starts = (0..names.len()).filter(|start| !root.join(names[*start]).exists());
-        let mut dirs = starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
-        let dir = dirs.clone().find(|dir| snapshots.iter().any(|name| dir.join(name).is_file()));
+        let mut candidates =
+            starts.map(|start| self.path.join(PathBuf::from_iter(&names[start..])));
+        let existing =
+            candidates.clone().find(|dir| snapshots.iter().any(|name| dir.join(name).is_file()));
         // A new history directory has no snapshots yet, so the location of its siblings' snapshots decides.
         let entries = absolute.parent().and_then(|dir| dir.read_dir().ok()).into_iter().flatten();
         let siblings = entries.flatten().filter(|entry| entry.path().is_dir());
@@ -114,7 +117,7 @@ impl SnapshotDirectory<'_> {
         let is_new = !snapshots.iter().any(|name| self.path.join(name).is_file());
         let has_sibling =
             |dir: &PathBuf| siblings.iter().any(|name| dir.with_file_name(name).is_dir());
-        let dir = dir.or_else(|| dirs.find(|dir| is_new && has_sibling(dir)));
+        let dir = existing.or_else(|| candidates.find(|dir| is_new && has_sibling(dir)));
         dir.unwrap_or_else(|| self.path.to_owned())
     }
 
@@ -124,8 +127,8 @@ impl SnapshotDirectory<'_> {
 
     /// Sets the status of a batch's `run` by whether it matches its snapshot. Skips unknown and interrupted runs.
     pub(crate) fn compare_run(self, run: &mut Run) -> anyhow::Result<()> {
-        let is_decided = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
-        let results = run.directory.as_deref().filter(|_| is_decided).and_then(read_results);
+        let has_verdict = matches!(run.status, Status::Valid | Status::Known | Status::Invalid);
+        let results = run.directory.as_deref().filter(|_| has_verdict).and_then(read_results);
         let Some((summary, findings)) = results.filter(|result| !result.0.run.interrupted) else {
             return Ok(());
         };
@@ -191,12 +194,10 @@ impl SnapshotDirectory<'_> {
     }
 }
 
-/// Returns the seed, if `snapshot` is named like that of a run.
 fn seed_of(snapshot: &Path) -> Option<u64> {
     snapshot.file_stem()?.to_str()?.strip_prefix("seed-")?.parse().ok()
 }
 
-/// Whether `path` is a link to one of its own ancestors.
 fn is_symlink_cycle(path: &Path) -> bool {
     let target = path.canonicalize().ok().filter(|_| path.is_symlink());
     let mut ancestors =

@@ -1,7 +1,7 @@
 //! `schism matrix`: tests the harness against a grid of configurations and faults whose verdicts are known in theory.
 //!
-//! Each cell predicts which properties hold and which are violated, and is run with new seeds until that is confirmed
-//! or refuted. This reveals both missed violations and false alarms. The default table is `ci/suites/matrix.yaml`.
+//! A *cell* is one configuration under one kind of fault. It predicts which properties hold and which are violated, and
+//! runs with new seeds until that is confirmed or refuted. This reveals both missed violations and false alarms.
 
 mod text;
 
@@ -16,7 +16,7 @@ pub use self::text::{describe_mismatches, render};
 use super::prediction::Prediction;
 use super::{CellTally, Grid};
 
-/// The table embedded in the binary.
+/// The YAML of the grid that is used if the user names none.
 pub const DEFAULT_TABLE: &str = include_str!("../../../../ci/suites/matrix.yaml");
 
 /// Runs the cells of `grid` at `indexes`, and calls `print` with a line for each. Returns the results of
@@ -30,11 +30,8 @@ pub fn run_cells<'g>(
     let mut tallies = BTreeMap::new();
     let work = |&index: &usize| {
         let cell = &grid.cells[index];
-        search.run_until_done(
-            &cell.suite,
-            &cell.write_suite(&search.runs_dir)?,
-            CellTally::new(cell),
-        )
+        let suite_file = cell.write_suite(&search.runs_dir)?;
+        search.run_until_done(&cell.suite, &suite_file, CellTally::new(cell))
     };
     let result = search.executor.for_each(indexes.iter().copied(), work, |index, tally| {
         print(&format!("{}/{}  {}", tallies.len() + 1, indexes.len(), text::progress_line(&tally)));
@@ -45,7 +42,7 @@ pub fn run_cells<'g>(
 }
 
 impl CellTally<'_> {
-    /// Returns whether the runs agree with all predictions of the cell.
+    /// Returns `Valid` if the runs confirm all predictions of the cell, `Invalid` if they refute one, else `Unknown`.
     pub fn agreement(&self) -> Verdict {
         Verdict::worst(self.cell.predictions.iter().map(|it| self.agreement_with(it)))
     }
@@ -64,7 +61,7 @@ impl CellTally<'_> {
 }
 
 impl SearchProgress for CellTally<'_> {
-    /// A property that should hold is tested with the seeds of `search`. A violation is sought until the timeout.
+    /// A property that should hold gets one run per seed. One that should be violated runs until it is, or time is up.
     fn next_run(&self, search: &SeedSearch) -> Option<NextRun> {
         let runs = self.run_count();
         let needs_run = |prediction: &Prediction| {
@@ -87,6 +84,7 @@ impl SearchProgress for CellTally<'_> {
         self.agreement() == Verdict::Valid
     }
 
+    /// Whether a property that should hold was violated, which no further run can undo.
     fn is_conclusive(&self) -> bool {
         self.cell.predictions.iter().any(|it| it.holds() && self.is_violated(it))
     }

@@ -1,8 +1,8 @@
-//! Checks that the connected majority of each node group has exactly one leader.
+//! Checks that each node group has exactly one leader in its *connected majority*: nodes that can reach each other.
 //!
 //! If the last known roles show no leader or several, an [`UnsettledPeriod`] begins, and the nodes are polled until
-//! exactly one leads. A period that outlasts `must-elect-within` is a violation. Without that key, lasting concurrent
-//! leaders are only a *gap*, which makes the verdict Unknown, because some systems have several leaders by design.
+//! exactly one leads. A period longer than the suite's `must-elect-within` (the *deadline*) is a violation. Without a
+//! deadline, several leaders only make the verdict Unknown (a *gap*), because some systems have them by design.
 
 mod majority;
 mod suspicion;
@@ -22,7 +22,8 @@ use crate::history::recorder::Recorder;
 use crate::millis;
 use crate::nemesis::FaultScheduler;
 
-/// A run waits for an election for at most this multiple of the deadline, which leaves room for machine stalls.
+/// A run waits for an election for at most this multiple of the deadline. It must wait longer than the deadline,
+/// because *stalls*, in which this machine is too busy to run the nodes, do not count against it.
 const DEADLINES_MAX: u32 = 4;
 
 pub(crate) struct ElectionWatch {
@@ -32,7 +33,6 @@ pub(crate) struct ElectionWatch {
     multiple_leaders_max: Duration,
     /// The groups in which a leader was ever seen. Other groups may need none, or their `leader` check may be broken.
     groups_with_leader: BTreeSet<String>,
-    /// The periods in progress, by the name of the node group.
     unsettled_periods: BTreeMap<String, UnsettledPeriod>,
     has_missed_deadline: bool,
 }
@@ -83,7 +83,7 @@ impl ElectionWatch {
         Ok(())
     }
 
-    /// Whether a connected majority has yet to settle on one leader.
+    /// Whether a connected majority has yet to settle on one leader. Leaders of different shards do not conflict.
     pub(crate) fn is_pending(&self) -> bool {
         self.unsettled_periods.values().any(|period| !period.has_separate_shards())
     }
@@ -111,7 +111,7 @@ impl ElectionWatch {
         self.record_open_periods()?;
         match self.deadline {
             None if suite.must_elect_within.is_none() => Ok(()),
-            // A suite like this is refused, but an exploration or shrinking can derive such a plan.
+            // The key is set but cannot apply. Validation rejects that, but `explore` and `shrink` can produce it.
             None => self.recorder.record_unchecked(
                 "elections: `must-elect-within` needs a `leader` check, several nodes and no \
                  `client-partition`",

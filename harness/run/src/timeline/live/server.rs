@@ -1,4 +1,5 @@
-//! Accepts connections on the control socket of an interactive session. Each gets a task, so none can block another.
+//! Serves the Unix socket through which `schism ctl` controls a cluster that `schism up` started. A connection carries
+//! one request and one reply, each a line of JSON. Every connection has its own task, so none can block another.
 
 use anyhow::Result;
 use cluster::tasks::JoinSet;
@@ -27,7 +28,7 @@ pub(super) fn listen(
         loop {
             match listener.accept().await {
                 Ok((stream, _)) => connections.spawn(serve(stream, sender.clone())),
-                // File descriptors may be available again later.
+                // `accept` fails if the process is out of file descriptors, so wait and retry.
                 Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
             }
             while connections.try_join_next().is_some() {}
@@ -49,10 +50,10 @@ async fn serve(stream: UnixStream, calls: UnboundedSender<ControlCall>) -> Optio
     }
     let reply = tokio::select! {
         reply = receiver => reply.ok()?,
-        _ = stream.read_u8() => return None,
+        _ = stream.read_u8() => return None, // The client sends nothing more, so it has disconnected.
     };
-    let line = serde_json::to_string(&reply).ok()? + "\n";
-    stream.write_all(line.as_bytes()).await.ok()?;
+    let reply_line = serde_json::to_string(&reply).ok()? + "\n";
+    stream.write_all(reply_line.as_bytes()).await.ok()?;
     stream.read_u8().await.ok().map(drop)
 }
 

@@ -13,14 +13,15 @@ use workloads::{Datatype, Variation};
 
 use super::Choices;
 
-/// Requests per second of a workload without a rate. Many more would leave no CPU for other runs.
+/// Requests per second for a workload that sets no rate. A much higher rate would starve concurrent runs of CPU.
 const DEFAULT_RATE: f64 = 400.0;
-/// The share of updates whose client disconnects before the reply. They are indeterminate, so more would weaken checks.
+/// The share of updates whose client disconnects before the reply. Their outcome is unknown, which weakens checks.
 const ABANDON_RATIO: f64 = 0.05;
 /// Limits the rate of abandoned requests, because each may require starting a new client process.
 const ABANDONED_PER_SECOND_MAX: f64 = 2.0;
 
-/// Rejects a suite in which a workload has only availability properties, which explorations do not check.
+/// Rejects a suite in which a workload checks only *deadlines*, such as "answers within 5 s". An exploration would have
+/// nothing to check: it drops deadlines, because they hold only under the suite's own faults and load.
 pub(super) fn validate(suite: &Suite) -> Result<()> {
     for load in suite.workloads.iter().chain(&suite.explore_workloads) {
         let workload = load.workload.build();
@@ -46,9 +47,10 @@ pub(super) fn is_leaderless(suite: &Suite) -> bool {
     suite.cluster.nodes > 1 && lacks(Capability::Leader) && lacks(Capability::Placement)
 }
 
-/// Randomizes the parameters of all workloads of `suite`, in ways that keep their properties valid.
+/// Randomizes the parameters of all workloads of `suite`, without changing which properties must hold.
 pub fn vary(suite: &mut Suite, choices: &mut Choices) {
     let target = suite.cluster.target();
+    // Some servers have several client protocols with the same guarantees. Pick one of them.
     let equivalents = target.info.protocol.as_ref().map_or(&[][..], |client| client.equivalents());
     if let Some(target) = suite.cluster.target.as_mut().filter(|_| !equivalents.is_empty()) {
         let options = equivalents
@@ -63,8 +65,8 @@ pub fn vary(suite: &mut Suite, choices: &mut Choices) {
         let is_per_node = load.placement == Placement::PerNode;
         let clients_min =
             if is_per_node { load.clients.min(suite.cluster.nodes as u32) } else { 1 };
-        let has_keyspaces = target.supports(Capability::Placement);
-        vary_workload(load, has_keyspaces, adds_deletes, suite.phases.warm_up, choices);
+        let has_placement = target.supports(Capability::Placement);
+        vary_workload(load, has_placement, adds_deletes, suite.phases.warm_up, choices);
         load.clients = load.clients.max(clients_min);
     }
 }
@@ -81,9 +83,10 @@ pub(super) fn abandon_requests(suite: &mut Suite, choices: &mut Choices) {
     }
 }
 
+/// `has_placement` says that the target reports which nodes hold a key, as the bundled store does.
 fn vary_workload(
     load: &mut Load,
-    has_keyspaces: bool,
+    has_placement: bool,
     adds_deletes: bool,
     warm_up: Duration,
     choices: &mut Choices,
@@ -93,14 +96,14 @@ fn vary_workload(
     let mut choose =
         |choice: &str, labels: &[String]| choices.choose(&name(choice), labels.iter().zip(0..));
     let mut variation = Variation::new(&mut choose);
-    variation.has_long_lived_keys = has_keyspaces;
-    variation.has_long_values = has_keyspaces;
-    variation.has_causal_contexts = has_keyspaces;
+    variation.has_long_lived_keys = has_placement;
+    variation.has_long_values = has_placement;
+    variation.has_causal_contexts = has_placement;
     variation.adds_deletes = adds_deletes;
     load.workload.vary(&mut variation);
     let Variation { requests, is_searched, keeps_clients: false, .. } = variation else { return };
     // A few clients are soon all blocked on a partitioned node. But 40 are too many for a linearizability search.
-    let many_clients = (has_keyspaces && !is_searched).then_some(40);
+    let many_clients = (has_placement && !is_searched).then_some(40);
     load.clients = choices.one_of(&name("clients"), [3, 7, 14].into_iter().chain(many_clients));
     let base_rate =
         load.rate.as_ref().map_or(DEFAULT_RATE / requests, |rate| rate.highest_since(warm_up));
@@ -108,7 +111,7 @@ fn vary_workload(
     load.rate = Some(Rate::Constant((base_rate * factor).clamp(1.0, OPEN_LOOP_RATE_MAX)));
     // Operations that are evenly spaced hardly ever overlap.
     load.arrivals = Some(ArrivalProcess::Poisson);
-    let may_pin_clients = has_keyspaces && load.placement == Placement::Any;
+    let may_pin_clients = has_placement && load.placement == Placement::Any;
     if may_pin_clients && choices.one_in(&name("clients stay with a node"), 2) {
         load.placement = Placement::PerNode;
     }

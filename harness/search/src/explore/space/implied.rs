@@ -1,8 +1,8 @@
 //! Derives further faults that `schism explore` may inject into a user's suite (`original`). Fault A implies fault B if
 //! a server that tolerates A must also tolerate B, so that a violation under B is still a real bug. Tolerating any
 //! partition implies tolerating delayed packets and paused peers. Tolerating a kill at any time implies tolerating one
-//! at a file operation. No other fault implies data loss. A fault on named nodes implies nothing, but one on the leader
-//! does, because any node may lead.
+//! at a file operation. A fault that destroys data is implied only by a fault of its own kind. A fault on named nodes
+//! implies nothing, because other nodes may not tolerate it. One on the leader does, because any node may lead.
 
 use std::cmp::Reverse;
 
@@ -17,8 +17,8 @@ use serde_json::json;
 use super::faults::{self, FaultCandidate};
 use super::{Choices, SearchSpace, clients, parse_entry};
 
-/// Returns the faults of `original`, some replaced by one that they imply, and the target's admin commands. Adding
-/// implied faults instead of replacing would take down more nodes at once than `original` does.
+/// Returns the faults that `suite`, a generated variant of `original`, may use: those of `original`, and the target's
+/// admin commands. Some are replaced by a fault that they imply, because injecting both could take down too many nodes.
 pub(super) fn draw_candidates(
     space: &SearchSpace,
     original: &Suite,
@@ -28,7 +28,7 @@ pub(super) fn draw_candidates(
     let mut candidates = faults::from_suite(original);
     let is_leaderless = clients::is_leaderless(suite);
     for FaultCandidate { spec, .. } in candidates.iter_mut().filter(|_| is_leaderless) {
-        // A fault late in a long suite would leave most of the run idle.
+        // A one-time fault that starts after the variant's fault phase would leave the run idle, so move it earlier.
         let timing = spec.timing();
         if timing.every.is_none() && timing.at > Some(suite.phases.faults) {
             spec.set_timing(faults::once(suite.phases.faults / 5, timing.lasting));
@@ -36,13 +36,14 @@ pub(super) fn draw_candidates(
     }
     let numbered = candidates.iter_mut().enumerate();
     for (index, candidate) in numbered.filter(|(_, own)| own.spec.targets_random_nodes()) {
-        let alone = Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
+        let suite_with_only_this =
+            Suite { faults: vec![candidate.spec.clone()], ..original.clone() };
         let mut implied = faults::catalogue();
         implied.retain(|other| {
             other.spec.kind() != candidate.spec.kind()
                 && other.spec.timing().every.is_some()
                 && !space.lacks_fuse_for(suite, &other.spec)
-                && is_implied(&other.spec, &alone)
+                && is_implied(&other.spec, &suite_with_only_this)
                 && faults::can_add(suite, &other.spec)
         });
         if !implied.is_empty() && choices.one_in(&format!("a fault is replaced#{index}"), 3) {
@@ -127,11 +128,11 @@ fn may_hit_any_node(fault: &FaultSpec, original: &Suite) -> bool {
     fault.targets_random_nodes()
         || fault.changes_members() && selectors.is_empty()
         || selectors.iter().any(|selector| selector == "first" || selector == "all")
-        // Another role, such as a cache, may have no leader and survive no crash.
+        // With several node groups, `leader` says nothing about a group without a leader, such as a cache.
         || selectors.iter().any(|selector| selector == "leader") && original.tested_groups().len() == 1
 }
 
-/// Returns how much of the whole cluster `fault` hits at once. Its `at-once` option is relative to its `nodes`.
+/// Returns how much of the whole cluster `fault` hits at once. Its own `at-once` counts only among its `nodes`.
 fn blast_radius(fault: &FaultSpec) -> AtOnce {
     let CommonOptions { nodes, at_once, .. } = fault.common();
     let selects = |selector: &str| nodes.iter().any(|word| word == selector);

@@ -1,5 +1,7 @@
 //! Handles the `schism ctl` calls that start and heal faults in a live cluster. Each accepted call is appended as a
-//! step to the session's scenario (`self.round`). A fault has a *label*, and consists of *acts* (single injections).
+//! step to a *scenario* (a fault script, in `self.round`), so that the session can be replayed. A fault has a *label*
+//! by which the user heals it, and consists of *acts* (single injections). *Bindings* map selectors such as `leader`
+//! to nodes. A handler that returns `CallState::Waiting` is called again later.
 
 use std::fmt::Display;
 
@@ -24,7 +26,6 @@ use crate::nemesis::scenario::round::{StepFault, are_conflicting};
 type Filter<'a> = &'a dyn Fn(&StepFault) -> bool;
 
 impl LiveScenario {
-    /// Describes the active faults.
     pub(crate) fn describe_active(&self, scheduler: &FaultScheduler) -> ControlAnswer {
         self.describe("", &|_| true, scheduler)
     }
@@ -42,7 +43,8 @@ impl LiveScenario {
         let steps =
             [&self.round.scenario.steps[..], &[ScenarioStep::Start(fault.clone())]].concat();
         validate_across_steps(&steps, &bindings, &cx.cluster.plan.suite)?;
-        // Dry-run the step. Its random choices depend on the steps recorded first: `sleep`, and maybe `await: leader`.
+        // Check the acts before anything is recorded. Their random choices depend on the step's index, so count the
+        // steps that will be recorded before it: a `sleep`, and an `await: leader` if the bindings are new.
         let steps_before = 1 + usize::from(new_bindings.is_some());
         let acts = self.round.preview_acts(&fault, &bindings, steps_before, &cx.cluster.plan.suite);
         for act in acts? {
@@ -185,7 +187,6 @@ impl LiveScenario {
         self.stop(&delayed, cx).await
     }
 
-    /// Returns `fault` with a label that no active fault has.
     fn with_unique_label(&self, fault: &FaultStep) -> Result<FaultStep> {
         let mut fault = fault.clone();
         if fault.label == fault.spec.kind() {
