@@ -1,6 +1,6 @@
 //! Executes many test runs, each in a child process, and records their results.
 //!
-//! [`executor`] runs them concurrently. [`runs`] has batches (suites × seeds), which CI jobs can split and merge.
+//! [`executor`] runs them concurrently. [`runs`] defines a *batch*, which runs each suite with each seed.
 
 pub mod confidence;
 pub mod executor;
@@ -22,12 +22,12 @@ use serde::de::DeserializeOwned;
 pub use self::outcome::{RunOutcome, anomaly_kinds};
 pub use self::seeds::Seeds;
 
-/// Writes a suite or a plan to `path`, and creates its directory.
+/// Writes a suite or a plan to `path`, with references in place of secrets. Creates the parent directory.
 pub fn write_yaml(value: &impl Serialize, path: &Path) -> Result<()> {
     write_text(&references::to_yaml(value)?, path)
 }
 
-/// Writes `text` to `path`, and creates its directory.
+/// Writes `text` to `path`. Creates the parent directory.
 pub fn write_text(text: &str, path: &Path) -> Result<()> {
     let write = || {
         fs::create_dir_all(path.parent().unwrap_or(Path::new(".")))?;
@@ -43,7 +43,7 @@ pub fn read_plan(path: &Path) -> Result<Plan> {
     Ok(Plan::parse(&name, &text)?)
 }
 
-/// Returns the path of this process's output directory below `runs`, named after the time and the process ID.
+/// Returns the path `runs/TIME-PID`, for this process's output. It does not create the directory.
 pub fn timestamped_dir(runs: &Path) -> PathBuf {
     let now = jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ");
     runs.join(format!("{now}-{}", std::process::id()))
@@ -56,6 +56,6 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
     serde_json::from_slice(&text).with_context(|| format!("{} is corrupted", path.display()))
 }
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` registers the targets and faults by name, which tests need in order to parse suites.
 #[cfg(test)]
 use harness as _;

@@ -1,12 +1,12 @@
 //! Benchmarks: their files ([`definition`]), the load generator ([`runner`]), and comparisons of results ([`compare`]).
 //!
-//! A benchmark starts its cluster as a test run does, but records no history, which would cost more than a fast server
-//! needs for an operation. Its faults are injected by a test run without workloads, alongside the load generator.
+//! A benchmark starts its cluster as a test run does. It records no history, because recording an operation takes
+//! longer than a fast server needs to execute it. To inject faults, it starts a test run that has no clients.
 
 pub mod compare;
 pub mod definition;
 pub mod runner;
 
-// Fills the registry, so that tests can parse suites.
+// Linking `harness` registers the targets and faults by name, which tests need in order to parse suites.
 #[cfg(test)]
 use harness as _;

@@ -1,4 +1,4 @@
-//! Implements [`Target`] for the bundled store: its capabilities, how a node is started, and how its state is queried.
+//! Implements [`Target`] for the bundled store, the Dynamo-style database that ships with schism.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,11 +28,11 @@ use crate::clients::StoreDriver;
 use crate::control::{self, BackgroundWork};
 use crate::{config, validate};
 
-/// The client port under `schism up`, so that `redis-cli -h n1` finds it.
+/// The client port when `schism up` starts a cluster for manual use. It is the default port of `redis-cli`.
 const REDIS_PORT: u16 = 6379;
 /// The time within which a failed peer is marked down: it is pinged after 150 ms of silence, and has 500 ms to reply.
 const FAILURE_DETECTION_TIMEOUT: Duration = Duration::from_millis(750);
-/// The request rate of `schism sweep` in operations per second, shared by all configurations that it compares.
+/// The operations per second with which `schism sweep` loads every configuration that it compares.
 const SWEEP_RATE: u32 = 900;
 /// The capability to crash a node at a named point in its code.
 pub(crate) const CRASH_POINTS: Capability = Capability::Custom("named crash points");
@@ -82,10 +82,11 @@ impl Target for BundledStore {
         if let Some(bug) = plan.suite.bug {
             launch.command.extend(["--bug".to_owned(), bug.to_string()]);
         }
-        let config = serde_yaml::to_string(&config::for_node(plan, node));
-        let config = config.context("failed to write its configuration")?;
+        let serialized = serde_yaml::to_string(&config::for_node(plan, node));
+        let config = serialized.context("failed to write its configuration")?;
         launch.files.insert(CONFIG_FILE.to_owned(), config);
-        let mut environment = marks::environment(&node.directory);
+        let mut environment = marks::environment(&node.directory); // Makes the node record code coverage.
+        // This acts as `insecure: true` in the configuration. Earlier releases, which a run may start, reject that key.
         environment.insert(INSECURE_VARIABLE.to_owned(), "1".to_owned());
         Ok(Launch { environment, startup_timeout: node.timeouts.startup(), ..launch })
     }
@@ -128,9 +129,8 @@ impl Replicas for BundledStore {
     }
 
     fn replication_factor(&self, suite: &Suite, keyspace: &str) -> usize {
-        let keyspace = suite.cluster.keyspaces.get(keyspace);
-        keyspace.map_or(1, |keyspace| {
-            Configuration::initial(suite).replicas_per_datacentre(keyspace.n).iter().sum()
+        suite.cluster.keyspaces.get(keyspace).map_or(1, |settings| {
+            Configuration::initial(suite).replicas_per_datacentre(settings.n).iter().sum()
         })
     }
 

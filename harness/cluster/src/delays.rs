@@ -1,4 +1,4 @@
-//! Measures slow fsyncs and slow links to remote hosts, so that the resulting timeouts are not blamed on the servers.
+//! Measures how slow the test machines' disks and network are, so that timeouts they cause are not blamed on servers.
 
 use std::path::Path;
 use std::time::Duration;
@@ -27,15 +27,15 @@ pub enum DelayWatch {
 }
 
 impl Cluster {
-    /// Begins to measure delays. For local nodes, fsyncs are timed in the run directory `run`, whose disk they share.
-    pub async fn watch_delays(&self, run: &Path) -> Result<DelayWatch> {
+    /// Begins to measure delays. For local nodes, fsyncs are timed in `run_dir`, on the same disk as their data.
+    pub async fn watch_delays(&self, run_dir: &Path) -> Result<DelayWatch> {
         let agents = self.agents();
         if agents.is_empty() {
-            return Ok(DelayWatch::Local(FsyncWatch::start(run)));
+            return Ok(DelayWatch::Local(FsyncWatch::start(run_dir)));
         }
         for agent in &agents {
             agent.call_node::<()>(NodeCall::WatchDisk).await?;
-            agent.take_longest_delay();
+            agent.take_longest_delay(); // Discards the heartbeat delays from before the measurement.
         }
         Ok(DelayWatch::Hosts(agents))
     }
@@ -49,12 +49,11 @@ impl DelayWatch {
                 Ok(MachineDelays { slowest_fsync: watch.finish().await?, slowest_heartbeat: None })
             }
             DelayWatch::Hosts(agents) => {
-                let syncs = agents.iter().map(|agent| agent.call_node(NodeCall::SlowestSync));
-                let syncs: Vec<Option<Duration>> = try_join_all(syncs.collect()).await?;
-                let link = agents.iter().map(Agent::take_longest_delay).max();
+                let calls = agents.iter().map(|agent| agent.call_node(NodeCall::SlowestSync));
+                let fsyncs: Vec<Option<Duration>> = try_join_all(calls.collect()).await?;
                 Ok(MachineDelays {
-                    slowest_fsync: syncs.into_iter().flatten().max(),
-                    slowest_heartbeat: link,
+                    slowest_fsync: fsyncs.into_iter().flatten().max(),
+                    slowest_heartbeat: agents.iter().map(Agent::take_longest_delay).max(),
                 })
             }
         }

@@ -1,5 +1,5 @@
 //! Graceful restarts, for the `restart` fault: sends the stop signal, and starts the node again when it has exited,
-//! optionally with another binary. A shutdown can take minutes, so it is polled, and blocks only faults on that node.
+//! optionally with another binary. A shutdown can take minutes, so it is polled while faults on other nodes go on.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub(super) struct PendingRestart {
     /// The number of the fault that restarts the node.
     fault: u64,
     began: Instant,
-    /// The length of the node's log when the shutdown began.
+    /// The length of the node's log when the shutdown began. The lines after that belong to the shutdown.
     log_length: u64,
     program: Option<String>,
 }
@@ -35,16 +35,16 @@ pub struct Shutdown {
 }
 
 impl Cluster {
-    /// Sends the stop signal, to restart with `program` or the original binary. Returns false if the node is down.
+    /// Begins to restart the node, with `program` or else its original binary. Returns false if the node is down.
     pub async fn begin_restart(
         &mut self,
         fault: u64,
         name: &str,
         program: Option<String>,
     ) -> Result<bool> {
-        self.advance_restart(name, Duration::MAX).await?;
+        self.advance_restart(name, Duration::MAX).await?; // Completes an earlier restart first.
         let node = self.node(name)?;
-        node.skip_backoff().await?;
+        node.skip_backoff().await?; // Starts the node now if it has crashed and awaits an automatic restart.
         if !node.is_running() {
             return Ok(false);
         }
@@ -71,9 +71,9 @@ impl Cluster {
         Ok(())
     }
 
-    /// Polls a pending shutdown until it has lasted `wait`. Restarts the node once it exits or has to be killed.
+    /// Polls a pending shutdown until `wait` after it began. Starts the node again if it exits or is killed meanwhile.
     async fn advance_restart(&mut self, name: &str, wait: Duration) -> Result<()> {
-        let stops_by_kill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
+        let signal_is_kill = self.local_instance(name).is_ok_and(|local| local.stops_by_kill());
         let Some(node) = self.nodes.get_mut(name) else { return Ok(()) };
         let Some(PendingRestart { fault, began, log_length, .. }) = node.pending_restart else {
             return Ok(());
@@ -92,8 +92,8 @@ impl Cluster {
             sleep(POLL_INTERVAL).await;
         };
         node.record_exit(shutdown.exit);
-        if shutdown.killed_after.is_none() && !stops_by_kill {
-            node.check_shutdown(shutdown.exit, log_length, ShutdownScope::Alone)?;
+        if shutdown.killed_after.is_none() && !signal_is_kill {
+            node.check_shutdown(shutdown.exit, log_length, ShutdownScope::Alone)?; // Reports an unclean exit.
         }
         node.shutdowns.insert(fault, shutdown);
         node.probe.is_stopping.store(false, Ordering::Relaxed);

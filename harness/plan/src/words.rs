@@ -15,7 +15,7 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     parsed.ok_or_else(|| "a duration is a number with a unit, such as 500ms, 30s or 2m".to_owned())
 }
 
-/// Parses a duration on the command line, where a number alone is seconds.
+/// Parses a duration on the command line, where a number without a unit means seconds.
 pub fn duration_or_seconds(text: &str) -> Result<Duration, String> {
     let Ok(seconds) = text.parse::<u32>() else { return duration(text) };
     Ok(Duration::from_secs(seconds.into()))
@@ -26,7 +26,7 @@ pub fn parse_variant<T: DeserializeOwned>(name: &str) -> Result<T, de::value::Er
     T::deserialize(name.into_deserializer())
 }
 
-/// Deserializes a scalar with `T::from_str`. It parses inside the visitor, so that an error has a line number.
+/// Deserializes a scalar with `T::from_str`. Parsing inside the visitor lets serde add the line number to an error.
 pub fn deserialize_from_str<'de, D, T, Field>(deserializer: D) -> Result<Field, D::Error>
 where
     D: Deserializer<'de>,

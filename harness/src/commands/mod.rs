@@ -1,7 +1,7 @@
 //! The commands, grouped as in `schism --help`.
 //!
-//! A command parses its arguments, calls a lower layer, and prints the result. No command imports another: what
-//! several of them need is in `options` or `output`.
+//! A command parses its arguments, calls a library crate, and prints the result. No command imports another one. Code
+//! that several commands need belongs in `crate::options` or `crate::output`.
 
 pub(crate) mod bundled;
 pub(crate) mod debugging;

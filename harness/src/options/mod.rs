@@ -1,6 +1,6 @@
-//! The options that several commands share, and the reading of the inputs that they name.
+//! The command-line options that several commands share, and the code that loads the suites, plans and runs they name.
 //!
-//! This module may import `output`, but no command.
+//! This module may import `crate::output`, but nothing from `crate::commands`.
 
 mod check;
 pub(crate) mod compose;

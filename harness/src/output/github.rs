@@ -1,7 +1,7 @@
 //! Reports results to GitHub Actions, if this process runs there: annotations, and the job summary.
 //!
-//! Annotations go to standard error, which GitHub reads too, so that standard output is the same everywhere. Runs that
-//! another `schism` has started report nothing. A failure to report changes no exit code.
+//! Annotations go to standard error, which GitHub also reads, so that standard output is the same as outside CI. A
+//! child process of a batch reports nothing, because its parent does. A failure to report never changes the exit code.
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
@@ -17,7 +17,7 @@ use store_cli::Failure;
 use super::console::print_error;
 use super::failure::failure_text;
 
-/// GitHub drops the whole summary of a step if it is larger.
+/// GitHub drops a step's whole summary if it is larger than this.
 const SUMMARY_BYTES_MAX: u64 = 1024 * 1024;
 
 fn is_active() -> bool {
@@ -60,8 +60,8 @@ pub(crate) fn publish_failure(failure: &Failure) {
     add_to_summary(&annotation.markdown(), "schism failed.");
 }
 
-/// Returns the path of the suite `source` for annotations, which on GitHub is relative to the repository's root.
-/// Returns `None` for an embedded suite, and for a file outside the repository.
+/// Returns the path of the suite file `source` relative to the repository's root, as annotations need it. Returns
+/// `None` for a suite that is built into the binary, and for a file outside the repository.
 pub(crate) fn suite_path_in_repo(source: &str) -> Option<String> {
     if EmbeddedSuite::named(source).is_some() || !Path::new(source).is_file() {
         return None;
@@ -76,11 +76,11 @@ fn add_to_summary(report: &str, headline: &str) {
     let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|path| !path.is_empty()) else {
         return;
     };
-    let texts = [
+    let full_and_short = [
         format!("\n{}", secrets::mask(report)),
         format!("\n{headline} The report is left out for lack of room.\n"),
     ];
-    if let Err(error) = append_first_that_fits(Path::new(&path), &texts) {
+    if let Err(error) = append_first_that_fits(Path::new(&path), &full_and_short) {
         let path = path.display();
         print_error(&format!("warning: failed to write the job summary {path}: {error}"));
     }

@@ -14,11 +14,11 @@ pub(crate) fn command_line() -> String {
     command_line_with(&[])
 }
 
-/// Returns [`command_line`] with `options` inserted before any `--`. Secrets in `--set` values become references.
+/// Returns [`command_line`] with `options` inserted before any `--`. Secrets in `--set NAME=VALUE` are replaced.
 pub(crate) fn command_line_with(options: &[String]) -> String {
     let mut args = std::env::args_os().skip(1).collect_vec();
-    let end = args.iter().take_while(|arg| *arg != "--").count();
-    for i in 0..end {
+    let options_end = args.iter().take_while(|arg| *arg != "--").count();
+    for i in 0..options_end {
         let arg = args[i].to_string_lossy().into_owned();
         let pair = arg.strip_prefix("--set=").or((i > 0 && args[i - 1] == "--set").then_some(&arg));
         if let Some((pair, (name, value))) =
@@ -27,7 +27,7 @@ pub(crate) fn command_line_with(options: &[String]) -> String {
             args[i] = arg.replacen(pair, &format_assignment(name, value), 1).into();
         }
     }
-    args.splice(end..end, options.iter().map(OsString::from));
+    args.splice(options_end..options_end, options.iter().map(OsString::from));
     let args = without_results_option(args);
     format!("{} {}", program_name(), quote(args.into_iter())).trim_end().to_owned()
 }
@@ -39,16 +39,16 @@ pub(crate) fn register_secrets() {
     secrets::add_arguments(&args.collect_vec());
 }
 
-/// Returns `NAME=VALUE` with each secret replaced by a reference to it. A masked secret would break the command.
+/// Returns `NAME=VALUE` with each secret replaced by a variable reference. Unlike a masked one, it still works.
 pub(crate) fn format_assignment(name: &str, value: &str) -> String {
     format!("{name}={}", secrets::with_references(name, value))
 }
 
 /// Quotes each argument for a shell, and joins them with spaces.
 pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
-    let mut args = args.map(|arg| {
+    let mut quoted = args.map(|arg| {
         let arg = arg.to_string_lossy();
-        // A comma needs no quotes, and lists are easier to read without them.
+        // `shlex` would quote a comma, but shells do not need that, and lists are easier to read without quotes.
         let is_plain =
             arg.split(',').all(|item| shlex::try_quote(item).is_ok_and(|same| same == item));
         if is_plain {
@@ -57,7 +57,7 @@ pub(crate) fn quote(args: impl Iterator<Item = OsString>) -> String {
             shlex::try_quote(&arg).unwrap_or_default().into_owned()
         }
     });
-    args.join(" ")
+    quoted.join(" ")
 }
 
 pub(crate) fn default_runs_dir() -> PathBuf {
@@ -73,7 +73,7 @@ pub(crate) fn program_name() -> String {
     }
 }
 
-/// Returns the option `--runs` for the command that repeats a run, or nothing for the default.
+/// Returns ` --runs DIR` to append to a printed command, or an empty string if `runs` is the default directory.
 pub(crate) fn runs_flag(runs: &Path) -> String {
     if runs == default_runs_dir() { String::new() } else { format!(" --runs {}", shell_word(runs)) }
 }

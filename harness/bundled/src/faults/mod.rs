@@ -1,4 +1,4 @@
-//! The faults that need the files or options of the bundled store.
+//! The faults that work only on the bundled store, because they depend on its file formats or its options.
 
 pub mod crash_at;
 mod foreign_cluster;

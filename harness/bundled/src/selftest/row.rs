@@ -1,11 +1,12 @@
-//! One row of the selftest's table: how reliably the harness found a planted bug, over all seeds.
+//! One row of the table of `schism selftest`, which plants known bugs to check that the harness finds them.
 
 use checker::Verdict;
 use store::Bug;
 
 use super::trial::{DetectionCost, TrialReport};
 
-/// How often a planted bug was found, at what cost, and the verdicts of its control runs (runs without the bug).
+/// The results for one bug: a cost for each seed that found it, the number of seeds that missed it, and the verdicts of
+/// the control runs, which are runs without the bug.
 #[derive(Clone, Debug)]
 pub struct SelftestRow {
     /// The planted bug.
@@ -28,11 +29,10 @@ impl SelftestRow {
         }
     }
 
-    /// Returns whether the harness passed: invalid if it missed the bug or reported a violation of
-    /// the control run, unknown if a run was inconclusive.
+    /// Rates the harness: invalid if it missed the bug or failed a control run, unknown if one was inconclusive.
     pub fn verdict(&self) -> Verdict {
-        let searches = Verdict::of(self.missed > 0, &[]);
-        Verdict::worst(self.controls.iter().copied().chain([searches]))
+        let detection = Verdict::of(self.missed > 0, &[]);
+        Verdict::worst(self.controls.iter().copied().chain([detection]))
     }
 
     /// Returns the results in a sentence.

@@ -3,12 +3,12 @@
 //! ```text
 //! this machine                                    each host
 //! harness ── ssh, docker or kubectl ── stdin ───▶ schism agent ── starts ──▶ the node
-//!    │                                                 └─ partitions: table `ip schism`
+//!    │                                                 └─ applies partitions with nftables
 //!    └─ clients ───────────────────────── TCP ─────────────────────────────▶ the node
 //! ```
 //!
 //! Clients stay in the harness, so that one clock orders the history. An agent opens no port, and exits when its
-//! connection closes. No node starts before every host has passed its checks.
+//! connection closes. No node starts before [`Hosts::connect`] has checked every host.
 
 pub mod agent;
 mod connection;
@@ -45,21 +45,21 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Starts an agent on each host of `plan`. Fails if a host has one of `ports` in use, has a high latency, or cannot
-    /// be partitioned although the plan needs that.
+    /// Starts an agent on each host of `plan`. `ports` are the server's ports, with the one for clients first. Fails if
+    /// a host has one of them in use, has a high latency, or cannot be partitioned although the plan needs that.
     pub(super) async fn connect(plan: &Plan, ports: &[u16], run: &RunDirectory) -> Result<Hosts> {
-        let build = OwnBinary::of_this_process()?;
+        let own_binary = OwnBinary::of_this_process()?;
         let needs_sandbox = plan.suite.cluster.target().info.needs_sandbox;
         let connected = plan.suite.cluster.hosts.iter().map(async |(node, host)| {
-            let connection = Connection::open(node, host, &build, run.node(node)).await?;
+            let connection = Connection::open(node, host, &own_binary, run.node(node)).await?;
             let hello = Hello { address: host.address, ports: ports.to_vec(), needs_sandbox };
             let welcome: Welcome = connection.agent.call(AgentCall::Hello(hello)).await?;
-            let (name, client) = (node.clone(), (welcome.address, ports[0]).into());
-            spawn_blocking(move || distance::ensure_low_latency(&name, client)).await??;
+            let (name, address) = (node.clone(), (welcome.address, ports[0]).into());
+            spawn_blocking(move || distance::ensure_low_latency(&name, address)).await??;
             anyhow::Ok((node.clone(), (connection, welcome)))
         });
-        let all = try_join_all(connected.collect()).await?.into_iter().collect();
-        let hosts = Hosts { by_node: all, has_firewalls: plan.cuts_links() };
+        let by_node = try_join_all(connected.collect()).await?.into_iter().collect();
+        let hosts = Hosts { by_node, has_firewalls: plan.cuts_links() };
         hosts.ensure_distinct()?;
         if hosts.has_firewalls {
             hosts.ensure_none_is_local()?;
@@ -68,7 +68,7 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// Returns the address of a node. *Panics* if the plan has no such node, as do all methods that take a node.
+    /// Returns the address of `node`. Like every method that takes a node, it panics if the plan has no such node.
     pub(super) fn address(&self, node: &str) -> Ipv4Addr {
         self.by_node[node].1.address
     }
@@ -87,7 +87,7 @@ impl Hosts {
         (home, program)
     }
 
-    /// Replaces all partitions by `grudge`. Each host switches atomically, and all at about the same time.
+    /// Blocks exactly the directed links in `grudge` (Jepsen's term). Each host switches atomically, all concurrently.
     pub(super) fn set_partition(&self, grudge: &Grudge) -> Result<()> {
         ensure!(
             self.has_firewalls,

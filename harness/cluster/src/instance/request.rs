@@ -1,6 +1,6 @@
-//! Synchronous operations on a node's files, clock, disk and start command, executed on the machine where it runs.
-//! Requests and replies are serializable, because that may be a remote host. The `Footprint` tracks where the server
-//! writes, to detect data outside its disk.
+//! Synchronous operations on a node's files, clock, disk and start command. They execute on the node's machine, which
+//! may be a remote host, so requests and replies are serializable. The node's `Footprint` tracks where the server
+//! writes, in order to detect data outside its data directory, which disk faults would miss.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -25,7 +25,7 @@ pub(crate) enum MachineRequest {
     Write { file: String, text: String },
     /// Returns the text of a file in the node's directory, or `None` if there is none.
     Read { file: String },
-    /// Returns the Antithesis SDK assertions that the server has reported, or `None` for the bundled store.
+    /// Returns the assertions that the server has reported through the Antithesis SDK, or `None` for the bundled store.
     Assertions,
     /// Sets the executable for the next start. `None` means the running `schism` binary.
     SetProgram(Option<String>),
@@ -35,33 +35,33 @@ pub(crate) enum MachineRequest {
         environment: BTreeMap<String, String>,
         program: Option<String>,
     },
-    /// Adds to the environment of the next start.
+    /// Adds environment variables for the next start.
     Export(BTreeMap<String, String>),
     /// Returns the executable paths of the node's processes.
     Executables,
     /// Returns whether `DenyFiles` is in effect.
     LacksFiles,
-    /// Lowers the file descriptor limit, so that opens fail. Returns `FilesEvidence`, or `None` after an exit.
+    /// Lowers the file descriptor limit, so that opens fail. Returns `FilesEvidence`, or `None` if the process exited.
     DenyFiles,
     /// Undoes `DenyFiles`. Returns whether the process still runs.
     AllowFiles,
     /// Changes or inspects the wall clock.
     Clock(ClockRequest),
-    /// Sets which file operations fail from now on.
+    /// Configures disk faults: sets which file operations fail from now on.
     OrderDisk(DiskFaultSettings),
     /// Returns how many file operations the disk faults have affected since the start of the run.
     Hits,
     /// Returns the number of matching file operations since the first request with this pattern.
     CountFileOperations(FilePattern),
-    /// Returns the distinct kinds of file operation seen, one per line, or `None` if the disk is not on FUSE.
+    /// Returns the distinct kinds of file operation seen, one per line, or `None` unless FUSE intercepts them.
     FileShapes,
     /// Sets a breakpoint for a fault: the node is killed when it makes a matching file operation.
     Arm { fault: u64, breakpoint: Breakpoint, cuts_power: bool },
     /// Sets whether the node pauses at its injected crash point instead of killing itself. Returns whether it will.
     StopAtPoint(bool),
-    /// Drops a killed node's connections without sending FIN or RST. Returns the error text, or `None`.
+    /// Drops a killed node's connections without a FIN or RST, as a power loss does. Returns an error text or `None`.
     DiscardConnections,
-    /// Removes a fault's breakpoint. Returns its `Trace`, or `None` if nothing was removed.
+    /// Removes the breakpoint that `Arm` has set. Returns its `Trace`, or `None` if nothing was removed.
     Disarm { fault: u64, only_if_hit: bool },
     /// Marks all writes so far as durable, so that a simulated power loss keeps them.
     Settle,
@@ -71,10 +71,10 @@ pub(crate) enum MachineRequest {
     CopyDisk,
     /// Replaces the data with the copy from `CopyDisk`. Returns the number of files that had changed.
     RollBackDisk,
-    /// Discards unsynced writes, except for a part drawn from the random `stream` of `seed`. Returns a `LossReport` and
-    /// the simulation's caveats.
+    /// Discards unsynced writes, but keeps a random part of them, chosen by the random number stream `stream` of
+    /// `seed`. Returns a `LossReport`, and the limits of the simulation that may affect the result.
     LosePower { seed: Seed, stream: String, append_holes: Option<bool> },
-    /// Replaces the data with the numbered crash state of the recorded writes. Returns a `RestoredState`.
+    /// Replaces the data with the nth state that a crash during the recorded writes can leave. Returns `RestoredState`.
     RestoreCrashState(Model, usize),
     /// Copies the data directory before a corruption.
     SaveBackup,
@@ -84,13 +84,13 @@ pub(crate) enum MachineRequest {
     MarkReady,
     /// Records which files the server writes, to see whether its next start reads them back.
     SurveyFiles,
-    /// Returns a [`DataLocation`](super::DataLocation): whether the server keeps its data on its disk.
+    /// Returns a [`DataLocation`](super::DataLocation): whether the server keeps its data in its data directory.
     LocateData,
     /// Sends the stop signal.
     BeginShutdown,
     /// Advances the shutdown after `BeginShutdown`. Returns the exit status, or `None` while the process runs.
     PollShutdown,
-    /// Corrupts a random file matching `files`, and drops any data copy. Returns a description, or `None` if none does.
+    /// Corrupts a random file matching `files`, and deletes any data copy. Describes the change, if a file matched.
     Corrupt { files: String, mode: CorruptionMode, seed: Seed, stream: String },
     /// Returns the number of entries in the data directory.
     CountOnDisk,
@@ -156,18 +156,18 @@ impl Instance {
             }
             MachineRequest::PollShutdown => {
                 let exit = self.exit_status()?;
-                let wrapped = self.shutdown.take_if(|_| exit.is_some());
+                let finished = self.shutdown.take_if(|_| exit.is_some());
                 if let Some(shutdown) = &mut self.shutdown {
                     shutdown.advance();
                 }
-                json!(wrapped.and_then(|it| it.exit).or(exit))
+                json!(finished.and_then(|it| it.exit).or(exit))
             }
             MachineRequest::Hits => json!(self.disk_fault_counts()?),
             MachineRequest::CountFileOperations(pattern) => json!(self.observer()?.count(pattern)?),
             MachineRequest::FileShapes => json!(self.observer().ok().map(Observer::shapes)),
             MachineRequest::Arm { fault, breakpoint, cuts_power } => {
-                let silence = self.packet_blocker.clone().filter(|_| cuts_power);
-                json!(self.observer()?.arm_with(fault, breakpoint, silence)?)
+                let blocker = self.packet_blocker.clone().filter(|_| cuts_power);
+                json!(self.observer()?.arm_with(fault, breakpoint, blocker)?)
             }
             MachineRequest::StopAtPoint(stops) => json!(self.set_pause_at_crash_point(stops)?),
             MachineRequest::DiscardConnections => json!(self.discard_connections()?),

@@ -1,5 +1,7 @@
-//! Converts a target's [`Launch`] (command, environment and files) into the [`NodeSetup`] that creates a node. Clock
-//! and disk faults are injected into an external server (`needs_sandbox`); the bundled store injects them itself.
+//! Converts a target's [`Launch`] (command, environment and files) into the [`NodeSetup`] that creates a node.
+//!
+//! An external server runs in a sandbox, which injects clock and disk faults (`FaultControls::Outside`). The bundled
+//! store needs no sandbox: it injects them itself when given command-line options (`FaultControls::Options`).
 
 use std::path::PathBuf;
 
@@ -22,25 +24,23 @@ pub(crate) fn instance_setup(
 ) -> Result<NodeSetup> {
     let (node, mut command) = (&probe.node, launch.command.into_iter());
     let program: PathBuf = command.next().context("its command has no program")?.into();
-    // An unmodified (`Outside`) server runs in a sandbox, whose directory (`container`) is the node's own (`home`).
-    let (controls, container) = if probe.target.info.needs_sandbox {
+    let (controls, sandbox_dir) = if probe.target.info.needs_sandbox {
+        // The log is written through a pipe, because a server that reopens `/dev/stderr` would truncate a file.
         launch.environment.insert(PIPE_VARIABLE.to_owned(), "1".to_owned());
         if launch.private_tmp {
             launch.environment.insert(private_tmp::VARIABLE.to_owned(), "1".to_owned());
         }
-        let program = launch.program.map_or_else(|| program.clone(), PathBuf::from);
+        // `server` differs from `program` if a shell starts the server.
+        let server = launch.program.map_or_else(|| program.clone(), PathBuf::from);
         let remedy =
             launch.install_hint.unwrap_or("Install it, or name its path in `target`".to_owned());
         let (port, stop_signal) = (node.address.port(), launch.stop_signal);
-        (
-            FaultControls::Outside { program, port, remedy, stop_signal },
-            Some(node.directory.clone()),
-        )
+        let controls = FaultControls::Outside { program: server, port, remedy, stop_signal };
+        (controls, Some(node.directory.clone()))
     } else {
         (FaultControls::Options, None)
     };
-    // An act is one planned fault injection.
-    let acts = || plan.faults.iter().map(|fault| &fault.act);
+    let injections = || plan.faults.iter().map(|fault| &fault.act);
     Ok(NodeSetup {
         name: node.name.clone(),
         home: node.directory.clone(),
@@ -48,12 +48,12 @@ pub(crate) fn instance_setup(
             program,
             arguments: command.collect(),
             environment: launch.environment,
-            container,
+            container: sandbox_dir,
         },
         files: launch.files,
         controls,
-        has_clock_faults: acts().any(|act| act.has_tag(FaultTag::SkewsClock)),
-        records_disk: acts().any(|act| act.records_disk),
-        has_disk_faults: acts().any(Act::intercepts_disk),
+        has_clock_faults: injections().any(|act| act.has_tag(FaultTag::SkewsClock)),
+        records_disk: injections().any(|act| act.records_disk),
+        has_disk_faults: injections().any(Act::intercepts_disk),
     })
 }

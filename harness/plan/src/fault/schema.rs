@@ -1,4 +1,4 @@
-//! The JSON schema of a suite's faults: the derived schema of each one's options, with its documentation.
+//! Builds the JSON schema of an entry in a suite's `faults`: a map with one key, the fault's name, and its options.
 
 use std::borrow::Cow;
 
@@ -39,13 +39,13 @@ pub(crate) fn options(fault: &FaultKind, generator: &mut SchemaGenerator) -> Val
         format!("{about}\n\nExample: {example}").into()
     };
     schema["oneOf"] = TRIGGER_KEYS.map(|key| json!({ "required": [key] })).into();
-    let keys = &mut schema["properties"];
-    keys["nodes"]["description"] = fault.info.nodes_help.into();
+    let properties = &mut schema["properties"];
+    properties["nodes"]["description"] = fault.info.nodes_help.into();
     if !matches!(fault.info.node_selection, NodeSelection::Several) {
-        keys["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
+        properties["at-once"] = json!({ "const": "one", "description": "This fault decides how many nodes it affects." });
     }
     if let NodeSelection::Nothing(_) = fault.info.node_selection {
-        keys["nodes"] =
+        properties["nodes"] =
             json!({ "const": [], "description": "This fault selects its nodes itself." });
     }
     schema

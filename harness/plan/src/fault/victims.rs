@@ -1,6 +1,6 @@
-//! Selects the nodes that a process fault (such as kill or pause) affects, and builds its *acts*, the planned
-//! injections. A process fault *reserves* its nodes: no other one may use them at the same time, because a killed node
-//! cannot be paused or resumed. Network faults ignore reservations.
+//! Selects the nodes that a process fault, such as kill or pause, affects. An *act* is one planned injection of a
+//! fault, and its *window* is the period for which it is planned. A process fault *reserves* its nodes during that
+//! window, because, for example, a killed node cannot also be paused. Network faults ignore reservations.
 
 use std::time::Duration;
 
@@ -58,7 +58,7 @@ impl CommonOptions {
         CommonOptions { nodes, at_once, every, at, after_operations, lasting }
     }
 
-    /// Validates a fault that destroys a disk. It needs a second node to recover from.
+    /// Validates a fault that destroys a disk. The cluster needs a second node from which the data can be recovered.
     pub fn validate_disk_loss(suite: &Suite, path: &[PathSegment]) -> ValidationResult {
         if suite.cluster.nodes < 2 {
             bail_at!(path, "a single node has no replica from which to recover its data");
@@ -77,7 +77,7 @@ impl CommonOptions {
         if victims.is_empty() { Vec::new() } else { vec![context.for_whole_period(act(victims))] }
     }
 
-    /// Chooses nodes, and returns a separate act for each. Such an act is only the node's name.
+    /// Chooses nodes, and returns a separate act for each. The content of each act is the node's name.
     pub fn draw_act_per_node(
         &self,
         context: &DrawContext<'_>,
@@ -93,7 +93,7 @@ impl CommonOptions {
         let candidates = if self.nodes.is_empty() { &all } else { &self.nodes };
         let wanted = self.at_once.count_among(candidates.len());
         if context.follows_leader && all.iter().any(|node| context.is_reserved(node)) {
-            // The leader is not known yet, and may turn out to be a reserved node.
+            // This fault targets the leader, which is known only at run time and may be one of the reserved nodes.
             return Vec::new();
         }
         let free = shuffled(candidates, rng).into_iter().filter(|node| !context.is_reserved(node));
@@ -104,12 +104,12 @@ impl CommonOptions {
 }
 
 impl DrawContext<'_> {
-    /// Returns this context without the planned faults, for a fault that ignores their reservations.
+    /// Returns a copy of this context that hides the faults planned so far, so that no node counts as reserved.
     pub fn without_reservations(&self) -> DrawContext<'_> {
         DrawContext { planned: &[], ..*self }
     }
 
-    /// Returns `act` with a duration that fills the window.
+    /// Schedules `act` to last from the beginning of the window to its end.
     pub fn for_whole_period<A>(&self, act: A) -> TimedAct<A> {
         TimedAct { after: Duration::ZERO, lasting: self.window.lasting, act }
     }
@@ -119,7 +119,7 @@ impl DrawContext<'_> {
         self.planned.iter().any(|other| other.may_reserve(node) && self.may_overlap(other))
     }
 
-    /// Whether `other` may overlap this window. Always true if either has `after-operations`, whose start is unknown.
+    /// Whether `other` may overlap this window. True if either starts after N operations, and so at an unknown time.
     pub fn may_overlap(&self, other: &PlannedFault) -> bool {
         let FaultPeriod { at, lasting, after_operations } = self.window;
         after_operations.is_some() || other.may_overlap(at..at + lasting)

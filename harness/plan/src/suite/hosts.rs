@@ -31,20 +31,20 @@ const HOST_FORMATS: &str = "ssh://[USER@]HOST[:PORT], docker:CONTAINER or kubect
 #[serde(remote = "Self", deny_unknown_fields)]
 #[schemars(rename = "RemoteHost", transform = accept_name_in_schema)]
 pub struct Host {
-    /// How it is reached.
+    /// How the host is reached.
     #[schemars(with = "HostOrCommand")]
     pub via: Via,
     /// More options for `ssh`, `docker` or `kubectl`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<String>,
-    /// Where clients and other nodes reach its node. `None`: where SSH reaches it, or its only address.
+    /// The node's address for clients and peers. Default: the one that SSH reaches, or the host's only one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(pattern(r"^[0-9]{1,3}(\.[0-9]{1,3}){3}$"))]
     pub address: Option<Ipv4Addr>,
     /// Whether schism runs there as root, through `sudo -n`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sudo: bool,
-    /// The directory below which its node keeps its data. `None`: the cache directory of schism.
+    /// The parent directory of the node's data. Default: the cache directory of schism.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
 }
@@ -133,11 +133,11 @@ impl<'de> Deserialize<'de> for Via {
 
 impl Serialize for Host {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Host::serialize(self, serializer)
+        Host::serialize(self, serializer) // Calls the inherent method that `serde(remote = "Self")` derives.
     }
 }
 
-/// Makes the JSON schema accept a host's name in place of the map, as the parser does.
+/// Makes the JSON schema accept a string such as `ssh://db3` in place of the map, as the parser does.
 fn accept_name_in_schema(map: &mut schemars::Schema) {
     let name = HostName::json_schema(&mut schemars::SchemaGenerator::default());
     *map = schemars::json_schema!({ "anyOf": [name, map] });

@@ -1,7 +1,7 @@
 //! A suite: the cluster, the operations of its clients, and the faults injected meanwhile.
 //!
-//! A suite is a YAML file without random choices: a [`Plan`](crate::Plan) decides from a seed which node is partitioned
-//! when. Every error, including an unknown key, is reported with its file, line and column.
+//! A suite is a YAML file. It makes no random choices: a [`Plan`](crate::Plan) draws those from a seed, such as which
+//! node is partitioned when. Every error, including an unknown key, is reported with its file, line and column.
 //!
 //! ```yaml
 //! suite: example
@@ -104,7 +104,7 @@ pub struct Suite {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Option<Vec<KnownFailure>>", !default)]
     pub known_failures: Vec<KnownFailure>,
-    /// Gaps that do not make the result unknown, each with the reason why it is acceptable.
+    /// Gaps (things left unchecked) to accept without an unknown verdict, each with the reason why.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Option<Vec<crate::schema::values::Waiver>>", !default)]
     pub waive: Vec<checker::Waiver>,
@@ -136,12 +136,12 @@ pub struct Suite {
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub must_elect_within: Option<Duration>,
-    /// How long the servers' background work, such as the replay of hints, can take after the clients
-    /// have stopped. The final reads are repeated after that, even if the copies were equal before.
+    /// How long the servers' background work, such as hinted handoff, can take after the clients have stopped. The
+    /// final reads are repeated after that time, even if the replicas agreed before.
     #[serde(default, with = "maybe_duration", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "DurationText")]
     pub background_work: Option<Duration>,
-    /// With `false`, a run can be valid although the cluster never serves again after the faults.
+    /// Whether the cluster must serve requests again after the faults for the run to be valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = true))]
     pub expect_recovery: Option<bool>,

@@ -1,5 +1,5 @@
 //! Renders the Jinja templates, such as `{{ip}}`, in the commands and files of a *target* (a database under test) for
-//! one node. A *role* is a named node group, and may run a built-in target as a separate cluster.
+//! one node. A *role* is a named group of nodes. With `like: etcd`, for example, it forms a separate cluster.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -23,13 +23,13 @@ pub const CLIENTS_DIRECTORY: &str = "clients";
 /// The values that templates can use.
 #[derive(Clone, Debug, Serialize)]
 pub struct TemplateVariables {
-    /// Name of the node.
+    /// The node's name.
     pub node: String,
-    /// Number of the node, from 1.
+    /// The node's position in its cluster, counted from 1.
     pub number: usize,
-    /// Address of the node.
+    /// The node's IP address.
     pub ip: IpAddr,
-    /// Its port for clients.
+    /// The port on which the node accepts clients.
     pub port: u16,
     /// The node's directory, with the target's files.
     pub home: PathBuf,
@@ -37,9 +37,9 @@ pub struct TemplateVariables {
     pub data: PathBuf,
     /// The initial members of this node's cluster.
     pub members: Vec<TemplateNode>,
-    /// The nodes that start outside the cluster.
+    /// The nodes that start outside the cluster, and may join it later.
     pub spares: Vec<TemplateNode>,
-    /// The nodes that get no faults. Templates reach them through `roles`.
+    /// Helper services and one-off jobs, which get no faults. Templates find them in the variable `roles`.
     #[serde(skip)]
     pub support_nodes: Vec<TemplateNode>,
     /// The nodes of each data centre.
@@ -54,12 +54,12 @@ pub struct TemplateNode {
     pub node: String,
     /// The node's address.
     pub ip: IpAddr,
-    /// The node's addresses, if it is a member of a bundled-store cluster that is already running.
+    /// The node's addresses. They are set only for the members of a running bundled store that a new node joins.
     #[serde(flatten)]
     pub addresses: Option<Addresses>,
 }
 
-/// Where a member of a cluster of the bundled store is reached.
+/// The addresses of a node of the bundled store, the database that ships with schism.
 #[derive(Clone, Debug, Serialize)]
 pub struct Addresses {
     /// The address for clients, with its port.
@@ -94,7 +94,7 @@ impl From<&NodeContext> for TemplateVariables {
     }
 }
 
-/// A template renderer with the variables of one node. The YAML path of an error begins at the key `target`.
+/// Renders templates with the variables of one node. Its errors give a YAML path that starts at the key `target`.
 pub struct Templates {
     environment: Environment<'static>,
     variables: Value,
@@ -110,7 +110,7 @@ impl TemplateVariables {
         self
     }
 
-    /// If roles run separate clusters, keeps only the nodes of this node's cluster, and renumbers it among them.
+    /// If some role forms a separate cluster (`ready_made`), removes the other clusters' nodes and recomputes `number`.
     #[must_use]
     pub fn scoped_to_own_cluster(mut self, groups: &[NodeGroup]) -> TemplateVariables {
         let group_of = |node: &str| groups.iter().find(|group| group.contains(node));
@@ -132,7 +132,7 @@ impl TemplateVariables {
     pub fn example(node: &str, port: u16, addresses: Option<&Addresses>) -> TemplateVariables {
         let (node, ip, home) =
             (node.to_owned(), IpAddr::from([10, 0, 0, 1]), PathBuf::from("nodes/n1"));
-        // A template may name a node that only larger clusters have.
+        // The example has as many members as possible, because a template may refer to any of them.
         let member = |node| TemplateNode { node, ip, addresses: addresses.cloned() };
         let members: Vec<_> = (1..=NODES_MAX).map(|number| member(format!("n{number}"))).collect();
         let number = members.iter().position(|member| member.node == node).unwrap_or_default() + 1;

@@ -1,14 +1,14 @@
 //! An open-loop schedule: operations become *due* at given times, whether or not earlier ones have completed.
 //!
 //! ```text
-//! times ──► the client that has been free longest ──► operation, with the time at which it was due
+//! due time ──► the client that has been free longest ──► operation, whose latency counts from the due time
 //! ```
 //!
-//! Users do not stop when a store is slow. If clients did, a store that stalls for 3 s would get hardly any operations
-//! meanwhile, and the stall would not show in the percentiles (*coordinated omission*). So clients that use the same
-//! nodes share one schedule. While all of them wait for replies, operations stay due, and that time is part of their
-//! latency. No more operations are in flight than there are clients. An operation for which no client was free within
-//! its timeout is *shed*: never sent, only counted.
+//! Real users keep sending requests when a store is slow. If clients only sent after each reply, a store that stalls
+//! for 3 s would get few operations meanwhile, and the percentiles would hide the stall (*coordinated omission*). So
+//! clients that use the same nodes share one schedule. Each client has at most one operation in flight. While all are
+//! busy, due operations queue up, and their wait counts as latency. An operation that has waited longer than its
+//! timeout is *shed*: it is counted, but never sent.
 //!
 //! Source: Schroeder, Wierman and Harchol-Balter, "Open Versus Closed: A Cautionary Tale", 2006; Tene, "How NOT to
 //! Measure Latency", 2013.
@@ -26,7 +26,7 @@ use tokio::time::Instant;
 use crate::clients::precise_timer::PreciseTimer;
 use crate::history::clock::RunClock;
 
-/// An operation counts as late if the harness sends it this long after it was due and a client was free.
+/// An operation counts as late if it is sent more than this long after it was both due and had a free client.
 pub const LATENESS_MAX: Duration = Duration::from_millis(5);
 /// Shed operations are counted in buckets of this length, so that reports can tell which fault was active.
 const SHED_INTERVAL_MS: u128 = 100;
@@ -63,7 +63,7 @@ pub struct ArrivalTimes {
 impl ArrivalTimes {
     /// Returns when the next operation is due after one that was due at `last`.
     pub fn next_after(&mut self, last: Duration) -> Duration {
-        // The intervals of a Poisson process are distributed exponentially, with a mean of one operation.
+        // The interval is measured in operations: exactly 1, or for a Poisson process exponential with a mean of 1.
         let operations =
             self.rng.as_mut().map_or(1.0, |random| -(1.0 - random.random::<f64>()).ln());
         self.rate.time_after_operations(last, operations / self.rate_fraction)
@@ -71,8 +71,8 @@ impl ArrivalTimes {
 }
 
 impl Arrivals {
-    /// Creates a schedule for clients that begin to work at `start` in a run of this `clock`. The first operation is due
-    /// after `offset`. Operations are shed after `shed_after`.
+    /// Creates a schedule whose first operation is due at `start + offset`. `clock` is the run's clock. An operation is
+    /// shed once it has been due for `shed_after`.
     pub fn new(
         times: ArrivalTimes,
         offset: Duration,
@@ -129,9 +129,9 @@ impl Schedule {
     /// Sheds every operation that has been due for longer than `shed_after`.
     fn shed(&mut self, now: Instant) {
         while now.saturating_duration_since(self.next_due_at()) > self.shed_after {
-            let since = (self.next_due_at() - self.run_start).as_millis();
-            let middle = since - since % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
-            *self.counts.shed.entry(middle as u64).or_default() += 1;
+            let due_ms = (self.next_due_at() - self.run_start).as_millis();
+            let bucket_middle_ms = due_ms - due_ms % SHED_INTERVAL_MS + SHED_INTERVAL_MS / 2;
+            *self.counts.shed.entry(bucket_middle_ms as u64).or_default() += 1;
             self.advance();
         }
     }

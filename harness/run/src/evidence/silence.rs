@@ -1,7 +1,6 @@
-//! Decides whether a request that failed at the end of a run shows a "silent" node, one that no longer responds. A
-//! follower may reject every request, but it must reply. A timeout always counts as silence. A lost connection counts
-//! unless the cluster gave the same error before the faults, because some clients report a follower's rejection as an
-//! indeterminate error.
+//! Decides whether a request that failed at the end of a run shows that its node is *silent*: no longer responding. An
+//! error reply is not silence, because a follower may reject every request. A timeout always is. A lost connection is
+//! silence only if its error is new since the faults, because some clients report a rejection in the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,13 +23,13 @@ pub(crate) enum RequestFailure {
 
 /// How the nodes responded to a workload earlier in the run.
 pub(crate) struct ResponseBaseline {
-    /// The nodes that have served any workload, or promptly rejected this one before the faults.
+    /// The nodes that completed any operation successfully, or replied to this workload in time before the faults.
     answering: BTreeSet<String>,
-    /// The nodes that must respond because others in the workload's placement did, even if they had no client.
+    /// The nodes that are expected to respond because similar nodes did, even if no client has used them.
     peers: BTreeSet<String>,
-    /// The last error of each function on each node before the faults, with digits removed.
+    /// The last error before the faults for each node and operation type (such as `read`), with digits removed.
     usual_errors: BTreeSet<String>,
-    /// Whether some node let all requests time out even before the faults, as a standby may.
+    /// Whether all requests to some node timed out even before the faults. A standby server may behave like that.
     has_standby: bool,
 }
 
@@ -49,40 +48,43 @@ impl ResponseBaseline {
         keyspace: &str,
         timeout: Duration,
     ) -> ResponseBaseline {
+        // `asked` is when the harness began to inject a fault, and `begin` is when the fault had taken effect.
         let first_fault = history.faults().iter().filter_map(|it| it.asked.or(it.begin)).min();
         let after_warm_up = history.phases().get(1).map(|(_, begin, _)| *begin);
         let healthy_until = first_fault.or(after_warm_up).unwrap_or(u64::MAX);
-        let is_prompt = |operation: &Operation| {
+        let is_in_time = |operation: &Operation| {
             operation.ended.is_some_and(|end| Duration::from_nanos(end - operation.began) < timeout)
         };
-        let (mut answering, mut latest) = (BTreeSet::new(), BTreeMap::new());
+        let (mut answering, mut last_ops) = (BTreeSet::new(), BTreeMap::new());
         for operation in history.operations().iter().filter(|op| op.is_coordinated()) {
             let Some(node) = &operation.node else { continue };
             let is_before_faults = operation.ended.is_some_and(|end| end <= healthy_until)
                 && operation.key.as_ref().is_some_and(|key| is_in_keyspace(keyspace, key));
             if is_before_faults {
-                latest.insert((node, &operation.f), operation);
+                last_ops.insert((node, &operation.f), operation);
             }
-            if operation.is_ok() || is_before_faults && is_prompt(operation) {
+            if operation.is_ok() || is_before_faults && is_in_time(operation) {
                 answering.insert(node);
             }
         }
-        let errors = latest.values().filter(|op| is_prompt(op)).filter_map(|op| op.error.as_ref());
+        let errors =
+            last_ops.values().filter(|op| is_in_time(op)).filter_map(|op| op.error.as_ref());
         ResponseBaseline {
             peers: BTreeSet::new(),
             usual_errors: errors.map(|error| without_numbers(error)).collect(),
-            has_standby: latest.keys().any(|(node, _)| !answering.contains(node)),
+            has_standby: last_ops.keys().any(|(node, _)| !answering.contains(node)),
             answering: answering.into_iter().cloned().collect(),
         }
     }
 
-    /// Expects a response from all `placed` nodes, those that clients may use, if several of them have responded.
-    pub(crate) fn with_placement(self, placed: &BTreeSet<String>) -> ResponseBaseline {
-        let are_alike = !self.has_standby && placed.intersection(&self.answering).count() > 1;
-        ResponseBaseline { peers: if are_alike { placed.clone() } else { BTreeSet::new() }, ..self }
+    /// If several of the `client_nodes` have responded and none is a standby, expects all of them to respond.
+    pub(crate) fn with_placement(self, client_nodes: &BTreeSet<String>) -> ResponseBaseline {
+        let are_alike = !self.has_standby && client_nodes.intersection(&self.answering).count() > 1;
+        let peers = if are_alike { client_nodes.clone() } else { BTreeSet::new() };
+        ResponseBaseline { peers, ..self }
     }
 
-    /// Returns `None` if the `failure` of `request` is an answer, or no worse than what its node did before.
+    /// Returns `None` if the failed `request` got an error reply, or lost its connection in a way that is not new.
     pub(crate) fn detect_silence(
         &self,
         request: Unserved,
@@ -103,7 +105,7 @@ impl ResponseBaseline {
 }
 
 impl Silence {
-    /// Returns the note that makes the run Unknown, or Invalid if this is an outage and the suite sets `must-recover`.
+    /// Returns the history event that makes the verdict Unknown, or Invalid for an outage if `must_recover` is set.
     pub(crate) fn to_event(&self, must_recover: bool) -> Event {
         if self.is_outage && must_recover {
             return self.request.to_event(0);
@@ -126,7 +128,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns the name of the note on `node`, if n2 ended a read of the warm-up with `error` after `latency_ms`.
+    /// Returns the name of the event for a final `error` on `node`. `before` is the error and end (ms) of a read on n2.
     fn note(
         before: (&str, u64),
         node: &str,

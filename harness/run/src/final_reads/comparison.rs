@@ -1,5 +1,5 @@
-//! Checks convergence by sending a workload's final read-only transactions to every node and comparing the replies.
-//! They stay out of the history, because the checkers would reject the stale reply of a replica that merely lags.
+//! Checks that the replicas have converged: sends a workload's final read-only transactions to every node, and compares
+//! the replies. These reads are not recorded, because checkers would report a lagging replica's reply as stale.
 
 use anyhow::Result;
 use checker::notes::Comparison;
@@ -14,9 +14,9 @@ use crate::clients::slot::NodeEndpoint;
 /// One node's reply to each read (`None` if it failed). The list ends early if the connection was lost.
 pub(super) type Replies = Vec<Option<Value>>;
 
-/// Sends the reads of `round` to its nodes, over one connection each, and returns their replies.
-pub(super) async fn collect_replies(round: &FinalReads) -> Result<Vec<(String, Replies)>> {
-    let FinalReads { connector, nodes, invocations: reads, timeout, .. } = round;
+/// Sends every read of `batch` to each of its nodes. Fails if a client itself is broken, but not if a node is down.
+pub(super) async fn collect_replies(batch: &FinalReads) -> Result<Vec<(String, Replies)>> {
+    let FinalReads { connector, nodes, invocations: reads, timeout, .. } = batch;
     let ask_node = async |(name, address): &NodeEndpoint| -> Result<_> {
         let mut replies = Vec::new();
         match connector.connect(*address, *timeout).await {
@@ -36,20 +36,20 @@ pub(super) async fn collect_replies(round: &FinalReads) -> Result<Vec<(String, R
     try_join_all(nodes.iter().map(ask_node).collect()).await
 }
 
-/// Compares the replies of `nodes`. `history` tells which updates are indeterminate, and so may explain a difference.
+/// Compares the nodes' replies. An update whose outcome is unknown in `history` may explain a difference.
 pub(super) fn compare(
     workload: &dyn Workload,
     history: &History,
     reads: &[Invocation],
-    nodes: &[(String, Replies)],
+    by_node: &[(String, Replies)],
 ) -> Comparison {
     let replies_to = |(index, read): (usize, &Invocation)| {
-        let replies = nodes.iter().filter_map(|(_, replies)| replies.get(index)?.as_ref());
+        let replies = by_node.iter().filter_map(|(_, replies)| replies.get(index)?.as_ref());
         (read.clone(), replies.collect())
     };
     let mut comparison =
         compare_replies(workload, history, reads.iter().enumerate().map(replies_to));
-    let silent = nodes.iter().filter(|(_, replies)| replies.iter().all(Option::is_none));
+    let silent = by_node.iter().filter(|(_, replies)| replies.iter().all(Option::is_none));
     comparison.silent = silent.map(|(name, _)| name.clone()).collect();
     comparison
 }

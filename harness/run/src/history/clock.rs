@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 #[derive(Clone, Copy, Debug)]
 pub struct RunClock {
     start: Instant,
-    /// The wall-clock time at zero.
+    /// The wall-clock time at which the clock was started.
     pub wall_start: jiff::Timestamp,
 }
 
@@ -19,7 +19,7 @@ impl RunClock {
         RunClock { start: Instant::now(), wall_start: jiff::Timestamp::now() }
     }
 
-    /// Returns the nanoseconds since the start, never less than an earlier call.
+    /// Returns the nanoseconds since the start. The result never decreases.
     pub fn now(&self) -> u64 {
         u64::try_from(self.elapsed().as_nanos()).expect("a run is shorter than five centuries")
     }

@@ -1,4 +1,4 @@
-//! Records the history of a run: its clock, the operations, the harness's own observations (*notes*) and log matches.
+//! Records a run's history: client operations, the harness's own observations (*notes*), and matches in server logs.
 
 pub mod clock;
 pub mod log_patterns;

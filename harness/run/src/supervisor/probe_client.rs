@@ -16,7 +16,7 @@ use crate::evidence::silence::RequestFailure;
 use crate::history::recorder::Recorder;
 use crate::supervisor::{RecoveryTimer, RunContext};
 
-/// The connections of one workload's probes.
+/// Sends the probes of one workload, and keeps one connection for each node name.
 pub(crate) struct ProbeClient {
     connector: Arc<dyn Connector>,
     connections: BTreeMap<String, Box<dyn Client>>,
@@ -25,10 +25,10 @@ pub(crate) struct ProbeClient {
     timeout_max: Duration,
     /// The latency of the last successful operation.
     pub(crate) latency: Duration,
-    /// How the last operation failed. It is meaningless if that operation succeeded.
+    /// How the last operation failed. The value is meaningless if that operation succeeded.
     pub(crate) failure: RequestFailure,
     recorder: Recorder,
-    /// Whether the probes are recorded in the history. A corrupt value is reported either way.
+    /// Whether probes are recorded in the history. Even if they are not, a reply with a corrupt value is recorded.
     pub(crate) is_recording: bool,
 }
 
@@ -39,11 +39,11 @@ impl ProbeClient {
         connector: Arc<dyn Connector>,
     ) -> ProbeClient {
         let suite = &run.plan.suite;
-        let timeouts = suite.workloads.iter().map(|workload| workload.timeout);
-        // Past the recovery deadline there is no time to double the timeout repeatedly, so start with a long one.
+        let workload_timeouts = suite.workloads.iter().map(|workload| workload.timeout);
+        // After the recovery deadline, no time is left to double the timeout repeatedly, so it starts long.
         let is_late = timer.elapsed() >= suite.recovery_timeout();
         let late_timeout = is_late.then(|| suite.recovery_timeout() / 10);
-        let timeouts = timeouts.chain(late_timeout).chain([timer.slowest_answer * 2]);
+        let timeouts = workload_timeouts.chain(late_timeout).chain([timer.slowest_answer * 2]);
         ProbeClient {
             connector,
             connections: BTreeMap::new(),
@@ -56,7 +56,7 @@ impl ProbeClient {
         }
     }
 
-    /// Sends one operation. A failure to connect is a failure of the operation, but is not recorded.
+    /// Sends one operation. If connecting fails, returns `Completion::Fail` and records nothing in the history.
     pub(crate) async fn send(
         &mut self,
         node: &NodeEndpoint,
@@ -79,6 +79,7 @@ impl ProbeClient {
             None => match self.connector.connect(*address, self.timeout).await {
                 Ok(client) => client,
                 Err(error) => {
+                    // A `BrokenClient` is a failure of the client itself, not of the node, and aborts the run.
                     BrokenClient::from_connect_error(&error).cloned().map_or(Ok(()), Err)?;
                     self.failure = self.classify(start, false);
                     return Ok(Completion::Fail(error.to_string()));
@@ -116,7 +117,7 @@ impl ProbeClient {
         Ok(completion)
     }
 
-    /// Classifies a failure, first by elapsed time, because a client may report its own timeout as an error reply.
+    /// Classifies a failure. The elapsed time takes precedence, because a client may report its timeout as a reply.
     fn classify(&self, start: Instant, has_reply: bool) -> RequestFailure {
         if start.elapsed() >= self.timeout {
             return RequestFailure::TimedOut;

@@ -1,5 +1,5 @@
-//! Derives coverage marks for servers without instrumentation. Each distinct shape of a log line or file operation
-//! counts as a mark. A shape is the text without its variable parts, such as numbers, IDs and random file names.
+//! Approximates code coverage for servers without instrumentation, so that `explore` can prefer runs that do something
+//! new. It collects the *shapes* of log lines and file operations: their text without numbers, IDs or random names.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -10,20 +10,20 @@ use logs::LogReader;
 use results::RunDirectory;
 use results::events::message_shape;
 
-/// The limits on bytes read per file and on shapes per run keep verbose logs from costing time and corpus space.
+/// These two limits keep verbose logs from slowing the search down and from bloating its saved state.
 const FILE_BYTES_MAX: u64 = 8 << 20;
 const SHAPES_MAX: usize = 500;
 
+/// Returns the distinct shapes of all `nodes` in `run`. The lines of `file-operations` are shapes already.
 pub(super) fn collect(run: &RunDirectory, nodes: &[String]) -> BTreeSet<String> {
-    let lines = |name: &'static str| {
+    let read_lines = |name: &'static str| {
         let files = nodes.iter().filter_map(move |node| File::open(run.node(node).join(name)).ok());
-        let lines =
-            files.flat_map(|file| LogReader::new(file.take(FILE_BYTES_MAX)).map_while(Result::ok));
-        lines.map(|line| line.text)
+        let readers = files.map(|file| LogReader::new(file.take(FILE_BYTES_MAX)));
+        readers.flat_map(|reader| reader.map_while(Result::ok)).map(|line| line.text)
     };
-    let files = lines("file-operations").map(|line| format!("file: {line}"));
-    let logs = lines("node.log").map(|line| format!("log: {}", message_shape(&line)));
-    files.chain(logs).unique().take(SHAPES_MAX).collect()
+    let file_shapes = read_lines("file-operations").map(|shape| format!("file: {shape}"));
+    let log_shapes = read_lines("node.log").map(|line| format!("log: {}", message_shape(&line)));
+    file_shapes.chain(log_shapes).unique().take(SHAPES_MAX).collect()
 }
 
 #[cfg(test)]

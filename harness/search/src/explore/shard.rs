@@ -1,12 +1,12 @@
-//! Splits an exploration into shards: processes, perhaps on different machines, that share nothing but files.
+//! Splits `schism explore` into *shards*: processes, perhaps on different machines, that share nothing but files.
 //!
 //! ```text
 //! shards of round 1 -merge-> base -read-> shards of round 2 -merge-> …
 //! ```
 //!
-//! A round is one parallel execution of all shards, and their base is the merged state of the previous round. A shard
-//! copies the base's bugs, corpus and used run numbers, and counts its own runs from zero. The saved runs of the base's
-//! bugs are divided among the shards, so that only one shrinks each bug, and a merge needs only the last round.
+//! A *round* executes all shards once, and its *base* is the merged state of the previous round. Each shard copies the
+//! base's bugs, used run numbers and corpus (inputs worth mutating), and counts its own runs from zero. Each saved run
+//! of the base is copied to exactly one shard, so only that shard shrinks it, and a merge needs only the last round.
 
 use std::path::Path;
 use std::{fs, io};
@@ -21,21 +21,21 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::ExplorationState;
 
 impl ExplorationState {
-    /// Returns the initial state of `shard`. `self` is the base, saved in `from`; `home` is the shard's directory.
-    pub fn into_shard(mut self, shard: Shard, from: &Path, home: &Path) -> Result<Self> {
+    /// Returns the initial state of `shard`, which works in `dir`. `self` is the base, which is saved in `base_dir`.
+    pub fn into_shard(mut self, shard: Shard, base_dir: &Path, dir: &Path) -> Result<Self> {
         if let Some(own) = self.shard {
-            bail!("{} is only shard {own}: resume what `schism merge` writes", from.display());
+            bail!("{} is only shard {own}: resume what `schism merge` writes", base_dir.display());
         }
         self.forget_errors();
-        // If the base has no invocation ID, derive one from its file, so that all shards agree on it.
+        // `calls` has the IDs of the invocations behind a state. A hash stands in for none, so that all shards agree.
         if self.calls.is_empty() {
-            self.calls.insert(hash(&fs::read(from.join(ExplorationState::FILE))?));
+            self.calls.insert(hash(&fs::read(base_dir.join(ExplorationState::FILE))?));
         }
         let results = &self.results;
         let directories = results.bugs.iter().map(|bug| &bug.directory);
         let directories = directories.chain(results.undecided.iter().map(|run| &run.directory));
         for (_, name) in (0..).zip(directories).filter(|(index, _)| shard.has_run(*index)) {
-            copy_run(&from.join(name), &home.join(name))?;
+            copy_run(&base_dir.join(name), &dir.join(name))?;
         }
         let mut state = ExplorationState::new(self.space.clone(), results.seed, Some(shard));
         state.results.bugs =
@@ -46,7 +46,7 @@ impl ExplorationState {
         Ok(state)
     }
 
-    /// Gives this invocation, which executes the runs `numbers`, a random ID. Returns its entry for the batch record.
+    /// Gives this invocation of `explore` a random ID. Returns the record that tells a merge its shard and round.
     pub fn begin_invocation(&mut self, numbers: Option<Seeds>) -> ExplorationShard {
         let id = format!("{:016x}", rand::random::<u64>());
         self.calls.insert(id.clone());
@@ -63,7 +63,7 @@ impl ExplorationState {
     /// Returns a hash that is equal for explorations of the same suites, on any machine.
     pub(super) fn space_id(&self) -> String {
         let mut space = self.space.clone();
-        space.lacks_fuse = false;
+        space.lacks_fuse = false; // This field describes the machine, so it must not affect the hash.
         hash(secrets::mask(&serde_json::json!(space).to_string()).as_bytes())
     }
 }
@@ -72,7 +72,7 @@ fn hash(bytes: &[u8]) -> String {
     format!("{:016x}", xxh3_64(bytes))
 }
 
-/// Copies the files of a run, if it is still there.
+/// Copies a run's directory. Does nothing if that directory has been deleted.
 pub(super) fn copy_run(from: &Path, to: &Path) -> Result<()> {
     fn copy(from: &Path, to: &Path) -> io::Result<()> {
         fs::create_dir_all(to)?;

@@ -2,6 +2,7 @@
 //! anomaly. To make a race likelier, several copies of a script may run at once, each on its own keys.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use checker::{Anomaly, History, Operation};
 use itertools::Itertools as _;
@@ -9,10 +10,12 @@ use results::KeyContext;
 use workloads::{Protocol, WorkloadSpec};
 
 use super::run_script::RunScript;
-use super::{COPIES, IDLE_LIMITS, Shrinker};
+use super::{COPIES, Shrinker};
 
 const COUNTEREXAMPLES_MAX: usize = 6;
-/// The number of copies if a client disconnects in mid-update: each does so at another moment, and few trigger a bug.
+/// The longest idle period that is kept in a script that runs without copies.
+const IDLE_MAX: Duration = Duration::from_millis(300);
+/// The number of copies if a client *abandons* an update (disconnects during it). Few such moments trigger a bug.
 const ABANDONING_COPIES: u32 = 100;
 
 impl Shrinker<'_> {
@@ -23,27 +26,26 @@ impl Shrinker<'_> {
         history: &History,
         anomalies: &[Anomaly],
     ) -> Option<RunScript> {
-        // These workloads cannot be scripted. A test template's keys name commands, which cannot be copied and may
-        // depend on each other. An HTTP workload detects an outage only if it sends requests throughout.
+        // Two workloads cannot be scripted. The keys of an Antithesis test template name programs, which cannot be
+        // copied and may depend on each other. An HTTP workload detects an outage only if it sends requests throughout.
         let mut specs =
             self.plan.suite.workloads.iter().map(|load| load.workload.without_command());
         if specs.any(|spec| matches!(spec, WorkloadSpec::TestTemplate(_) | WorkloadSpec::Http(_))) {
             return None;
         }
         let script = RunScript::from_history(&self.plan, history);
-        let first = anomalies.iter().take(COUNTEREXAMPLES_MAX);
-        let scripts = first.flat_map(|anomaly| short_scripts(&script, anomaly, history));
+        let first_anomalies = anomalies.iter().take(COUNTEREXAMPLES_MAX);
+        let scripts = first_anomalies.flat_map(|anomaly| short_scripts(&script, anomaly, history));
         let counterexamples = scripts.take(COUNTEREXAMPLES_MAX).collect_vec();
         let starts_processes =
             matches!(self.plan.suite.cluster.target().info.protocol, Some(Protocol::Command(_)));
         if starts_processes {
-            // Each copy starts its own client processes, so a single short script is far quicker to try.
+            // Each copy would start its own client processes, so first try single scripts, which must fail every time.
             (self.copies, self.requires_all_runs) = (1, true);
-            let limit = IDLE_LIMITS[2];
             let least_racy = counterexamples
                 .iter()
-                .sorted_by_key(|script| Reverse(script.race_margin().min(limit)));
-            let mut short = least_racy.take(3).map(|script| script.with_idle_limit(limit));
+                .sorted_by_key(|script| Reverse(script.race_margin().min(IDLE_MAX)));
+            let mut short = least_racy.take(3).map(|script| script.with_idle_limit(IDLE_MAX));
             if let Some(found) = short.find(|script| self.script_reproduces(script) == Some(true)) {
                 return Some(found);
             }
@@ -52,15 +54,15 @@ impl Shrinker<'_> {
         for script in counterexamples {
             let abandons_updates =
                 !starts_processes && script.operations.iter().any(|op| op.is_abandoned);
-            for copies in [COPIES].into_iter().chain(abandons_updates.then_some(ABANDONING_COPIES))
-            {
+            let more_copies = abandons_updates.then_some(ABANDONING_COPIES);
+            for copies in [COPIES].into_iter().chain(more_copies) {
                 self.copies = copies;
                 if self.script_reproduces(&script) == Some(true) {
                     return Some(script);
                 }
             }
         }
-        // The fault schedule was long enough to be halved, so minimizing thousands of operations would take hours.
+        // A `halved_plan` exists only if the run was long. Minimizing its thousands of operations would take hours.
         if self.halved_plan.is_some() {
             return None;
         }
@@ -73,15 +75,15 @@ impl Shrinker<'_> {
     }
 }
 
-/// Returns scripts of the counterexample with and without the indeterminate updates before it, the likelier first.
+/// Returns the counterexample as two scripts: alone, and with the earlier updates of unknown outcome. The one that is
+/// likelier to reproduce the anomaly comes first.
 fn short_scripts(script: &RunScript, anomaly: &Anomaly, history: &History) -> Vec<RunScript> {
     let context = KeyContext::of(anomaly, history);
-    let suspects = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
+    let unknown_updates = context.as_ref().map_or_default(KeyContext::indeterminate_updates);
     // An anomaly's `witness` is its counterexample: the fewest operations that show it.
-    let with_suspects = [&anomaly.witness[..], suspects].concat();
-    let mut scripts =
-        vec![script.restricted_to(&anomaly.witness), script.restricted_to(&with_suspects)];
-    if suspects.iter().any(Operation::is_abandoned) {
+    let extended = [&anomaly.witness[..], unknown_updates].concat();
+    let mut scripts = vec![script.restricted_to(&anomaly.witness), script.restricted_to(&extended)];
+    if unknown_updates.iter().any(Operation::is_abandoned) {
         scripts.reverse();
     }
     scripts.dedup();

@@ -15,14 +15,14 @@ use plan::script::ScriptLine;
 use plan::suite::{Phases, Placement};
 use plan::{Plan, PlannedClient};
 
-/// Time before the first operation or fault, in which clients connect.
+/// The time before the first operation or fault, in which clients connect.
 const LEAD_TIME: Duration = Duration::from_millis(50);
-/// Time after the last operation and fault, in which clients continue.
+/// How long a replay continues after its last operation or fault.
 const TRAIL_TIME: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct RunScript {
-    /// Operations, ordered by begin.
+    /// The operations, ordered by start time.
     pub(super) operations: Vec<ScriptedOperation>,
     /// Faults with the times at which they were injected.
     pub(super) faults: Vec<PlannedFault>,
@@ -31,7 +31,7 @@ pub(super) struct RunScript {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ScriptedOperation {
     workload: usize,
-    process: u32,
+    process: u32, // The number of the client.
     node: String,
     /// The operation's function, such as `read`, as in Jepsen's `:f`.
     pub(super) f: Function,
@@ -40,7 +40,7 @@ pub(super) struct ScriptedOperation {
     began: Duration,
     /// When the client got a reply, or gave up.
     ended: Duration,
-    pub(super) is_abandoned: bool,
+    pub(super) is_abandoned: bool, // Whether the client disconnected on purpose before the reply.
 }
 
 impl ScriptedOperation {
@@ -52,7 +52,7 @@ impl ScriptedOperation {
 }
 
 impl RunScript {
-    /// Returns all operations of clients in a run of `plan`, except for the final reads, which every run has.
+    /// Returns the script of a run of `plan`. It omits the final reads, because every replay adds its own.
     pub(super) fn from_history(plan: &Plan, history: &History) -> RunScript {
         let workload = |key: &str| {
             let prefix = key.split_once(':')?.0;
@@ -96,8 +96,8 @@ impl RunScript {
         }
     }
 
-    /// Returns the least time between the start of an operation and the start or end of a fault. The
-    /// smaller it is, the more often a replay gets them in another order.
+    /// Returns the least time between the start of an operation and the start or end of a fault. The smaller it is, the
+    /// likelier a replay is to swap the two.
     pub(super) fn race_margin(&self) -> Duration {
         let fault_times = self.faults.iter().flat_map(|fault| [fault.at, fault.end()]);
         let distances = fault_times
@@ -105,7 +105,7 @@ impl RunScript {
         distances.min().unwrap_or(Duration::MAX)
     }
 
-    /// Returns the script without idle times longer than `limit`. A time is idle if no operation is
+    /// Returns the script with every idle period shortened to at most `limit`. A period is idle if no operation is
     /// running, and no operation or fault begins or ends.
     pub(super) fn with_idle_limit(&self, limit: Duration) -> RunScript {
         let ends = |fault: &PlannedFault| [fault.at, fault.end()];
@@ -119,8 +119,8 @@ impl RunScript {
         for at in event_times {
             let new_time = match new_times.last_key_value() {
                 None => at.min(LEAD_TIME),
-                Some((&last, &moved)) if is_busy(last, at) => moved + at.saturating_sub(last),
-                Some((&last, &moved)) => moved + at.saturating_sub(last).min(limit),
+                Some((&last, &new_last)) if is_busy(last, at) => new_last + at.saturating_sub(last),
+                Some((&last, &new_last)) => new_last + at.saturating_sub(last).min(limit),
             };
             new_times.insert(at, new_time);
         }
@@ -136,7 +136,7 @@ impl RunScript {
         script
     }
 
-    /// Returns the plan that runs this script in `copies` copies at once. The cluster is that of the plan `original`.
+    /// Returns a plan that runs this script `copies` times at once, on separate keys, in the cluster of `original`.
     pub(super) fn to_plan(&self, original: &Plan, copies: u32) -> Plan {
         let mut slots: Vec<(u32, &str, usize)> = Vec::new();
         let mut lines = Vec::new();

@@ -12,7 +12,7 @@ use store_cli::{Failure, bail_usage};
 pub(crate) struct ContainArguments {
     /// Directory for files of the sandbox
     home: PathBuf,
-    /// The network is the node's own, so that its settings may be changed
+    /// The node has its own network namespace, whose settings may change
     #[arg(long)]
     own_network: bool,
     /// The server: a program with its arguments
@@ -20,7 +20,7 @@ pub(crate) struct ContainArguments {
     words: Vec<OsString>,
 }
 
-/// Starts the server. Returns only after an error.
+/// Runs the server in its sandbox. Refuses unless a test run, which sets `RUN_VARIABLE`, started this process.
 pub(crate) fn contain(arguments: &ContainArguments) -> Result<u8, Failure> {
     if std::env::var_os(RUN_VARIABLE).is_none() {
         bail_usage!("this command is internal: runs use it to start servers");

@@ -1,5 +1,5 @@
-//! Defines how to start new nodes of schism's bundled store that join an already running cluster. The user's `target`
-//! keys are merged over `built-in/schism.yaml`, and keys that would have no effect on such a node are rejected.
+//! Defines how to start a node that joins a running cluster of the bundled store, the database that ships with schism.
+//! The keys of the user's `target` override `built-in/schism.yaml`. Keys without effect on such a node are rejected.
 
 use std::net::SocketAddr;
 
@@ -13,7 +13,7 @@ use super::{Addresses, TemplateVariables, YamlTarget};
 const JOINING_NODE_YAML: &str = include_str!("built-in/schism.yaml");
 
 impl YamlTarget {
-    /// Builds the target for joining nodes from the user's `overrides`. `program` is the default binary.
+    /// Builds the target for joining nodes. They run `program`, unless the user's `overrides` name another binary.
     pub fn joining(overrides: &Description, program: &str) -> ValidationResult<YamlTarget> {
         if overrides.like.as_deref().is_some_and(|like| like != BUNDLED_STORE_NAME) {
             let why =
@@ -21,7 +21,7 @@ impl YamlTarget {
             return Err(ValidationError::new("target.like", why));
         }
         let Description { port, ready, leader, setup, promote, client, schism, .. } = overrides;
-        let without_effect = [
+        let unsupported_keys = [
             ("schism", schism.is_some()),
             ("image", overrides.image.is_some()),
             ("volume", overrides.volume.is_some()),
@@ -43,29 +43,28 @@ impl YamlTarget {
             ("roles", !overrides.roles.is_empty()),
             ("private-tmp", overrides.private_tmp.is_some()),
         ];
-        if let Some((field, _)) = without_effect.into_iter().find(|(_, is_set)| *is_set) {
+        if let Some((field, _)) = unsupported_keys.into_iter().find(|(_, is_set)| *is_set) {
             let message = "has no effect on a node that joins a cluster";
             return Err(ValidationError::at(yaml_path!["target", field], message));
         }
-        let base: Description =
+        let built_in: Description =
             serde_yaml::from_str(JOINING_NODE_YAML).expect("a test parses every built-in target");
-        let base = Description { program: Some(program.to_owned()), ..base };
+        let defaults = Description { program: Some(program.to_owned()), ..built_in };
         let (name, client) = (BUNDLED_STORE_NAME.to_owned(), Protocol::Resp);
-        let definition = YamlTarget {
+        let target = YamlTarget {
             name,
             client,
             compose: None,
             base: None,
-            description: overrides.merged_over(base),
+            description: overrides.merged_over(defaults),
             role_descriptions: Vec::new(),
             role_bases: Vec::new(),
         };
         // Render the templates once with example values, to report their errors now.
         let address: SocketAddr = ([10, 0, 0, 1], DEFAULT_PORT).into();
         let addresses = Some(&Addresses { client: address.to_string(), peer: address.to_string() });
-        definition
-            .render_launch(TemplateVariables::example("n1", DEFAULT_PORT, addresses), None)?;
-        Ok(definition)
+        target.render_launch(TemplateVariables::example("n1", DEFAULT_PORT, addresses), None)?;
+        Ok(target)
     }
 }
 
@@ -80,9 +79,9 @@ mod tests {
     #[test]
     fn a_node_joins_by_the_bundled_program_unless_another_is_named() {
         let program = |yaml: &str| {
-            let definition =
+            let target =
                 YamlTarget::joining(&description(yaml), "/bin/schism").expect("no mistake");
-            definition.description.program
+            target.description.program
         };
         assert_eq!(program("{ like: schism }").as_deref(), Some("/bin/schism"));
         assert_eq!(program("{ program: ./old }").as_deref(), Some("./old"));

@@ -1,11 +1,11 @@
 //! `schism agent`: runs one node on a remote host. The harness controls the agent over standard input and output.
 //!
 //! ```text
-//! stdin ─▶ main thread: heartbeats, partitions ─▶ supervisor: the node ─▶ writer ─▶ stdout
+//! stdin ─▶ main thread (heartbeats, partitions) ─▶ supervisor thread (the node) ─▶ writer thread ─▶ stdout
 //! ```
 //!
-//! Separate threads keep a slow disk or a stalled connection from delaying heartbeats. Each heartbeat renews the
-//! *lease* of the firewall rules, the time after which partitions expire if the harness is gone.
+//! The three threads keep a slow disk or a stalled connection from delaying heartbeats. The firewall rules of a
+//! partition expire after a fixed time, the *lease*, in case the harness is gone. Each heartbeat renews the lease.
 //!
 //! *Invariant*: when the agent exits, the kernel kills its node and deletes its partitions. The agent exits at the end
 //! of its input, or by SIGALRM if no message arrives for one lease, even if its threads are blocked.
@@ -36,7 +36,7 @@ use super::protocol::{
 pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     writeln!(io::stdout(), "{READY}")?;
     let Some((id, hello)) = await_hello()? else { return Ok(()) };
-    // The sandbox forks, and the parent would keep the alarm.
+    // Entering the sandbox forks. The alarm that `receive` has set would stay with the parent process and kill it.
     alarm::cancel();
     let Admitted { welcome, _lock } =
         match admission::check_and_reserve(&hello, home, ssh_connection) {
@@ -46,10 +46,10 @@ pub fn serve(home: &Path, ssh_connection: &str) -> Result<()> {
     print(&FromAgent::reply(id, Ok(serde_json::to_value(&welcome)?)))?;
     let (outbox, messages) = channel();
     std::thread::spawn(move || messages.iter().try_for_each(|message| print(&message)));
-    let (node, calls) = unbounded_channel();
+    let (node_sender, calls) = unbounded_channel();
     let supervisor = supervisor::spawn(&welcome.home, calls, outbox.clone())?;
     let dispatch_result =
-        Dispatcher { address: welcome.address, firewall: None, node, outbox }.run();
+        Dispatcher { address: welcome.address, firewall: None, node: node_sender, outbox }.run();
     let supervisor_result =
         supervisor.join().map_err(|_| anyhow!("the thread of the node panicked"));
     // If this fails, the script that started the agent tries again.
@@ -69,7 +69,7 @@ fn await_hello() -> Result<Option<(u64, Hello)>> {
     }
 }
 
-/// Waits for the next message, for one lease at most. The end of the input counts as `Leave`.
+/// Waits for the next message, and sets an alarm that kills the agent after one lease. End of input means `Leave`.
 fn receive() -> Result<ToAgent> {
     alarm::set(LEASE.as_secs() as u32);
     let mut line = String::new();

@@ -1,14 +1,15 @@
-//! Reads each node's own copy on targets that cannot do so otherwise, by partitioning every node from all others. A
-//! "miss" is expected data that a read did not return. It is "due", and so a violation, once its deadline has passed.
+//! Schedules *isolated* final reads. Some targets cannot be asked for one node's own copy of the data, so the harness
+//! partitions every node from all others and reads then. A *miss* is expected data that a read did not return. A
+//! *round* is one batch of reads, and a [`ReadStage`] holds the rounds of one workload.
 //!
 //! ```text
-//! isolate, read, heal ── every key passes ────────────────────────────────────────> ordinary reads
-//!                     └─ a miss ── repair ── `quiesce` ── isolate, read, heal ──┘
+//! isolate, read, heal ── no miss ─────────────────────────────────────────────────────────> ordinary reads
+//!                     └─ a miss ── repair ── wait to converge ── isolate, read, heal ──┘
 //! ```
 //!
-//! Isolation interrupts replication. So it happens at most twice, for all workloads at once, and only a miss in the
-//! second isolation can be due. Reads fail until a node has noticed that it is alone, and are retried meanwhile. If a
-//! node never answers, no miss is due, because that node may hold the data that the others lack.
+//! Isolation interrupts replication, so it happens at most twice, for all workloads at once. A miss is a violation only
+//! in the second isolation, after the deadline for convergence. Reads fail until a node has noticed that it is alone,
+//! so they are retried. If a node never answers, no miss is a violation, because it may hold the missing data.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use super::deadlines::nanos;
 use super::stage::ReadStage;
 use super::{FinalReadAction, RuleContext, WaitRequest};
 
-/// The pause before unanswered reads are repeated.
+/// The pause before unanswered reads are repeated, in nanoseconds.
 const RETRY_PAUSE: u64 = nanos(Duration::from_millis(500));
 
 /// One period of isolation, in nanoseconds since the run began.
@@ -32,16 +33,13 @@ pub(super) struct Isolation {
 }
 
 impl Isolation {
+    /// Reconstructs the periods from `notes`, the events that the harness itself has written to the history.
     pub(super) fn from_notes(notes: &[Event]) -> Vec<Isolation> {
         let mut all = Vec::new();
         for event in notes {
             match (ReadIsolation::from_event(event), all.last_mut()) {
-                (Some(ReadIsolation { is_active: true, is_due, .. }), _) => {
-                    all.push(Isolation {
-                        began: event.time,
-                        ended: None,
-                        is_past_deadline: is_due,
-                    });
+                (Some(ReadIsolation { is_active: true, is_due: is_past_deadline, .. }), _) => {
+                    all.push(Isolation { began: event.time, ended: None, is_past_deadline });
                 }
                 (Some(_), Some(last)) => last.ended = Some(event.time),
                 _ => {}
@@ -51,7 +49,7 @@ impl Isolation {
     }
 }
 
-/// Returns the next action, or `None` when done. `stages` has the state of each workload's local reads.
+/// Returns the action to take at `time`, or `None` if no further isolation is needed.
 pub(super) fn next_action(
     cx: &RuleContext<'_>,
     stages: &[ReadStage<'_>],
@@ -61,7 +59,7 @@ pub(super) fn next_action(
         stages.iter().any(ReadStage::has_misses)
             && stages.iter().all(|stage| stage.missing_answer().is_none())
     };
-    let (awaited, until, is_due) = match cx.isolations[..] {
+    let (awaited, until, is_past_deadline) = match cx.isolations[..] {
         [.., active @ Isolation { ended: None, .. }] => {
             return Some(next_while_isolated(cx, stages, active, time));
         }
@@ -72,9 +70,9 @@ pub(super) fn next_action(
             if cx.repaired_at.is_some_and(|time| time <= first.began) {
                 return Some(FinalReadAction::Repair);
             }
-            let due = cx.deadlines.local_read_deadline();
+            let limits = cx.deadlines.local_read_deadline();
             let awaited = "the replicas to converge (`phases.quiesce`)";
-            (awaited, due.deadline.min(due.give_up_at), time >= due.deadline)
+            (awaited, limits.deadline.min(limits.give_up_at), time >= limits.deadline)
         }
         _ => return None,
     };
@@ -82,13 +80,13 @@ pub(super) fn next_action(
         let cause = Some((awaited.to_owned(), until));
         return Some(FinalReadAction::Wait(WaitRequest { until, cause }));
     }
-    Some(set_isolation(true, is_due))
+    Some(set_isolation(true, is_past_deadline))
 }
 
-fn set_isolation(is_active: bool, is_due: bool) -> FinalReadAction {
+fn set_isolation(is_active: bool, is_past_deadline: bool) -> FinalReadAction {
     let mut note = ReadIsolation::default();
     note.is_active = is_active;
-    note.is_due = is_due;
+    note.is_due = is_past_deadline;
     FinalReadAction::Isolate(note)
 }
 
@@ -99,32 +97,34 @@ fn next_while_isolated(
     active: Isolation,
     time: u64,
 ) -> FinalReadAction {
-    let deadline = cx.deadlines.isolation_deadline(active.began);
+    let answer_deadline = cx.deadlines.isolation_deadline(active.began);
     let is_first = cx.isolations.len() == 1;
-    let next_round = |stage: &ReadStage<'_>| match stage.last_round() {
+    // A stage is finished once one round has read all keys (not just a sample), or its retries have run out.
+    let next_round_at = |stage: &ReadStage<'_>| match stage.last_round() {
         Some(last) if last.round.began >= active.began => {
             let is_complete = last.missing_answers.is_empty() && !last.round.note.is_sample;
-            let is_given_up = !last.missing_answers.is_empty() && last.ended >= deadline;
+            let is_given_up = !last.missing_answers.is_empty() && last.ended >= answer_deadline;
             let pause = if last.missing_answers.is_empty() { 0 } else { RETRY_PAUSE };
             (!is_complete && !is_given_up).then_some(last.ended + pause)
         }
         _ => (is_first || stage.has_misses()).then_some(0),
     };
     let unfinished: Vec<_> =
-        stages.iter().filter_map(|stage| Some((next_round(stage)?, stage))).collect();
-    let due = if active.is_past_deadline {
+        stages.iter().filter_map(|stage| Some((next_round_at(stage)?, stage))).collect();
+    // A miss is a violation only in a round that begins after this time.
+    let strict_at = if active.is_past_deadline {
         active.began
     } else {
         cx.deadlines.unreachable_deadline(time)
     };
     let ready = unfinished.iter().filter(|(until, _)| *until <= time);
-    let requests: Vec<_> = ready.map(|(_, stage)| stage.next_isolated_round(due)).collect();
+    let requests: Vec<_> = ready.map(|(_, stage)| stage.next_isolated_round(strict_at)).collect();
     match unfinished.iter().map(|(until, _)| *until).min() {
         None => set_isolation(false, false),
         Some(_) if !requests.is_empty() => FinalReadAction::Read(requests),
         Some(until) => {
             let awaited = "the isolated nodes to answer (`timeouts.recovery`)".to_owned();
-            FinalReadAction::Wait(WaitRequest { until, cause: Some((awaited, deadline)) })
+            FinalReadAction::Wait(WaitRequest { until, cause: Some((awaited, answer_deadline)) })
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Runs scenarios: scripted sequences of steps that start faults, stop them and wait for events. A *round* is one pass
-//! through the steps. The scheduler treats each fault that a step starts like a planned fault. A scenario
-//! is itself a planned fault, and so is known by a fault number; its [`ScenarioAct`] holds the steps.
+//! through the steps. A scenario is itself a fault of the plan, so a fault number identifies it, and its
+//! [`ScenarioAct`] holds the steps. The faults that its steps start go through the scheduler like any other.
 
 mod convergence;
 pub(super) mod live;
@@ -30,8 +30,8 @@ pub(super) struct Scenarios {
     pub(super) active: BTreeMap<u64, ActiveScenario>,
     /// The nodes whose clients are paused.
     paused_nodes: watch::Sender<BTreeSet<String>>,
-    /// Whether a scenario has ended without completing a round. The verdict is then Unknown at best, and the cluster
-    /// may be beyond repair, so later scenarios get no extra time.
+    /// Whether a scenario has ended without completing a round. The run can then no longer be valid, and the cluster
+    /// may be broken for good, so later scenarios may not run past their planned end.
     has_given_up: bool,
 }
 
@@ -58,17 +58,17 @@ impl FaultScheduler {
         !self.scenarios.active.is_empty()
     }
 
-    /// Whether `fault` is an active scenario that has not completed a round yet, and may get extra time to do so.
+    /// Whether `fault` is an active scenario that has not completed a round yet, and may run past its planned end.
     pub(crate) fn awaits_first_round(&self, fault: u64) -> bool {
         let scenario = self.scenarios.active.get(&fault);
         scenario
             .is_some_and(|scenario| scenario.completed_rounds == 0 && !self.scenarios.has_given_up)
     }
 
-    /// Whether the scenario `fault`, which is `waited` past its planned end, may continue in order to complete a round.
-    pub(crate) fn is_in_overtime(&self, fault: u64, waited: Duration) -> bool {
+    /// Whether the scenario `fault`, already `overdue` past its planned end, may continue to complete its first round.
+    pub(crate) fn is_in_overtime(&self, fault: u64, overdue: Duration) -> bool {
         let scenario = self.scenarios.active.get(&fault).filter(|_| self.awaits_first_round(fault));
-        scenario.and_then(|it| it.round.scenario.overtime).is_some_and(|limit| waited < limit)
+        scenario.and_then(|it| it.round.scenario.overtime).is_some_and(|limit| overdue < limit)
     }
 
     pub(super) fn begin_scenario(&mut self, fault: &PlannedFault, act: ScenarioAct) -> Result<()> {
@@ -97,19 +97,19 @@ impl FaultScheduler {
     pub(super) async fn end_scenario(&mut self, cluster: &mut Cluster, number: u64) -> Result<()> {
         let Some(mut scenario) = self.scenarios.active.remove(&number) else { return Ok(()) };
         self.scenarios.has_given_up |= scenario.completed_rounds == 0;
-        // The time limit always interrupts the last round. Report that only if it was stuck or none completed.
+        // The planned end normally interrupts a round. That is reported only if no round has completed, or if the
+        // current step has taken over a third of the scenario's time, and so seems stuck.
         if scenario.completed_rounds == 0
             || scenario.round.time_in_step() > scenario.fault.lasting / 3
         {
-            scenario
-                .abandon_reasons
-                .push(format!("`lasting` ran out {}", scenario.round.describe_progress(self)));
+            let reason = format!("`lasting` ran out {}", scenario.round.describe_progress(self));
+            scenario.abandon_reasons.push(reason);
         }
         scenario.round.heal(&mut RoundContext { cluster, scheduler: self }).await?;
         scenario.record_end(self)
     }
 
-    /// Adds an entry to the evidence of a fault that a step has started.
+    /// Adds an entry to the evidence (the record of what a fault did) of a fault that a step has started.
     fn annotate(&mut self, fault: u64, name: &str, value: impl Into<Value>) {
         self.step_evidence.entry(fault).or_default().insert(name.to_owned(), value.into());
     }
@@ -121,7 +121,7 @@ impl FaultScheduler {
 }
 
 impl ActiveScenario {
-    /// Returns whether the scenario is over.
+    /// Executes the steps that are ready, and replaces a round that has ended. Returns whether the scenario is over.
     async fn advance(&mut self, cx: &mut RoundContext<'_>) -> Result<bool> {
         match self.round.advance(cx).await? {
             RoundState::Waiting => return Ok(false),
@@ -129,8 +129,8 @@ impl ActiveScenario {
             RoundState::Abandoned(why) => self.abandon_reasons.push(why),
         }
         self.round.heal(cx).await?;
-        let number = self.completed_rounds + self.abandon_reasons.len();
-        self.round = ScenarioRound::new(self.fault.spec, self.round.scenario.clone(), number);
+        let index = self.completed_rounds + self.abandon_reasons.len();
+        self.round = ScenarioRound::new(self.fault.spec, self.round.scenario.clone(), index);
         Ok(!self.round.scenario.repeat)
     }
 

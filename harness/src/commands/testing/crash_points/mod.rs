@@ -2,9 +2,9 @@
 //! may crash, and a *crash state* is a set of files that the crash can leave. Points with the same neighbouring
 //! operations are of one *kind*, and the *depth* is the number of points checked per kind.
 //!
-//! The *required* states must be checked for a valid verdict: a few of each kind, and all up to an explicit `--depth`.
-//! Further states are a best-effort sample. The states come from one recording of the file operations (`recorded`), or
-//! each from a full run of the cluster (`live`).
+//! A valid verdict *requires* checking a few states of each kind, or all up to `--depth` if that is given. Further
+//! states are only sampled. The module `recorded` computes all states from one recording of the file operations. Where
+//! that is impossible, the module `live` starts and crashes the cluster once for each state, in a *live run*.
 
 mod live;
 mod recorded;
@@ -49,7 +49,7 @@ Exit codes: 0 all states checked are valid, 1 one is invalid, 2 a required one w
 
 const DEFAULT_RUNS: &str = "runs/crash-points";
 const DEFAULT_DEPTH: u64 = 2;
-/// The default depth with a command after `--`. Unlike a repetitive workload, each of its operations may matter.
+/// The default depth for a command after `--`. It is high because a command, unlike a workload, rarely repeats itself.
 const COMMAND_DEPTH: u64 = 100;
 /// Delays each fsync, so that a server that acknowledges a write without waiting for the fsync is caught doing so.
 const FSYNC_DELAY: Duration = Duration::from_millis(5);
@@ -84,7 +84,7 @@ pub(crate) struct CrashPointsArguments {
     /// Enumerate the operations during this command, such as a compaction
     #[arg(last = true)]
     command: Vec<String>,
-    /// Crash the recovery of every required state; in live runs, only the recovery
+    /// Also crash while recovering from each required state; in live runs, only then
     #[arg(long, conflicts_with = "command")]
     recovery: bool,
     /// What goes wrong [default: the suite's, else power-loss]
@@ -99,10 +99,10 @@ pub(crate) struct CrashPointsArguments {
     /// Failures before the first acknowledgement leave the verdict valid
     #[arg(long)]
     accept_first_start_failures: bool,
-    /// The check need not notice the loss of an acknowledged change
+    /// Accept a check that does not notice lost acknowledged changes
     #[arg(long)]
     consistency_only: bool,
-    /// Skip the second recording, in which gdb takes the call stacks of each cause
+    /// Skip the second recording, in which gdb takes call stacks for each failure
     #[arg(long)]
     no_call_stacks: bool,
     /// Give each state a live run, also for a single server
@@ -163,7 +163,7 @@ impl CrashPointsArguments {
         }
     }
 
-    /// Returns the suite with its faults replaced by one `crash-point` that reflects the options, and that fault.
+    /// Loads the suite, and replaces its faults by one `crash-point` built from the arguments. Returns both.
     fn load_suite(&self, name: &str) -> Result<(Suite, CrashPointSpec), Failure> {
         let mut suite = load_suite(name)?;
         suite.waive.extend_from_slice(&self.waive.waivers);
@@ -194,8 +194,8 @@ impl CrashPointsArguments {
 
 pub(crate) fn crash_points(arguments: &CrashPointsArguments) -> Result<u8, Failure> {
     let work = |reporter: &mut Reporter| test(arguments, reporter);
-    let work = arguments.snapshot.with_comparison(FindingsOrigin::Live, work);
-    arguments.result.with_reporter("crash-points", work)
+    let work_and_compare = arguments.snapshot.with_comparison(FindingsOrigin::Live, work);
+    arguments.result.with_reporter("crash-points", work_and_compare)
 }
 
 fn test(arguments: &CrashPointsArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
@@ -275,7 +275,7 @@ fn test_server(
     let executor = arguments.execution.executor(NetworkMode::default())?;
     // A server is idle during part of each check, so the default is two jobs per CPU.
     options.jobs = executor.jobs.unwrap_or(options.jobs * 2);
-    let (model, home) = (options.model, options.directory.clone());
+    let (model, directory) = (options.model, options.directory.clone());
     let subject = |seed| {
         Ok(SubjectSpec::Server(plan::references::to_yaml(&Plan::resolve(suite.clone(), seed))?))
     };
@@ -292,10 +292,5 @@ fn test_server(
     }
     print_error(&format!("each crash state gets a live run, because {reason}"));
     let depth = arguments.depth.unwrap_or(if spec.run.is_empty() { 5 } else { COMMAND_DEPTH });
-    live::enumerate(
-        arguments,
-        &suite,
-        &Enumeration { depth, model, directory: home, executor },
-        reporter,
-    )
+    live::enumerate(arguments, &suite, &Enumeration { depth, model, directory, executor }, reporter)
 }
