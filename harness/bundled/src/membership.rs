@@ -52,7 +52,7 @@ pub(crate) async fn request(
     timeout: Duration,
 ) -> Result<(), ChangeError> {
     let arguments = match change {
-        // The joining node sends this request itself.
+        // A joining node asks to join by itself when it starts, so there is nothing to send.
         Change::Join { .. } => return Ok(()),
         Change::Leave { node } => format!("LEAVE {node}"),
         Change::Remove { node, accept_loss: false } => format!("REMOVE {node}"),
@@ -67,6 +67,7 @@ pub(crate) async fn request(
 
 fn view_of(map: &ClusterMap) -> MembershipView {
     let members = map.members.iter().map(|entry| {
+        // During a change, report the weight that the member will have afterwards. A leaving member has none.
         let weight = map.change.as_ref().map_or(Some(entry.weight), |change| {
             let planned = change.to.iter().find(|(node, _)| node.as_str() == entry.node);
             planned.map(|(_, weight)| *weight)

@@ -1,7 +1,6 @@
 //! The targets (databases under test) and faults that suites can name. A *ready-made* target is a built-in YAML one.
-//!
-//! The linking program submits its own with [`BuiltIns`], and library users add theirs at run time. The registry is a
-//! global, because serde cannot pass context to a deserializer.
+//! The program that links this crate supplies the built-in entries with [`BuiltIns`], and library users add theirs at
+//! run time. The registry is a global, because parsing looks names up and serde cannot pass it any context.
 
 use std::sync::{Arc, LazyLock, PoisonError, RwLock, RwLockReadGuard};
 
@@ -50,7 +49,7 @@ fn name_of(target: &dyn Target) -> String {
     target.describe(&["n1".to_owned()]).name
 }
 
-/// Adds a target. It may replace a ready-made target of the same name whose client is a subprocess or S3.
+/// Adds a target. It may replace a ready-made target of the same name only if that one's client is a subprocess or S3.
 ///
 /// *Panics* if any other target has its name, or if the target has no port.
 pub fn add_target(target: Arc<dyn Target>) {
@@ -91,15 +90,15 @@ pub fn target_names() -> Vec<String> {
         .collect()
 }
 
-/// Returns the target that a suite selects.
+/// Returns the target that a suite's `cluster.target` selects, or the default target if the key is absent.
 pub fn resolve_target(spec: Option<&TargetSpec>) -> ValidationResult<Arc<dyn Target>> {
     let Some(spec) = spec else { return Ok(rust_targets().swap_remove(0)) };
-    let (description, build) = (spec.description(), read_registry().build_target);
+    let (description, build_target) = (spec.description(), read_registry().build_target);
     let Some(name) = description.like.as_ref().filter(|_| description.compose.is_none()) else {
-        return build(&description, None);
+        return build_target(&description, None);
     };
     if let Some(base) = find_ready_made(name) {
-        return build(&description, Some(base));
+        return build_target(&description, Some(base));
     }
     let Some(target) = rust_target(name) else {
         let message =
@@ -108,6 +107,7 @@ pub fn resolve_target(spec: Option<&TargetSpec>) -> ValidationResult<Arc<dyn Tar
         let key = if is_named { "cluster.target" } else { "cluster.target.like" };
         return Err(ValidationError::new(key, message));
     };
+    // A Rust target allows only these four keys, so the description must equal one that sets no others.
     let Description { program, build, actions, fail_on_log, .. } = description.clone();
     if description
         != (Description { program, build, fail_on_log, actions, ..Description::like(name) })
@@ -144,7 +144,7 @@ pub fn faults() -> impl Iterator<Item = &'static FaultKind> {
     built_in_faults().iter().chain(custom)
 }
 
-/// Returns the fault of this name.
+/// Returns the built-in or custom fault with this name.
 pub fn find_fault(name: &str) -> Option<&'static FaultKind> {
     faults().find(|kind| kind.info.name == name)
 }

@@ -4,17 +4,17 @@
 //! cluster up -> warm-up -> faults -> recovery -> clients stop -> quiesce -> final reads -> probes
 //! ```
 //!
-//! The conductor calls the phases in this order. Each phase keeps its own state, reaches the nodes through the
-//! supervisor, and records what it finds as [notes](checker::notes) in the history. None decides a verdict:
-//! [`checking`] derives that from the plan and the history. So a node's crash never ends a run, but a failure to write
-//! the history does.
+//! *Quiesce* waits for the nodes to finish their work, and *probes* test whether they still serve requests. The
+//! [`conductor`] calls the phases in this order. Each reaches the nodes through the [`supervisor`], and adds its
+//! observations to the history as [notes](checker::notes). Only [`checking`] decides a verdict, from the plan and the
+//! history. So a node's crash is just recorded, whereas a failure to write the history ends the run.
 //!
-//! Each folder imports only those above it, which `cargo ci tidy` checks:
+//! Each module in this list imports only those above it, which `cargo ci tidy` checks:
 //!
 //! ```text
 //! history, progress   what a run records and shows
 //! clients             connections, workers and their pacing
-//! evidence            what Valid needs, from the plan and the history
+//! evidence            whether the run tested enough for the verdict Valid
 //! nemesis             faults and scenarios
 //! supervisor          restarts, failover, elections and deadlines, in every phase
 //! timeline            the phases warm-up, faults and recovery
@@ -44,7 +44,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
 use cluster::quiescence::quiesce;
-
 use cluster::{Cluster, marks};
 use plan::Plan;
 use plan::targets::Capability;
@@ -62,9 +61,8 @@ use crate::progress::ProgressDisplay;
 use crate::supervisor::{PacketCaptures, RunContext};
 use crate::timeline::container_workloads::ContainerWorkloads;
 
-/// Interval between two polls of the cluster while a phase waits.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The user gets a note if the nodes leave at least this much data on the disk.
+/// The user is told if the nodes leave at least this much data on the disk.
 const LARGE_MEGABYTES: u64 = 100;
 
 /// Executes `plan`, and leaves its history and logs in `directory`. With a `session`, faults are not planned but
@@ -109,7 +107,6 @@ pub fn start_journal(
     Ok(journal)
 }
 
-/// Takes a launched cluster through all phases, and stops it.
 async fn run_phases(
     plan: &Plan,
     directory: &RunDirectory,
@@ -118,6 +115,7 @@ async fn run_phases(
     journal: &Journal,
     session: Option<&LiveSession>,
 ) -> Result<()> {
+    // Some workloads are programs inside the nodes' containers. Finding them may yield an amended plan.
     let containers = ContainerWorkloads::find(plan, directory, &mut cluster)?;
     let plan = containers.plan.as_ref().unwrap_or(plan);
     let clients = await_available(plan, &mut cluster).await?;
@@ -129,14 +127,14 @@ async fn run_phases(
     journal.record_origin(clock.started_at().into_std(), clock.wall_start);
     let recorder = Recorder::create(&directory.history(), clock)?;
     progress.set_recorder(recorder.clone());
-    let service = AvailabilityTracker::new(&clients.workloads);
+    let availability = AvailabilityTracker::new(&clients.workloads);
     let run = RunContext {
         plan,
         clients: &clients,
         directory,
         progress,
         recorder: &recorder,
-        availability: &service,
+        availability: &availability,
         session,
     };
     let mut conductor = Conductor::new(run, cluster, journal);
@@ -177,7 +175,6 @@ fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Converts `time` to the milliseconds of a note.
 fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use plan::words::duration_or_seconds;
 
-const TIME_BUDGET: Duration = Duration::from_mins(1);
+const DEFAULT_TIME_BUDGET: Duration = Duration::from_mins(1);
 
 /// Options of every command that checks a history.
 #[derive(Clone, Copy, Debug, Args)]
@@ -21,14 +21,14 @@ pub(crate) struct CheckerOptions {
 
 impl Default for CheckerOptions {
     fn default() -> CheckerOptions {
-        CheckerOptions { time_budget: TIME_BUDGET, verbose: false }
+        CheckerOptions { time_budget: DEFAULT_TIME_BUDGET, verbose: false }
     }
 }
 
 impl CheckerOptions {
-    /// Formats the time budget as a flag with a leading space, for a repro command. It is empty for the default.
+    /// Returns ` --time-budget …`, to append to a command that reproduces a run, or an empty string for the default.
     pub(crate) fn flags(self) -> String {
-        if self.time_budget == TIME_BUDGET {
+        if self.time_budget == DEFAULT_TIME_BUDGET {
             return String::new();
         }
         format!(" --time-budget {}ms", self.time_budget.as_millis())

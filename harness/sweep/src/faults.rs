@@ -1,5 +1,5 @@
-//! The columns of a sweep: the faults under which each configuration runs. A column comes from the user's table file,
-//! or is a *preset* that `--fault` names: one fault, after a fault-free period that serves as the baseline.
+//! The columns of a sweep, a grid of runs with one configuration per row and one set of faults per column. A column
+//! comes from the user's YAML table, or is a *preset* that `--fault` names: one fault, after a fault-free baseline.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,13 +13,13 @@ use plan::targets::{Capability, ResolvedTarget};
 use serde::{Deserialize, Serialize};
 use serde_yaml::with::singleton_map_recursive;
 
-/// The durations of warm-up, fault and recovery. Three seeds then give enough operations for a 99th percentile, and
-/// operations scheduled during the fault are sent or dropped before the clients stop.
+/// The durations of warm-up, fault and recovery for lightweight targets. They are long enough that three seeds give a
+/// 99th percentile, and that every operation scheduled during the fault is sent or dropped before the clients stop.
 const PHASES_MS: [u64; 3] = [1200, 2500, 300];
 /// Phase durations for external servers, which take longer to accept clients, and may have to elect a leader.
 const EXTERNAL_PHASES_MS: [u64; 3] = [6000, 6000, 4000];
 
-/// A group of faults with their phases. The keys mean what they do in a suite.
+/// One column: faults and the phases of their run. `swarm` makes each seed inject a random subset of the faults.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Column {
@@ -56,7 +56,7 @@ pub enum Fault {
     Wipe,
 }
 
-/// The values of `--fault` and `--lasting`.
+/// The presets that the user selected with `--fault`, and their duration from `--lasting`.
 pub struct FaultSelection {
     /// The presets to run. If empty, the defaults are run, unless the table file has its own columns.
     pub kinds: Vec<Fault>,
@@ -88,13 +88,13 @@ impl Fault {
     ) -> (String, Column) {
         let value = self.to_possible_value().expect("no fault is hidden");
         let are_lightweight = targets.iter().all(|target| target.info.is_lightweight);
-        let [warm_up, default_ms, recovery] =
+        let [warm_up_min, default_ms, recovery] =
             if are_lightweight { PHASES_MS } else { EXTERNAL_PHASES_MS };
         // The fault-free baseline is at least as long as the fault.
-        let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up.into());
+        let warm_up = lasting.unwrap_or_default().as_millis().max(warm_up_min.into());
         let lasting = lasting.unwrap_or(Duration::from_millis(default_ms));
         let (about, ms) = (value.get_help().expect("each has a comment"), lasting.as_millis());
-        // Most servers tolerate losing a follower, so a few seeds could miss every weakness.
+        // Target the leader: with random nodes, a few seeds might hit only followers, whose loss most servers tolerate.
         let targets_leader =
             matches!(self, Fault::Partition | Fault::Kill | Fault::Pause | Fault::Wipe)
                 && !targets.is_empty()

@@ -1,7 +1,7 @@
 //! Combines the runs of a sweep's cell (one configuration under one fault) into a verdict on each property.
 //!
-//! A property is violated if any run violated it. Otherwise it holds if some run was conclusive, which means that the
-//! run's faults took effect and enough operations succeeded.
+//! A property is violated if any run violated it. Otherwise it holds if some run was conclusive, which means that its
+//! faults took effect and enough operations succeeded. A `Finding` is the result of one checker in one run.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -22,11 +22,10 @@ const CRASHES: &str = "crashes";
 
 /// The runs of one cell so far.
 pub struct CellTally<'c> {
-    /// The cell that was run.
+    /// The configuration and fault under which the runs were made.
     pub cell: &'c Cell,
     /// The total time of its runs.
     pub total_time: Duration,
-    /// The runs by seed.
     pub(super) runs: BTreeMap<u64, CellRun>,
 }
 
@@ -52,8 +51,8 @@ impl<'c> CellTally<'c> {
         self.runs.len() as u64
     }
 
-    /// Returns the worst verdict of `checkers` on `keyspace` (`None`: all) over all runs. An unknown run is ignored
-    /// unless the reason may be a bug in the server.
+    /// Returns the worst verdict of `checkers` over all runs, on `keyspace` or, for `None`, on all keyspaces. A run
+    /// with the verdict unknown is ignored, unless a bug in the server may have caused that verdict.
     pub(super) fn verdict(&self, keyspace: Option<&str>, checkers: &[String]) -> Verdict {
         let is_counted = |run: &&CellRun| {
             let mut reasons = run.checker_findings(keyspace, checkers).flat_map(|it| &it.undecided);
@@ -64,7 +63,8 @@ impl<'c> CellTally<'c> {
         Verdict::worst(counted.map(|run| run.verdict(keyspace, checkers)))
     }
 
-    /// Returns the results of `keyspace`, with paths relative to `output_dir`. *Requires* at least one run.
+    /// Reports on `keyspace`, whose operations `samples` measured. Paths are relative to `output_dir`. *Requires* a
+    /// run.
     pub(super) fn summarize(
         &self,
         keyspace: &str,
@@ -76,6 +76,7 @@ impl<'c> CellTally<'c> {
         };
         let worst = self.runs.values().rev().max_by_key(|run| run.severity(keyspace));
         let findings = self.runs.values().flat_map(|run| run.keyspace_findings(Some(keyspace)));
+        // Besides the properties, list the checker that reports whether the faults took effect on this keyspace.
         let is_evidence = |finding: &Finding| {
             finding.keyspace.is_some() && finding.checker == PropertyVerdict::EVIDENCE
         };
@@ -196,7 +197,6 @@ pub(super) mod tests {
     use super::super::table::tests::grid;
     use super::*;
 
-    /// Returns the outcome of a run of four seconds with these verdicts.
     pub(crate) fn outcome(verdicts: &[(&str, Verdict)]) -> RunOutcome {
         let finding = |&(checker, verdict): &(&str, Verdict)| {
             let keyspace = (!["faults", CRASHES].contains(&checker)).then_some("register");

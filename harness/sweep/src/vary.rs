@@ -1,4 +1,5 @@
-//! Implements `schism sweep SUITE --vary NAME=A,B`: builds a grid with a row for each combination of variable values.
+//! Builds the grid of runs for `schism sweep SUITE --vary NAME=A,B`: a row per combination of values, a column per
+//! fault.
 
 use std::str::FromStr;
 
@@ -12,14 +13,13 @@ use super::grid::{Grid, heading};
 /// More rows would take hours, and are most likely a mistake.
 const ROWS_MAX: usize = 1000;
 
-/// The argument of one `--vary`.
+/// The argument of one `--vary`: a variable of the suite, and the values to try.
 #[derive(Clone, Debug)]
 pub struct Variation {
     name: String,
     values: Vec<String>,
 }
 
-/// The suite with one value for each variable.
 struct Variant {
     name: String,
     suite: Suite,
@@ -31,7 +31,7 @@ impl FromStr for Variation {
     fn from_str(text: &str) -> Result<Variation, Self::Err> {
         let (name, list) =
             text.split_once('=').ok_or("expected a name and values, such as r=1,2,3")?;
-        // An argument cannot contain NUL, so that can stand for an escaped comma.
+        // Hide escaped commas as NUL while splitting. A command-line argument cannot contain NUL itself.
         let list = list.replace("\\,", "\0");
         let values = list.split(',').map(|value| value.trim().replace('\0', ",")).collect_vec();
         if values.iter().any(String::is_empty) {
@@ -41,7 +41,7 @@ impl FromStr for Variation {
     }
 }
 
-/// Returns the grid for the suite `text`. Predefined `faults`, if any, replace the suite's faults and phases.
+/// Returns the grid for the suite with the YAML `text`. Faults from `--fault` replace the suite's faults and phases.
 pub fn vary(
     file: &str,
     text: &str,
@@ -99,7 +99,8 @@ fn variants(file: &str, text: &str, variations: &[Variation]) -> Result<Vec<Vari
             Suite::parse_with(file, text, &values.into_iter().collect()).map_err(|error| {
                 if name.is_empty() { error } else { error.with_context(&format!("with {name}")) }
             })?;
-        // Known failures do not apply: a sweep reports every violation, and fails only on unexpected ones.
+        // Ignore the suite's `known-failures`: a sweep reports all violations, and fails only on those that theory
+        // rules out.
         suite.known_failures.clear();
         Ok(Variant { name: if name.is_empty() { suite.suite.clone() } else { name }, suite })
     });

@@ -1,6 +1,6 @@
-//! The reasons for which an executor cancels its runs, and the handler for SIGINT and SIGTERM.
+//! The reasons for which an executor (a pool of runs in child processes) cancels its runs, and the signal handler.
 //!
-//! The first signal stops all runs gracefully, the second kills them, and the third exits this process.
+//! The first SIGINT or SIGTERM stops all runs gracefully, the second kills them, and the third exits this process.
 
 use std::sync::atomic::AtomicU8;
 use std::sync::atomic::Ordering::Relaxed;
@@ -45,13 +45,14 @@ pub(crate) fn watch_signals() -> Result<()> {
         for count in 1..=2 {
             SIGNALS.store(count, Relaxed);
             let counted_at = Instant::now();
+            // Wait for the next signal that arrives after the debounce time.
             while counted_at.elapsed() < DEBOUNCE {
                 interrupted().await;
             }
         }
         std::process::exit(FORCED_EXIT_CODE);
     });
-    // The first poll installs the handlers.
+    // Poll the future once now, so that its signal handlers are installed before this function returns.
     block_on(&runtime, async { (&mut watch).now_or_never() });
     std::thread::spawn(move || block_on(&runtime, watch));
     Ok(())

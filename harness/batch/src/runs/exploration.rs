@@ -16,22 +16,22 @@ use super::Shard;
 pub struct ExplorationShard {
     /// The random ID under which `explore.json` lists the invocation.
     pub id: String,
-    /// The name of the exploration, which names its suites.
+    /// The name of the exploration, from which the names of its generated suites are derived.
     pub name: String,
-    /// Identifies the search being split: a hash of its suites, seed, run numbers and starting state.
+    /// A hash of the suites, seed, run numbers and starting state. All shards of one split search have the same value.
     pub round: String,
     /// Which shard this is, such as 2/4.
     pub shard: Shard,
 }
 
-/// An exploration that `schism merge` has combined from the states of its shards. `Run` is the type of a test case.
+/// An exploration that `schism merge` has combined from the `explore.json` files of its shards.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct MergedExploration {
     /// The directory with the merged `explore.json`.
     pub home: PathBuf,
     /// The [`ExplorationShard::id`] of each invocation whose findings were merged.
     pub calls: BTreeSet<String>,
-    /// A test case for each bug, followed by one that summarizes the search.
+    /// The test cases of the report, which share the type `Run`: one for each bug, and then a summary of the search.
     pub cases: Vec<Run>,
 }
 

@@ -1,6 +1,7 @@
 //! One execution of a `schism` command, as recorded in `batch.json`: its command line, its runs, and how it ended.
 //!
-//! A *batch* runs suites with seeds; other commands report test cases. A *shard* is one CI job's part of the work.
+//! A *batch* runs suites with seeds. Other commands, such as `explore` (an *exploration*), report test cases, which
+//! also have the type `Run`. A *shard* is one CI job's part of the work; `schism merge` combines the shards.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -14,7 +15,7 @@ use super::directory::{attempt_directory, run_directory};
 use super::exploration::{ExplorationShard, MergedExploration};
 use super::selection::{Selection, Shard};
 
-/// One invocation of a command with a verdict.
+/// One invocation of a command that reports a verdict, such as `schism run`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Invocation {
     pub(super) started: Timestamp,
@@ -27,10 +28,10 @@ pub struct Invocation {
     /// The planned runs, if it is a batch.
     #[serde(flatten)]
     pub(super) selection: Option<Selection>,
-    /// Where `batch.json` was written, which is the prefix of its runs' paths. `None` for a batch.
+    /// The directory in which `batch.json` was first written. `None` for a batch, whose paths follow from suite and
+    /// seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) directory: Option<PathBuf>,
-    /// Which part of an exploration it was.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) exploration: Option<ExplorationShard>,
     /// Why the command ended.
@@ -42,7 +43,7 @@ pub struct Invocation {
     pub runs: Vec<Run>,
 }
 
-/// How an invocation has ended.
+/// Why a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum InvocationEnd {
@@ -91,22 +92,22 @@ impl Invocation {
         batch_shard.or(exploration_shard).unwrap_or(Shard::UNSHARDED)
     }
 
-    /// Returns its test cases, unless one of the `merged` explorations replaces them. If it ran to completion, its
-    /// unknown cases are returned even then, so that the results of other shards cannot hide them.
+    /// Returns its test cases, unless it is a shard of one of the `merged` explorations, whose cases replace them. A
+    /// completed shard still returns its cases with the verdict unknown, so that other shards cannot hide them.
     pub(super) fn unmerged_cases(
         &self,
         merged: &[MergedExploration],
     ) -> impl Iterator<Item = &Run> {
         let is_merged = self.is_merged_into(merged);
-        let is_undecided =
+        let is_unknown =
             |run: &Run| self.ending == InvocationEnd::Complete && run.status == Status::Unknown;
-        self.runs.iter().filter(move |run| !self.is_batch() && (!is_merged || is_undecided(run)))
+        self.runs.iter().filter(move |run| !self.is_batch() && (!is_merged || is_unknown(run)))
     }
 
     /// Whether it was interrupted, and a later one of `all` completed the same command line, apart from `--results`.
     pub(super) fn was_rerun_in(&self, all: &[Invocation]) -> bool {
         let arguments_of =
-            |call: &Invocation| shlex::split(&call.arguments).map(without_results_option);
+            |other: &Invocation| shlex::split(&other.arguments).map(without_results_option);
         let is_rerun = |later: &Invocation| {
             later.ending == InvocationEnd::Complete
                 && later.started > self.started
@@ -119,8 +120,8 @@ impl Invocation {
     /// Returns an error message if this is a complete shard of an exploration whose `explore.json` was not `merged`.
     pub(super) fn missing_state_error(&self, merged: &[MergedExploration]) -> Option<String> {
         let is_shard = self.exploration.as_ref().is_some_and(|part| part.shard != Shard::UNSHARDED);
-        let has_state = is_shard && self.ending == InvocationEnd::Complete;
-        (has_state && !self.is_merged_into(merged))
+        let must_have_state = is_shard && self.ending == InvocationEnd::Complete;
+        (must_have_state && !self.is_merged_into(merged))
             .then(|| format!("`schism {}` lacks its explore/explore.json.", self.arguments))
     }
 
@@ -148,7 +149,6 @@ impl Invocation {
         }
     }
 
-    /// Whether its runs are part of one of the `merged` explorations.
     pub(super) fn is_merged_into(&self, merged: &[MergedExploration]) -> bool {
         let shard = self.exploration.as_ref();
         shard

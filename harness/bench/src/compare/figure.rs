@@ -17,14 +17,14 @@ const COUNT_FLOOR: f64 = 0.5;
 pub struct ComparedMetric {
     /// What was measured: a workload (`register`), one of its operations (`register.read`), or a benchmark's step.
     pub subject: String,
-    /// Which statistic this is.
+    /// How the subject's operations are summarized.
     pub statistic: Statistic,
 }
 
 /// The statistics that are compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Statistic {
-    /// Operations a second that ended `ok` while clients worked.
+    /// Successful operations per second, over the time for which the clients ran.
     Throughput,
     /// The percentage of operations that ended `ok`. Scheduled operations that were never sent count as failed.
     SuccessRate,
@@ -69,22 +69,22 @@ pub(super) fn run_metrics(
         let functions = || results.functions.iter().filter(|(name, _)| *name != FINAL_READ);
         let mut counts = Counts::default();
         functions().for_each(|(_, function)| counts += function.operations);
-        // In an open loop, `load.due` operations were scheduled, and `load.late` of them were sent late.
+        // If the workload sends on a schedule, `load.due` operations were scheduled and `load.sent` of them were sent.
         let attempted =
             (counts.total() + results.load.map_or(0, |load| load.due - load.sent)).max(1);
         let ok = (counts.ok as f64).max(COUNT_FLOOR);
-        let mut add = |subject: &str, quantity, value: f64| {
-            metrics
-                .insert(ComparedMetric { subject: subject.to_owned(), statistic: quantity }, value);
+        let mut add = |subject: &str, statistic, value: f64| {
+            metrics.insert(ComparedMetric { subject: subject.to_owned(), statistic }, value);
         };
         add(workload, Statistic::Throughput, ok / seconds);
         add(workload, Statistic::SuccessRate, ok * 100.0 / attempted as f64);
-        let is_late = delays == GeneratorDelay::Removed
+        // If over 1 % were sent late, use the service time, which counts from the actual and not the scheduled send.
+        let uses_service_time = delays == GeneratorDelay::Removed
             && results.load.is_some_and(|load| load.late * 100 > load.due);
         for (name, function) in functions() {
-            let latency = function.service_us.filter(|_| is_late).or(function.latency_us);
-            for (quantity, value) in percentiles(latency) {
-                add(&format!("{workload}.{name}"), quantity, value as f64);
+            let latency = function.service_us.filter(|_| uses_service_time).or(function.latency_us);
+            for (statistic, value) in percentiles(latency) {
+                add(&format!("{workload}.{name}"), statistic, value as f64);
             }
         }
     }
@@ -101,10 +101,10 @@ pub(super) fn bench_metrics(
         GeneratorDelay::Removed => step.undelayed_throughput(step.throughput()).max(COUNT_FLOOR),
     };
     let mut metrics = BTreeMap::new();
-    let mut add = |of, quantity, value| {
-        metrics.insert(ComparedMetric { subject: of, statistic: quantity }, value)
-    };
-    // Unless some step saturated the server, the highest rate is only the requested one.
+    let mut add =
+        |subject, statistic, value| metrics.insert(ComparedMetric { subject, statistic }, value);
+    // Report the highest rate only if some step overloaded the server. Otherwise it is just the rate that was asked
+    // for.
     if !steps.iter().all(Step::is_sustained) {
         let highest = Step::sustained(steps).map(throughput).fold(COUNT_FLOOR, f64::max);
         add("highest sustained".to_owned(), Statistic::Throughput, highest);
@@ -116,13 +116,13 @@ pub(super) fn bench_metrics(
             (step.latency_us.count as f64).max(COUNT_FLOOR) * 100.0 / step.due.max(1) as f64;
         add(step.name(), Statistic::SuccessRate, success_rate);
         for (kind, latency) in &step.operations {
-            for (quantity, percentile) in latencies {
+            for (statistic, percentile) in latencies {
                 let Some(us) = latency.at(percentile) else { continue };
-                let share = match delays {
+                let kept_fraction = match delays {
                     GeneratorDelay::Included => 1.0,
                     GeneratorDelay::Removed => step.undelayed_share(percentile),
                 };
-                add(format!("{} {kind}", step.name()), quantity, us as f64 * share);
+                add(format!("{} {kind}", step.name()), statistic, us as f64 * kept_fraction);
             }
         }
     }
@@ -141,10 +141,10 @@ fn percentiles(latency: Option<Quantiles>) -> Vec<(Statistic, u64)> {
         (Statistic::P99, latency.p99, Percentile::P99),
     ];
     let known = percentiles.into_iter().filter(|(.., p)| latency.count >= p.samples_needed());
-    known.map(|(quantity, value, _)| (quantity, value.max(1))).collect()
+    known.map(|(statistic, value, _)| (statistic, value.max(1))).collect()
 }
 
-/// Returns how long the workload ran: from the first phase until the phase `quiesce`.
+/// Returns how long the workload ran: from the first phase until the clients stop, which begins the phase `quiesce`.
 fn working_seconds(summary: &Summary) -> f64 {
     let begin = summary.phases.first().map_or(0, |phase| phase.begin_ms);
     let quiesce = summary.phases.iter().find(|phase| phase.name == Phase::QUIESCE);

@@ -12,10 +12,10 @@ use super::connection::{InFlight, OperationSource};
 const TIMEOUTS_MAX: u32 = 3;
 const REPORT_EVERY: Duration = Duration::from_secs(5);
 
+/// Hands the initial writes to the benchmark's connections, and prints progress through `report`.
 pub(super) struct Loading<'o> {
     operations: &'o mut Operations,
-    /// How long loading may go on without storing a record.
-    timeout: Duration,
+    stall_limit: Duration,
     last_stored: Instant,
     last_error: String,
     report: fn(&str),
@@ -25,15 +25,15 @@ pub(super) struct Loading<'o> {
 impl Loading<'_> {
     pub(super) fn new(
         operations: &mut Operations,
-        timeout: Duration,
+        request_timeout: Duration,
         report: fn(&str),
     ) -> Loading<'_> {
-        let (now, timeout) = (Instant::now(), timeout.max(Duration::from_secs(1)) * TIMEOUTS_MAX);
+        let now = Instant::now();
+        let stall_limit = request_timeout.max(Duration::from_secs(1)) * TIMEOUTS_MAX;
         let last_error = "no connection".to_owned();
-        Loading { operations, timeout, last_stored: now, last_error, report, next_report: now }
+        Loading { operations, stall_limit, last_stored: now, last_error, report, next_report: now }
     }
 
-    /// Returns an error unless all records are stored.
     pub(super) fn finish(self) -> Result<()> {
         let left = self.operations.unloaded();
         ensure!(left == 0, "failed to load {left} records: {}", self.last_error);
@@ -66,6 +66,6 @@ impl OperationSource for Loading<'_> {
     }
 
     fn is_over(&self, now: Instant) -> bool {
-        self.operations.unloaded() == 0 || now - self.last_stored > self.timeout
+        self.operations.unloaded() == 0 || now - self.last_stored > self.stall_limit
     }
 }

@@ -21,17 +21,19 @@ const SEARCH_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The nodes of a benchmark.
 pub struct Servers {
-    /// The name and address of each.
+    /// The name and client address of each node.
     pub nodes: Vec<(String, SocketAddr)>,
-    /// Whether replicas must get no requests.
+    /// Whether to send no requests to nodes that report being a replica of a primary.
     pub avoids_replicas: bool,
 }
 
 /// The destination of a connection.
 #[derive(Clone)]
 pub(super) enum Server {
-    /// Always the same node.
-    Node { name: String, address: SocketAddr },
+    Node {
+        name: String,
+        address: SocketAddr,
+    },
     /// Each new connection looks for the primary, and so follows a failover.
     Primary(Rc<Primary>),
 }
@@ -39,20 +41,21 @@ pub(super) enum Server {
 pub(super) struct Primary {
     protocol: BenchProtocol,
     candidates: Vec<SocketAddr>,
-    /// The time and result of the last search.
-    found: Mutex<(Instant, Option<SocketAddr>)>,
+    last_search: Mutex<(Instant, Option<SocketAddr>)>,
 }
 
 impl Servers {
-    /// Returns the servers that take requests. If they are all replicas, all are returned, and requests fail.
+    /// Returns the servers to connect to. With `avoids_replicas`, these are the nodes that are not replicas, and a
+    /// single one is followed across failovers as the primary. If all nodes are replicas, all are returned, and
+    /// requests fail.
     pub(super) async fn select(&self, protocol: &BenchProtocol) -> Vec<Server> {
         let mut nodes = self.nodes.clone();
         if self.avoids_replicas && nodes.len() > 1 {
-            let is_replica_by_node = nodes.iter().map(async |(_, address)| {
+            let queries = nodes.iter().map(async |(_, address)| {
                 let is_replica = timeout(CONNECT_TIMEOUT, protocol.is_replica(*address)).await;
                 matches!(is_replica, Ok(Ok(true)))
             });
-            let mut is_replica_by_node = join_all(is_replica_by_node).await.into_iter();
+            let mut is_replica_by_node = join_all(queries).await.into_iter();
             nodes.retain(|_| is_replica_by_node.next() == Some(false));
             match nodes[..] {
                 [] => nodes.clone_from(&self.nodes),
@@ -60,7 +63,7 @@ impl Servers {
                     return vec![Server::Primary(Rc::new(Primary {
                         protocol: protocol.clone(),
                         candidates: self.nodes.iter().map(|node| node.1).collect(),
-                        found: Mutex::new((Instant::now(), Some(address))),
+                        last_search: Mutex::new((Instant::now(), Some(address))),
                     }))];
                 }
                 _ => {}
@@ -82,7 +85,7 @@ impl Server {
         match self {
             Server::Node { address, .. } => Ok(*address),
             Server::Primary(primary) => {
-                let (_, address) = *primary.found.lock().await;
+                let (_, address) = *primary.last_search.lock().await;
                 address.ok_or_else(|| io::Error::other("no node is the primary"))
             }
         }
@@ -91,10 +94,10 @@ impl Server {
     /// Returns the address to reconnect to. Searches for the primary again if the cached result is too old.
     pub(super) async fn resolve_address(&self) -> io::Result<SocketAddr> {
         if let Server::Primary(primary) = self {
-            let mut found = primary.found.lock().await;
-            if found.0.elapsed() > SEARCH_AGE_MAX {
+            let mut last_search = primary.last_search.lock().await;
+            if last_search.0.elapsed() > SEARCH_AGE_MAX {
                 let address = timeout(SEARCH_TIMEOUT, primary.search()).await.ok().flatten();
-                *found = (Instant::now(), address);
+                *last_search = (Instant::now(), address);
             }
         }
         self.cached_address().await
@@ -102,13 +105,12 @@ impl Server {
 }
 
 impl Primary {
-    /// Returns the first node that replies that it is not a replica.
     async fn search(&self) -> Option<SocketAddr> {
-        let probes = self.candidates.iter().map(|&address| {
+        let queries = self.candidates.iter().map(|&address| {
             let is_replica = self.protocol.is_replica(address);
             let if_primary = move |reply| matches!(reply, Ok(false)).then_some(address).ok_or(());
             is_replica.map(if_primary).boxed_local()
         });
-        select_ok(probes).await.ok().map(|(address, _)| address)
+        select_ok(queries).await.ok().map(|(address, _)| address)
     }
 }

@@ -1,5 +1,6 @@
-//! Chooses the workloads of a `schism explore` run on the bundled store. Each gets its own keyspace, with a policy for
-//! resolving conflicts, and is checked only for the properties that the run's quorums guarantee.
+//! Chooses the workloads of a `schism explore` run on the bundled store. Each gets its own keyspace and conflict
+//! policy, and is checked only for what its quorums guarantee. Quorums *overlap* if every read quorum meets every write
+//! quorum.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use workloads::KeyProperty::{
 
 use super::Quorums;
 
-/// How often tombstones are garbage-collected ("reaped"). At 10 ms, that races with the next writes of their keys.
+/// How often tombstones are garbage-collected ("reaped"). 10 ms races with the next writes; 100 ms has double weight.
 const REAP_INTERVALS: [(&str, Option<Duration>); 4] = [
     ("10ms", Some(Duration::from_millis(10))),
     ("100ms", Some(Duration::from_millis(100))),
@@ -21,7 +22,7 @@ const REAP_INTERVALS: [(&str, Option<Duration>); 4] = [
     ("none", None),
 ];
 
-/// A workload on a keyspace of its own.
+/// A workload, the conflict policies that its keyspace may have, and the properties to check.
 #[derive(Clone, Copy)]
 struct WorkloadKind {
     workload: &'static str,
@@ -93,7 +94,7 @@ const WORKLOAD_KINDS: [(&str, WorkloadKind); 6] = [
     ),
 ];
 
-/// Adds one to three workloads, and perhaps an atomic one. `choices` is the random source, which names each choice.
+/// Adds one to three workloads, and perhaps one that needs atomic updates. `choices` draws and records named choices.
 pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) {
     let Quorums { n, r, w, is_sloppy, overlap } = quorums;
     let quorum = if is_sloppy { "sloppy" } else { "strict" };
@@ -139,7 +140,7 @@ pub(super) fn add_workloads(suite: &mut Suite, quorums: Quorums, choices: &mut C
     }
 }
 
-/// Adds a workload under consensus, or on a single node. Returns whether it deletes keys.
+/// Adds a workload whose updates need consensus or a single replica to be atomic. Returns whether it deletes keys.
 fn add_atomic_workload(suite: &mut Suite, quorums: Quorums, choices: &mut Choices) -> bool {
     let Quorums { n, r, w, .. } = quorums;
     let name = choices.one_of("atomic workload", ["cas-register", "counter", "lock", "expiry"]);

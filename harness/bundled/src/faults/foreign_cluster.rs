@@ -15,14 +15,14 @@ use tokio::time::{sleep, timeout};
 use workloads::BoxFuture;
 use workloads::connection::Connection;
 
-/// Stops the leftover cluster when awaited or dropped. Resolves to whether it has reached the node under test.
+/// Stops the leftover cluster when awaited or dropped. Returns whether the log of the node under test shows a contact.
 pub(crate) type StopLeftover = BoxFuture<'static, Result<bool>>;
 
-/// The other cluster deletes at most this many keys, because the nemesis waits for it.
+/// The most keys that `sample_keys` returns. The fault must wait while the second cluster writes and deletes each one.
 const KEYS_MAX: usize = 200;
 const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
-/// The names of the members of an earlier cluster begin with this.
+/// The prefix of the leftover cluster's node names, by which they are recognized in the log of the node under test.
 const LEFTOVER_PREFIX: &str = "leftover";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -62,19 +62,20 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     let mut config = new_cluster(config);
     let tested = config.members.iter().find(|member| member.node == config.node);
     let tested = tested.context("the node is not among its members")?.clone();
+    // Connecting a UDP socket sends nothing, but selects the local IP address that has a route to the node under test.
     let route = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
     route.connect(tested.peer)?;
-    let mut reserved = Vec::new();
+    let mut port_holders = Vec::new();
     for member in &mut config.members {
         let peer = TcpListener::bind((route.local_addr()?.ip(), 0))?;
         member.node = format!("{LEFTOVER_PREFIX}-{}", member.node);
         member.peer = peer.local_addr()?;
         let client = TcpListener::bind(ANY_PORT)?;
         member.client = client.local_addr()?;
-        reserved.extend([peer, client]);
+        port_holders.extend([peer, client]);
     }
-    let address = TcpListener::bind(ANY_PORT)?.local_addr()?;
-    drop(reserved);
+    let joiner_address = TcpListener::bind(ANY_PORT)?.local_addr()?;
+    drop(port_holders);
     let directory = tempfile::tempdir_in(node_dir)?;
     let config_of = |node: &str| {
         let mut config = config.clone();
@@ -94,15 +95,15 @@ pub(crate) async fn start_leftover(config: Config, node_dir: &Path) -> Result<St
     joiner.members.push(tested);
     joiner.join = true;
     joiner.is_new_cluster = false;
-    joiner.listen.client = Some(address);
+    joiner.listen.client = Some(joiner_address);
     joiner.listen.peer = Some(ANY_PORT);
     // A successful write shows that the members have admitted the temporary node.
-    let has_written = async {
-        while write_and_delete(address, &[LEFTOVER_PREFIX.to_owned()]).await.is_err() {
+    let write_until_ok = async {
+        while write_and_delete(joiner_address, &[LEFTOVER_PREFIX.to_owned()]).await.is_err() {
             sleep(RETRY_PAUSE).await;
         }
     };
-    let join = async { anyhow::Ok(Node::start(joiner).await?.run_until(has_written).await?) };
+    let join = async { anyhow::Ok(Node::start(joiner).await?.run_until(write_until_ok).await?) };
     timeout(REQUEST_TIMEOUT, join).await.context("the other cluster admitted no node")??;
 
     let log = node_dir.join("node.log");

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! harness                              host: bootstrap.sh
-//!   build, size, directory ──────────▶
+//!   binary name, size, directory ────▶
 //!                          ◀────────── "schism: send the program"    only if it is not in the cache
 //!   the program ─────────────────────▶
 //!                          ◀────────── "schism: ready"               from the agent
@@ -28,15 +28,13 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::protocol::READY;
 
-/// The line that the bootstrap script prints to request the binary.
 const UPLOAD_REQUEST: &str = "schism: send the program";
 /// How long a host may take to print its next line, or to accept the next chunk of the binary.
 const STEP_TIMEOUT: Duration = Duration::from_mins(1);
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// The binary of this process, for uploading to hosts.
 pub(super) struct OwnBinary {
-    /// Version and hash, which name its directory in the cache of a host.
+    /// The version and hash of the binary. A host caches it in a directory of this name.
     name: String,
     bytes: Vec<u8>,
 }
@@ -58,7 +56,7 @@ pub(super) struct Transport {
 
 impl Transport {
     /// Starts the agent on `host`, and returns when it is ready. Standard error is written to `log`.
-    pub(super) async fn open(host: &Host, build: &OwnBinary, log: &Path) -> Result<Transport> {
+    pub(super) async fn open(host: &Host, binary: &OwnBinary, log: &Path) -> Result<Transport> {
         let argv = transport_command(host);
         let log =
             File::create(log).with_context(|| format!("failed to create {}", log.display()))?;
@@ -70,7 +68,7 @@ impl Transport {
         let input = child.stdin.take().expect("it was piped");
         let output = BufReader::new(child.stdout.take().expect("it was piped"));
         let mut transport = Transport { child, input, output };
-        transport.bootstrap(host, build).await?;
+        transport.bootstrap(host, binary).await?;
         Ok(transport)
     }
 
@@ -88,7 +86,7 @@ impl Transport {
             if read.with_context(|| format!("no answer within {STEP_TIMEOUT:?}"))?? == 0 {
                 bail!("the connection ended with {}", self.child.wait().await?);
             }
-            // Other output comes from the login shell's startup files, and may lack a final line break.
+            // Match only the line's end, because the login shell's startup files may print text without a line break.
             let ends_with_marker = |text: &str| line.trim_ascii_end().ends_with(text.as_bytes());
             if ends_with_marker(READY) {
                 return Ok(());
@@ -110,19 +108,18 @@ impl Transport {
     }
 }
 
-/// Returns the local command that runs the script on `host`.
 fn transport_command(host: &Host) -> Vec<String> {
     let script = script();
     let sudo: &[&str] = if host.sudo { &["sudo", "-n"] } else { &[] };
     let shell = [sudo, &["sh", "-c", &script]].concat();
     let quoted = format!("sh -c '{script}' schism \"$SSH_CONNECTION\"");
-    let (line, name) = ([sudo, &[&quoted]].concat().join(" "), host.via.to_string());
+    let (remote, login) = ([sudo, &[&quoted]].concat().join(" "), host.via.to_string());
     let options: Vec<&str> = host.options.iter().map(String::as_str).collect();
     let argv = match &host.via {
-        // `ssh` uses the first value of an option, so the user's options win. It has no terminal to ask for a password.
+        // The user's options come first, so they win. `BatchMode` disables password prompts, as there is no terminal.
         Via::Ssh(_) => {
             let defaults =
-                ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &name, &line];
+                ["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=20", "--", &login, &remote];
             [&["ssh"], &options[..], &defaults].concat()
         }
         Via::Docker(id) => [&["docker", "exec", "-i"], &options[..], &[id], &shell].concat(),
@@ -134,7 +131,6 @@ fn transport_command(host: &Host) -> Vec<String> {
     argv.into_iter().map(str::to_owned).collect()
 }
 
-/// Returns `bootstrap.sh` as one line.
 fn script() -> String {
     let lines = include_str!("bootstrap.sh").lines().map(str::trim);
     lines.filter(|line| !line.starts_with('#')).join(" ")

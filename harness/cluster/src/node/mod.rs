@@ -30,7 +30,7 @@ use crate::probe::NodeProbe;
 use crate::restarts::{PendingRestart, Shutdown};
 use crate::tasks::JoinSet;
 
-/// One node of a cluster.
+/// One node of a cluster. Its `runner` carries out requests on the machine that hosts it.
 #[expect(clippy::struct_excessive_bools, reason = "independent faults set them")]
 pub struct Node {
     /// The local directory for the node's log and files, inside the run directory.
@@ -48,22 +48,23 @@ pub struct Node {
     log_start: u64,
     /// Whether the disk was erased, and the node has not been ready since.
     pub(super) has_new_disk: bool,
-    /// Whether an erased disk is made durable once the node is ready on it.
+    /// Whether to fsync the files that the node creates on an erased disk, once it is ready.
     pub(super) syncs_new_disks: bool,
     /// Set while the node shuts down for a graceful restart. `is_started` is false during that time.
     pub(super) pending_restart: Option<PendingRestart>,
-    /// The results of graceful shutdowns by fault number, until each fault collects its own.
+    /// The results of graceful shutdowns, by the number of the fault that requested them and will collect them.
     pub(super) shutdowns: BTreeMap<u64, Shutdown>,
     /// Unclean shutdowns that the run has yet to record as reasons for the verdict `Unknown`.
     unclean_shutdowns: Vec<checker::Undecided>,
     /// Whether a fault has corrupted the disk, and will replace it when it heals.
     pub(super) has_corrupted_disk: bool,
-    /// Whether the node keeps running on a corrupted file. Its disk is replaced only if it exits.
+    /// Whether a fault corrupted a file while the node kept running. The disk is then replaced only if the node exits.
     pub runs_on_corrupt_data: bool,
-    /// Whether its data was replaced with an old copy, and it has not caught up since.
+    /// Whether its data was replaced with an old copy, and it has not yet caught up with the other nodes.
     pub(super) is_rolled_back: bool,
     /// The exit status of the last process, if it rejected rolled-back or corrupted data.
     pub(super) exit_on_bad_data: Option<ExitEvidence>,
+    /// The counts of injected disk faults when the current process started, which are the baseline for later counts.
     pub(super) fault_counts_at_start: DiskFaultCounts,
     /// Whether the process is running, or has exited and the exit has not been handled yet.
     pub(super) is_started: bool,
@@ -78,7 +79,6 @@ pub struct Node {
 /// The fault that explains an exit, which therefore is not a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ExpectedExit {
-    /// The node was killed at an injected crash point.
     CrashPoint,
     /// The disk was corrupted or rolled back, or an injected I/O error occurred. A server may exit then.
     BadDisk,
@@ -122,10 +122,11 @@ impl Node {
 
     /// Starts the process, without waiting for it to answer.
     pub(super) async fn start(&mut self) -> Result<()> {
-        // A killed node may not have saved its count of reached crash points, and the next one starts at zero.
+        // Take a new baseline: a killed process may not have saved its count of crash points, and a new one starts at
+        // 0.
         self.fault_counts_at_start = self.disk_fault_counts().unwrap_or_default();
         self.log_start = self.log_length();
-        // The variables that the target's `setup` command has exported.
+        // Pass on the environment variables that the target's `setup` command has exported.
         let exported = workloads::exported::environment();
         if !exported.is_empty() {
             self.runner.request::<()>(MachineRequest::Export(exported))?;

@@ -1,4 +1,4 @@
-//! The nemesis of all membership changes: a node joins, leaves, is removed or replaced, or gets another weight.
+//! Injects membership changes: a node joins, leaves, is removed or replaced, or gets another weight on the hash ring.
 //!
 //! Like an operator, the harness starts a *spare* (a node outside the cluster) or sends a request. The members then
 //! carry out the change while other faults hit them. The harness follows it by *surveys*, in which it asks all members
@@ -10,14 +10,14 @@
 //!     └──► AwaitingDown ──► Changing ──► … remove, replace: the member must be marked down first
 //! ```
 //!
-//! A member that is being removed keeps running, but is partitioned from the others. After the removal it is first
-//! reconnected to only one member, which must refuse its writes, because they would miss most of their replicas.
+//! A member that is being removed keeps running, but is partitioned from the others. After the removal, it is first
+//! reconnected to a single member. That member must refuse its writes, which could not reach most of their replicas.
 //!
 //! A change that has begun is never undone: the fault lasts until the change is complete, even beyond its planned end.
 //!
-//! A request with an unknown outcome may still take effect, so it is retried and never cancelled. Meanwhile later
-//! changes and disk losses wait. A joining node that the members refuse is restarted; if they refuse it until the end,
-//! it stays a spare and the run reports their reason.
+//! A request with an unknown outcome may still take effect, so it is retried and never cancelled. Until then, later
+//! membership changes and faults that erase a disk are held back. If the members refuse a joining node, it is
+//! restarted. If they still refuse it at the end of the fault, it stays a spare and the run reports their reason.
 
 mod change;
 mod planning;
@@ -41,7 +41,6 @@ pub(super) use self::planning::{
 };
 use super::prelude::*;
 
-/// The initial reason why a change is not complete.
 pub(super) const NO_REPLY_YET: &str = "the members have yet to answer";
 
 enum Stage {
@@ -66,9 +65,7 @@ pub struct MembershipChange {
     /// Why the change is not complete yet. It becomes evidence if the fault does not finish.
     wait_reason: watch::Sender<String>,
     started_at: Option<Instant>,
-    /// The members' views of the membership before the change.
     before: Option<MembershipViews>,
-    /// How often the members refused to let the node join.
     refusals: u64,
     /// The error with which the joining node exited when it was last refused.
     last_refusal: Option<String>,
@@ -116,7 +113,7 @@ impl MembershipChange {
         peers.keys().filter(|peer| !cx.cluster.is_spare(peer)).eq(survey.latest.members.keys())
     }
 
-    /// Begins the change, now that the state before it is known.
+    /// Begins the change, once the first survey has recorded the membership before it.
     async fn begin(&mut self, cx: &mut FaultContext<'_>) -> Result<()> {
         self.started_at = Some(Instant::now());
         match self.change.clone() {
@@ -162,7 +159,6 @@ impl MembershipChange {
         }));
     }
 
-    /// Ends a change that did not begin.
     fn cancel(&mut self, cx: &mut FaultContext<'_>, why: &str) -> Result<()> {
         std::mem::replace(&mut self.stage, Stage::Over).abort();
         cx.evidence.note("not applied", why);

@@ -1,7 +1,5 @@
 //! The catalogue of faults shown to users: effect, parameters, evidence and an example of each.
-//!
-//! `schism faults` prints it, and `docs/reference/faults.md` is generated from it. Tests parse each example
-//! and draw faults from it, so that everything listed is accepted in a suite.
+//! `schism faults` prints it, and `docs/reference/faults.md` is generated from it. Tests check that each example works.
 
 use std::sync::LazyLock;
 
@@ -51,21 +49,23 @@ impl FaultKind {
     pub fn catalogue_entry(&self) -> CatalogueEntry {
         let mut generator = SchemaGenerator::default();
         let options = schema::options(self, &mut generator);
-        let keys = options["properties"].as_object().into_iter().flatten();
-        let specific = keys.filter(|(name, key)| {
+        let properties = options["properties"].as_object().into_iter().flatten();
+        // Leave out the keys that say when and for how long a fault runs, and keys with only one possible value.
+        let specific = properties.filter(|(name, spec)| {
             *name != "lasting"
                 && !schema::TRIGGER_KEYS.contains(&name.as_str())
-                && key.get("const").is_none()
+                && spec.get("const").is_none()
         });
-        let sorted = specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
-        let parameters = sorted.map(|(name, key)| FaultParameter {
+        let nodes_first =
+            specific.sorted_by_key(|(name, _)| (*name != "nodes", *name != "at-once"));
+        let parameters = nodes_first.map(|(name, spec)| FaultParameter {
             name: name.clone().leak(),
-            value_type: describe_type(key, &generator).leak(),
-            description: key["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
+            value_type: describe_type(spec, &generator).leak(),
+            description: spec["description"].as_str().unwrap_or_default().replace('\n', " ").leak(),
         });
-        let FaultInfo { name: kind, about: what, evidence, example, .. } = self.info;
+        let FaultInfo { name: kind, about: effect, evidence, example, .. } = self.info;
         let parameters = parameters.collect_vec().leak();
-        CatalogueEntry { kind, effect: what, parameters, evidence, example }
+        CatalogueEntry { kind, effect, parameters, evidence, example }
     }
 }
 

@@ -25,7 +25,7 @@ impl<T: Clone + Debug + PartialEq + Serialize + DeserializeOwned + Send + Sync +
 {
 }
 
-/// A kind of fault. Only `draw` and `nemesis` are required. Validation reports errors at the YAML path `_path`.
+/// A kind of fault. Only `draw` and `nemesis` are required. `_path` is the fault's YAML location, for error messages.
 pub trait Fault: 'static {
     /// The fault's options in a suite, declared with `fault_options!`.
     type Options: FaultOptions + JsonSchema + PlanData;
@@ -42,13 +42,13 @@ pub trait Fault: 'static {
         Ok(())
     }
 
-    /// Returns the metadata that depends on the options.
+    /// Returns the facts about the fault that depend on its options, unlike those in [`Fault::INFO`].
     fn describe_options(_: &Self::Options) -> OptionsInfo {
         OptionsInfo::default()
     }
 
-    /// Draws the acts for one time window, or none if other faults reserve all eligible nodes. Selectors such as
-    /// `leader` in `options` are already replaced by node names.
+    /// Draws the acts for one period of the fault schedule. Returns none if other faults occupy all eligible nodes
+    /// then. In `options`, selectors such as `leader` have already been replaced by node names.
     fn draw(
         options: &Self::Options,
         context: &DrawContext<'_>,
@@ -65,7 +65,7 @@ pub trait Fault: 'static {
         ActInfo::new(act, act.named_nodes().join(" "))
     }
 
-    /// Narrows a membership change to its first candidate node that is eligible now, or says why none is.
+    /// For a membership change: picks the first of the act's candidate nodes that is eligible now, or says why none is.
     fn narrow_to_eligible(act: &Self::Act, _now: &MembershipSnapshot) -> Result<Self::Act, String> {
         Ok(act.clone())
     }

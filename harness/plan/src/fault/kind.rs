@@ -1,5 +1,5 @@
-//! The registry's type-erased entry for a kind of fault, and the serde code that reads and writes a fault as `NAME: {
-//! options }` by looking NAME up in the registry. An *act* is one planned injection of a fault.
+//! The registry's type-erased entry for a kind of fault, and the serde code for the form `NAME: { options }`, which
+//! looks NAME up in the registry. A `FaultSpec` is a fault as a suite requests it; an `Act` is one planned injection.
 
 use std::any::{Any, TypeId};
 use std::fmt;
@@ -22,7 +22,8 @@ type Parse<T> = fn(&mut dyn erased_serde::Deserializer<'_>) -> Result<T, erased_
 pub struct FaultKind {
     /// The fault's name, documentation and requirements.
     pub info: FaultInfo,
-    /// Creates the nemesis that injects an act. It is `Any` because its trait is in a crate that depends on this one.
+    /// Creates the nemesis, which injects and heals an act. It is `Any` because the trait `Nemesis` is in a higher
+    /// crate.
     pub nemesis: fn(&Act) -> Box<dyn Any>,
     pub(crate) type_id: TypeId,
     /// Returns the JSON schema of its options.
@@ -32,7 +33,7 @@ pub struct FaultKind {
 }
 
 impl FaultKind {
-    /// Returns the entry of `F`.
+    /// Returns the registry entry of the fault `F`.
     pub const fn new<F: Fault>(nemesis: fn(&Act) -> Box<dyn Any>) -> FaultKind {
         FaultKind {
             info: F::INFO,
@@ -44,7 +45,7 @@ impl FaultKind {
         }
     }
 
-    /// Whether the fault affects only one of its selected `nodes` by default.
+    /// Whether, by default, an injection affects only one of the nodes that the fault's option `nodes` selects.
     pub fn chooses_one_node(&self) -> bool {
         !matches!(self.info.node_selection, NodeSelection::FaultDecides(_))
     }
@@ -76,7 +77,6 @@ impl FaultInfo {
     }
 }
 
-/// Writes a fault as the variant `name` of an enum.
 pub(super) fn serialize<S: Serializer>(
     name: &'static str,
     keys: &dyn erased_serde::Serialize,
@@ -85,7 +85,7 @@ pub(super) fn serialize<S: Serializer>(
     serializer.serialize_newtype_variant("Fault", 0, name, keys)
 }
 
-/// Reads a fault as a variant of an enum, with the parser that `select` takes from its kind.
+/// Reads a fault as an enum variant. `select` picks the parser from its kind: `parse_options` or `parse_act`.
 pub(super) fn deserialize<'de, D: Deserializer<'de>, T>(
     deserializer: D,
     select: fn(&FaultKind) -> Parse<T>,

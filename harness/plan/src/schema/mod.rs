@@ -1,7 +1,7 @@
 //! The JSON schema of suites, with which editors complete keys and mark errors.
 //!
-//! It is derived from the types that parse a suite, and their doc comments are its descriptions. What
-//! depends on other values, such as `w` being at most `n`, is left to validation.
+//! It is derived from the types that parse a suite, and their doc comments become its descriptions. Rules that relate
+//! several values, such as `w` being at most `n`, are not in the schema; the validation of a suite checks them.
 pub mod values;
 
 use regex_lite::Regex;
@@ -23,7 +23,7 @@ pub fn schema() -> Value {
     settings.into_generator().into_root_schema_for::<Suite>().to_value()
 }
 
-/// YAML reads `6379` or `true` as text where the parser asks for text.
+/// Lets free-form strings also be numbers or booleans, because the parser accepts an unquoted `6379` or `true` as text.
 fn accept_scalars_as_text(schema: &mut Schema) {
     if ["pattern", "enum", "const"].iter().any(|keyword| schema.get(*keyword).is_some()) {
         return;
@@ -37,7 +37,8 @@ fn accept_scalars_as_text(schema: &mut Schema) {
     }
 }
 
-/// Removes formats such as `uint32`, `None`, and the links and line breaks of doc comments.
+/// Removes Rust details: formats such as `uint32`, null defaults, and the links, line breaks and `None` of doc
+/// comments.
 fn remove_rust_terms(schema: &mut Schema, link: &Regex) {
     schema.remove("format");
     if schema.get("default") == Some(&Value::Null) {

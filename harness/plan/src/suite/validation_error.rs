@@ -1,4 +1,4 @@
-//! The error for a well-formed suite or plan that asks for something invalid.
+//! The error for a suite (a YAML test definition) or plan that parses, but has an invalid value.
 
 use super::locate::{PathSegment, format_path};
 
@@ -34,7 +34,6 @@ impl ValidationError {
         self.within(&[key.into()])
     }
 
-    /// Prepends `parent` to the error's path.
     pub(crate) fn within(self, parent: &[PathSegment]) -> ValidationError {
         ValidationError { path: [parent, &self.path].concat(), ..self }
     }

@@ -14,7 +14,7 @@ use crate::configuration::Configuration;
 use crate::scale::LoadSurvey;
 use crate::suite::Suite;
 
-/// The configuration file of such a node, in its directory.
+/// The name of the configuration file in each node's directory, for a target that implements [`Keyspaces`].
 pub const CONFIG_FILE: &str = "node.yaml";
 
 /// Queries and edits the placement configuration of a target's nodes.
@@ -22,16 +22,17 @@ pub trait Keyspaces: Sync {
     /// Returns the settings of each keyspace, for a report's header.
     fn describe_settings(&self, plan: &Plan) -> BTreeMap<String, String>;
 
-    /// Returns the replicas of `key` in the order of the preference list.
+    /// Returns the N nodes that own `key`, without fallback replicas, in the order of Dynamo's preference list.
     fn primaries(&self, configuration: &Configuration, key: &str) -> Vec<String>;
 
-    /// Reads the configuration with which `node` starts next.
+    /// Reads the quorums and weights that `node` will use at its next start.
     fn configuration(&self, node: &NodeContext) -> Result<Configuration>;
 
     /// Returns the text of the node's [`CONFIG_FILE`] after `edit`.
     fn edit_config(&self, node: &NodeContext, edit: ConfigEdit<'_>) -> Result<String>;
 
-    /// Polls the nodes at these addresses for the load metrics of the autoscaler. The result is empty if none answers.
+    /// Asks these nodes for their load, from which the autoscaler decides to add or remove nodes. Empty if none
+    /// answers.
     fn survey_load(&self, nodes: Vec<SocketAddr>) -> BoxFuture<'static, LoadSurvey>;
 }
 

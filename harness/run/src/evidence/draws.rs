@@ -16,7 +16,7 @@ use crate::lock;
 /// If the generator yields no operation of a kind in this many draws, it is assumed to have none.
 const DRAWS_MAX: usize = 5_000;
 
-/// A generator, with the ids of the workers on whose behalf operations are drawn in turn.
+/// Draws operations from a generator. A generator serves one worker (client) per call, so the `workers` take turns.
 pub(crate) struct OperationSampler {
     workload: Arc<dyn Workload>,
     generator: SharedGenerator,
@@ -25,7 +25,7 @@ pub(crate) struct OperationSampler {
 }
 
 impl OperationSampler {
-    /// Continues with `generator`, or creates a new one, for the workload with this `index`.
+    /// Creates a sampler for the plan's workload number `index`. It draws from `generator` if given, or from a new one.
     pub(crate) fn new(
         plan: &Plan,
         index: usize,
@@ -39,7 +39,7 @@ impl OperationSampler {
         OperationSampler { workload, generator, workers, tried_keys: BTreeSet::new() }
     }
 
-    /// Returns the kinds that the generator produces, up to the first of kind `last`.
+    /// Draws until an operation of kind `last` appears, and returns all kinds seen.
     pub(crate) fn sample_kinds_until(mut self, last: &OperationKind) -> BTreeSet<OperationKind> {
         let mut kinds = BTreeSet::new();
         self.find(|kind, _| {
@@ -49,10 +49,11 @@ impl OperationSampler {
         kinds
     }
 
-    /// Returns the next operation of the `wanted` kind or function. Then call [`OperationSampler::report_outcome`].
+    /// Returns the next operation of the `wanted` kind. The caller must pass its result to [`Self::report_outcome`].
     pub(crate) fn next_of_kind(&mut self, wanted: &OperationKind) -> Option<Invocation> {
         let mut tried = std::mem::take(&mut self.tried_keys);
-        // A custom operation may be refused by design, such as the second write of an immutable key.
+        // Prefer unused keys for user-defined operations, which may be refused by design, such as rewriting an
+        // immutable key.
         let prefers_new_key = self.workload.describe().datatype == Datatype::Custom;
         let is_wanted = |kind: Option<&OperationKind>, next: &Invocation| {
             kind.is_some_and(|kind| can_substitute(kind, wanted)) || is_call_of(next, wanted)
@@ -70,7 +71,6 @@ impl OperationSampler {
         self.find(|kind, next| is_call_of(next, function) || kind != Some(&OperationKind::Read))
     }
 
-    /// Tells the generator the outcome of the last operation.
     pub(crate) fn report_outcome(&self, invocation: &Invocation, completion: Completion) {
         let mut generator = lock(&self.generator);
         let mut event = invoke_event(self.workers[0], "", invocation);
@@ -96,7 +96,6 @@ impl OperationSampler {
     }
 }
 
-/// Whether `function` names the function of `invocation`.
 pub(crate) fn is_call_of(invocation: &Invocation, function: &OperationKind) -> bool {
     matches!(function, OperationKind::Named(name) if name == invocation.f.name())
 }

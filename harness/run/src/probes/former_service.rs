@@ -1,7 +1,7 @@
-//! Checks, at the end of a run, that everything that worked before the faults works again: each function of the
-//! workload (such as `cas`), and each "peer", a node that served clients concurrently with other nodes and so is no
-//! mere follower. A probe is a request that the harness sends for this purpose. Most probes here stay out of the
-//! history, because they follow writes that the checkers have not seen; only their failures are noted.
+//! Checks at the end of a run that every function (such as `cas`) and every node that worked before the faults works
+//! again. A *probe* is a request that the harness sends for this purpose. Most probes are not recorded in the history,
+//! because they may read writes that the checkers have not seen; only their failures are recorded. A node that refuses
+//! a probe may just be a follower, so a refusal is an outage only if `must_serve` says that the node has to answer.
 
 use anyhow::Result;
 use checker::{CorruptValues, Reason};
@@ -19,8 +19,8 @@ use crate::supervisor::ProbeClient;
 const SETUP_UPDATES_MAX: usize = 20;
 
 impl Prober<'_, '_> {
-    /// With `must-recover`, sends `reads` to the nodes that clients were allowed to use but never did. Their answers
-    /// count as a recovery, so they are recorded in the history, where the checkers verify them.
+    /// If the suite sets `must-recover`, sends `reads` to the nodes that clients could have used but never did. The
+    /// answers are proof of recovery, so they are recorded in the history, where the checkers verify them.
     pub(super) async fn read_through_unused_nodes(&mut self, reads: &[Invocation]) -> Result<()> {
         let suite = &self.run.plan.suite;
         let keyspace = self.workload.describe().keyspace;
@@ -29,7 +29,7 @@ impl Prober<'_, '_> {
         let (mut unused, _) = self.supervisor.members_by_placement(config);
         unused.retain(|(name, _)| !self.stats.all.was_sent_to(name));
         for node in &unused {
-            // The first read is an unrecorded trial, because a follower's refusal must not look like an outage.
+            // Send the first read once without recording it, so that a follower's refusal does not look like an outage.
             self.set_recording(false);
             for read in reads.iter().take(1).chain(reads) {
                 if !matches!(self.send(node, read).await?, Completion::Ok(..)) {
@@ -41,7 +41,8 @@ impl Prober<'_, '_> {
         Ok(())
     }
 
-    /// Probes each function, and then each node, until a probe fails. Some node has already served each of `requests`.
+    /// Probes each function, and then each node, until a probe fails. `requests` have each succeeded on some node
+    /// already.
     pub(super) async fn probe_functions_and_nodes(
         &mut self,
         requests: &[ProbeRequest<'_>],
@@ -50,7 +51,8 @@ impl Prober<'_, '_> {
         let stats = self.stats.clone();
         let mut requests = requests.to_vec();
         for (kind, series) in stats.required_kinds() {
-            // These kinds of operations worked before the faults. A `Named` kind is a single function.
+            // These kinds worked before the faults. Probe the single functions (`Named`) among them that have not
+            // recovered.
             if matches!(kind, OperationKind::Named(_)) && self.workload_history.has_faults() {
                 let request = ProbeRequest::Function(kind);
                 if !series.cluster.is_serving && !self.probe(request).await? {
@@ -62,6 +64,7 @@ impl Prober<'_, '_> {
         self.probe_partial_outage().await?;
         let suite = &self.run.plan.suite;
         let all_nodes_serve = suite.cluster.supports(Capability::ReplicaReads);
+        // Look for nodes that do not answer at all. The closure skips the requests that `probe_each_node` sends below.
         self.probe_silent_nodes(&requests, |this, node, request| {
             all_nodes_serve && this.needs_probe(node, request) && this.must_serve(node, request)
         })
@@ -76,7 +79,7 @@ impl Prober<'_, '_> {
         }
     }
 
-    /// Retries an update that has always failed since the faults although others succeed, as if one shard were down.
+    /// Retries an update that has failed ever since the faults while other updates succeed, as when one shard is down.
     async fn probe_partial_outage(&mut self) -> Result<()> {
         let Some((outage, failed)) = self.workload_history.partial_outage() else { return Ok(()) };
         let function = OperationKind::Named(failed.f.name().to_owned());
@@ -109,8 +112,8 @@ impl Prober<'_, '_> {
             return Ok(());
         }
         members.retain(|(name, _)| !self.silent_nodes.contains(name));
-        let served = self.read_concurrently(&members, requests).await?;
-        for (node @ (name, _), served) in members.iter().zip(served) {
+        let served_counts = self.read_concurrently(&members, requests).await?;
+        for (node @ (name, _), served) in members.iter().zip(served_counts) {
             let node = std::slice::from_ref(node);
             let mut may_be_follower = false;
             for &request in &requests[served..] {
@@ -123,7 +126,7 @@ impl Prober<'_, '_> {
                 };
                 let error = refusal.error.as_ref();
                 if error.is_some_and(|error| error.starts_with(CorruptValues::ERROR_PREFIX)) {
-                    // That is recorded as a violation already, and is no outage.
+                    // A corrupt value is already recorded as a violation, so do not also report it as an outage.
                     return Ok(());
                 }
                 if let Some(error) = error.filter(|_| !must_serve) {

@@ -1,5 +1,5 @@
 //! Records the file operations of a single server: its first start, the workload, two restarts and a clean shutdown.
-//! Crash states are later built from the recording.
+//! A *crash point* is a position in the recording, and a *crash state* is what a power loss there could leave on disk.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
@@ -28,19 +28,19 @@ impl Server {
         instance.data.mounted().context("the disk is not recorded")
     }
 
-    /// In the result, `first`, `ready`, `restart` and `last` are crash points: the first to check, the first at which
-    /// an fsync may fail, the restart after the workload, and the last to check.
+    /// Makes the recording. The result names four crash points: `first` and `last` bound those to check, `ready` is the
+    /// first at which an fsync may be made to fail, and `restart` is where the server restarts after the workload.
     pub(super) async fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
-        let (fails_fsync, acknowledged) =
+        let (fails_fsync, events_file) =
             (options.failing_fsync.is_some(), options.directory.join(ACKNOWLEDGED));
         let recorder = self.mount(options)?;
-        let is_checked =
+        let detects_lost_updates =
             self.session.workloads.iter().any(|load| checks_durability(&*load.workload));
         let mut summary = Recorded {
             first: self.mounted_disk()?.current_crash_point()?,
             can_crash_recovery: true,
             is_repeatable: true,
-            checks_durability: is_checked,
+            checks_durability: detects_lost_updates,
             ..Recorded::default()
         };
         self.cluster.start_nodes().await?;
@@ -50,6 +50,7 @@ impl Server {
         );
         self.cluster.await_caught_up().await?;
         if self.plan.suite.cluster.syncs_first_start() {
+            // Make the files of the first start durable, and check no crash point before this one.
             self.mounted_disk()?.settle()?;
             summary.first = self.mounted_disk()?.current_crash_point()?;
         }
@@ -57,7 +58,7 @@ impl Server {
         let setup_events = self.session.events.len();
         summary.ready = self.mounted_disk()?.current_crash_point()?;
         self.run_workload(&recorder, &mut summary).await?;
-        // A server may exit when an fsync fails.
+        // An exit counts as a crash only if no fsync was made to fail, because a server may exit on that error.
         if !fails_fsync {
             for crash in &self.cluster.take_crashes()? {
                 self.session.record_note(crash);
@@ -68,6 +69,7 @@ impl Server {
         (summary.restart, self.events_before_crash) =
             (self.mounted_disk()?.current_crash_point()?, self.session.events.len());
         summary.after_restart = self.verify(Steps::All).await?;
+        // Report what the run has noted as not checked. A `Gap::Scope` limits the claim, but not the verdict.
         let limits = self.session.events.iter().filter_map(Limits::from_event);
         summary.gaps.extend(limits.flat_map(|note| note.not_checked).map(Gap::Scope));
         self.require_update(setup_events, &mut summary)?;
@@ -75,11 +77,12 @@ impl Server {
         self.session.disconnect();
         self.cluster.node(&self.session.node)?.terminate().await?;
         summary.last = summary.finish(self.mounted_disk()?)?;
-        write_events(&acknowledged, &self.session.events)?;
+        write_events(&events_file, &self.session.events)?;
         Ok(summary)
     }
 
-    /// Mounts the recording disk. It tags each file operation with the number of client events so far (its position).
+    /// Mounts a disk that tags each file operation with the number of client events so far. Returns the history's
+    /// recorder.
     fn mount(&mut self, options: RecorderOptions) -> Result<Recorder> {
         let recorder = Recorder::create(&self.directory.history(), RunClock::start())?;
         let (counter, added_events) = (recorder.clone(), Arc::clone(&self.session.added_events));
@@ -94,7 +97,8 @@ impl Server {
         Ok(recorder)
     }
 
-    /// Runs the clients for the warm-up, and then for `--window` or until the fault's `run` command exits.
+    /// Runs the clients for the warm-up, and then for `--window`, or until the `run` command of the `crash-point` fault
+    /// exits.
     async fn run_workload(&mut self, recorder: &Recorder, summary: &mut Recorded) -> Result<()> {
         let plan = Arc::clone(&self.plan);
         let spec = plan.suite.faults.first().and_then(FaultSpec::options::<CrashPoint>);

@@ -12,18 +12,16 @@ use results::explore::{Bug, Replays};
 use super::Explorer;
 use crate::shrink::{ShrinkOptions, TargetAnomaly, describe_faults, describe_operations};
 
-/// How often a plan is run to see whether it shows the bug.
+/// The number of replays that decide whether a plan reproduces the bug.
 const REPLAYS: usize = 3;
 /// The time for shrinking one bug. `schism shrink` can be given more.
 const SHRINK_BUDGET: Duration = Duration::from_secs(90);
-/// The shrunk plan, in the directory of its bug.
 const SMALLEST_PLAN_FILE: &str = "smallest.yaml";
 
 pub(super) enum FollowUp {
     Replayed(Replays),
     /// A summary of the shrunk plan: its operations and faults.
     Shrunk(String),
-    /// Why the plan was not shrunk.
     NotShrunk(String),
 }
 
@@ -57,9 +55,9 @@ impl FollowUp {
     }
 }
 
-/// Returns the command that shows `bug` again from the working directory of this invocation.
+/// Returns the command that reproduces `bug`. Its paths are valid in the current working directory.
 pub(super) fn repro_command(bug: &Bug, explorer: &Explorer) -> String {
-    // The file's existence is not enough: `schism shrink` writes it too, perhaps for another anomaly.
+    // Also check `bug.is_shrunk()`, because `schism shrink` may have written the file for another anomaly of the run.
     let directory = explorer.directory.join(&bug.directory);
     let is_shrunk = bug.is_shrunk() && directory.join(SMALLEST_PLAN_FILE).exists();
     let plan = if is_shrunk { SMALLEST_PLAN_FILE } else { "plan.yaml" };
@@ -71,7 +69,7 @@ fn signature(bug: &Bug) -> &Signature {
     &bug.first_run[0].symptom.signature
 }
 
-/// Whether most replays have shown the bug. `of` counts all replays.
+/// Whether more than half of the replays reproduced the bug (`shown` out of `of`).
 fn usually_recurs(replays: Replays) -> bool {
     replays.shown * 2 > replays.of
 }

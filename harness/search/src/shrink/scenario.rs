@@ -1,10 +1,6 @@
-//! Shrinks a plan whose fault is a scenario: a sequence of steps (faults and waits) that repeats in rounds. It first
-//! looks for an excerpt, a short plan with only that scenario, and then removes steps. The workloads stay as they are,
-//! because steps wait for client operations.
-//!
-//! ```text
-//! the failing round alone, repeated for a short time ─► fewer steps
-//! ```
+//! Shrinks a failing plan whose fault is a *scenario*: a sequence of steps (faults and waits) that repeats in rounds.
+//! It first looks for an *excerpt* that still fails: a short plan with only that scenario, preferably repeating only
+//! the failing round. Then it removes steps. The workloads are kept, because steps may wait for client operations.
 
 use std::time::Duration;
 
@@ -21,31 +17,32 @@ use super::{Shrinker, is_valid};
 
 /// The longest warm-up and recovery of an excerpt.
 const PHASE_MAX: Duration = Duration::from_secs(1);
-/// The duration of a short excerpt: enough for a race to recur, and little more than the start of a cluster takes.
+/// The duration of a short excerpt. It gives a race several chances to recur, yet costs little more than a cluster's
+/// start.
 const SHORT_EXCERPT: Duration = Duration::from_secs(13);
 /// The maximum number of batches, of `runs_per_candidate` runs each, in which one excerpt is replayed.
 const BATCHES_MAX: usize = 4;
 
 #[derive(Debug, PartialEq)]
 struct RecordedRound {
-    /// The number of the round, if the history records it.
     number: Option<usize>,
     lasting: Duration,
 }
 
 impl Shrinker<'_> {
-    /// Returns `None` if no candidate has shown the anomaly in most of its runs.
+    /// Returns `None` if no candidate plan fails in most runs. `injected` has the times of the failing run's faults.
     pub(super) fn shrink_scenario(
         &mut self,
         injected: &[FaultWindow],
         anomalies: &[Anomaly],
     ) -> Option<Plan> {
-        // When the first counterexample (`witness`) was complete.
+        // `found_at` is the earliest time at which all operations of a counterexample (`witness`) had ended.
         let end = |operation: &Operation| operation.ended.unwrap_or(operation.began);
         let found_at =
             anomalies.iter().filter_map(|anomaly| anomaly.witness.iter().map(end).max()).min();
         let excerpts = excerpts(&self.plan, injected, found_at.unwrap_or(u64::MAX));
         let excerpt = excerpts.into_iter().find(|plan| self.reproduces_half_the_time(plan));
+        // If no excerpt fails often enough, fall back to removing whole faults from the original plan.
         let mut plan = excerpt.or_else(|| self.minimize_with_generators())?;
         for fault in 0..plan.faults.len() {
             // Try removing fault steps before other steps, because the faults that remain say the most about the cause.
@@ -54,12 +51,12 @@ impl Shrinker<'_> {
                 while let Some(step) =
                     plan.faults[fault].act.scenario().and_then(|act| act.steps.get(index))
                 {
-                    let fewer = (step.fault().is_some() == drops_faults)
+                    let candidate = (step.fault().is_some() == drops_faults)
                         .then(|| without_step(&plan, fault, index));
-                    match fewer.filter(|plan| self.reproduces_twice(plan)) {
-                        Some(fewer) => {
+                    match candidate.filter(|plan| self.reproduces_twice(plan)) {
+                        Some(smaller) => {
                             (self.report)(&format!("     dropped {}", json!(step)));
-                            plan = fewer;
+                            plan = smaller;
                         }
                         None => index += 1,
                     }
@@ -69,16 +66,16 @@ impl Shrinker<'_> {
         Some(plan)
     }
 
-    /// Replays an excerpt in batches until it is fairly clear whether half of its runs fail, and saves it if they do. A
-    /// wrong rejection is costly, because the next excerpt is longer.
+    /// Replays an excerpt in batches, and saves it if about half of its runs fail. It is rejected early only if fewer
+    /// than a third fail, because a wrong rejection moves on to a longer excerpt.
     fn reproduces_half_the_time(&mut self, plan: &Plan) -> bool {
         for batch in 1..=BATCHES_MAX {
             let is_last = self.measure(plan, 1).is_none() || batch == BATCHES_MAX;
-            let ReproRate { reproduced: shown, runs } = self.repro_rate(plan);
-            if shown * 3 < runs.max(1) {
+            let ReproRate { reproduced, runs } = self.repro_rate(plan);
+            if reproduced * 3 < runs.max(1) {
                 break;
             }
-            if batch > 1 && shown * 2 > runs || is_last && shown * 2 >= runs {
+            if batch > 1 && reproduced * 2 > runs || is_last && reproduced * 2 >= runs {
                 return self.save(plan).map_err(|error| self.failure = Some(error)).is_ok();
             }
         }
@@ -104,7 +101,7 @@ fn excerpts(plan: &Plan, injected: &[FaultWindow], found_at: u64) -> Vec<Plan> {
     });
     let Some((window, fault, act)) = last else { return Vec::new() };
     let round = failing_round(window, injected, found_at);
-    // A replay may be slower than the original.
+    // Allow half as long again for a round, because a replay may be slower than the original run.
     let one_round = Duration::from_secs(round.lasting.mul_f64(1.5).as_secs() + 1);
     let short = SHORT_EXCERPT.max(one_round);
     let mut excerpts = Vec::new();

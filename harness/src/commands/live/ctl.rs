@@ -60,7 +60,7 @@ pub(crate) struct CtlArguments {
 }
 
 pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
-    let result = with_progress(|| call(arguments));
+    let result = with_progress(|| send_request(arguments));
     let is_json = arguments.json || arguments.output.unwrap_or_default() != ResultFormat::Text;
     match &result {
         Ok(answer) if is_json => print_stdout(&answer.json.to_string())?,
@@ -73,7 +73,7 @@ pub(crate) fn ctl(arguments: &CtlArguments) -> Result<u8, Failure> {
     result.map(|_| 0)
 }
 
-fn call(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
+fn send_request(arguments: &CtlArguments) -> Result<ControlAnswer, Failure> {
     let client = arguments.cluster.find_cluster().map_err(Failure::usage)?;
     let request = match (arguments.call.as_str(), &arguments.arguments[..]) {
         ("status", []) => ControlRequest::Status,
@@ -94,11 +94,11 @@ fn node_names(client: &ControlClient) -> Result<Vec<String>, Failure> {
     Ok(attachment.nodes.into_iter().map(|(name, _)| name).collect())
 }
 
-/// Runs `work`, while another thread shows the elapsed time. Dropping `_running` stops that thread.
+/// Runs `work` while another thread shows the elapsed time. That thread ends when `work` returns and drops the sender.
 fn with_progress<T>(work: impl FnOnce() -> T) -> T {
     let start = Instant::now();
     std::thread::scope(|scope| {
-        let (_running, finished) = channel::<()>();
+        let (_sender, finished) = channel::<()>();
         scope.spawn(move || {
             while finished.recv_timeout(Duration::from_secs(1)) == Err(RecvTimeoutError::Timeout) {
                 let status = || format!("waiting for the cluster: {} s", start.elapsed().as_secs());

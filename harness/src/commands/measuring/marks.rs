@@ -24,33 +24,33 @@ pub(crate) struct MarksArguments {
     directory: PathBuf,
 }
 
-/// Prints each mark with the runs that reached it, the rarest first.
+/// Prints each mark with the number of runs that reached it, the rarest first.
 pub(crate) fn marks(arguments: &MarksArguments) -> Result<u8, Failure> {
     let mut coverage = Coverage::default();
-    add(&arguments.directory, &mut coverage).map_err(Failure::usage)?;
+    add_runs_below(&arguments.directory, &mut coverage).map_err(Failure::usage)?;
     if coverage.marks.is_empty() {
         bail_usage!("no run in {} has marks", arguments.directory.display());
     }
     print_text(&coverage.text()).map(|()| 0)
 }
 
-fn add(root: &Path, coverage: &mut Coverage) -> Result<()> {
-    if add_run(root, coverage)? {
+fn add_runs_below(root: &Path, coverage: &mut Coverage) -> Result<()> {
+    if add_if_run(root, coverage)? {
         return Ok(());
     }
     let skip = |error: &anyhow::Error| print_error(&format!("skipped: {error:#}"));
-    // Links such as `latest` would count a run twice.
-    let is_searched = |entry: &DirEntry| {
+    // Only real directories are visited, because links such as `latest` would count a run twice.
+    let add_or_descend = |entry: &DirEntry| {
         entry.file_type().is_dir()
-            && matches!(add_run(entry.path(), coverage).inspect_err(skip), Ok(false))
+            && matches!(add_if_run(entry.path(), coverage).inspect_err(skip), Ok(false))
     };
-    let walk = WalkDir::new(root).min_depth(1).into_iter().filter_entry(is_searched);
+    let walk = WalkDir::new(root).min_depth(1).into_iter().filter_entry(add_or_descend);
     walk.filter_map(Result::err).for_each(|error| skip(&error.into()));
     Ok(())
 }
 
 /// Adds the marks in `directory`, if it holds a run or the result of `schism explore`. Returns whether it does.
-fn add_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
+fn add_if_run(directory: &Path, coverage: &mut Coverage) -> Result<bool> {
     let summary = RunDirectory::open(directory)?.summary();
     if directory.join(ExplorationState::FILE).is_file() {
         let state = ExplorationState::load(directory, bundled::explore::draw_suite)?;

@@ -84,7 +84,7 @@ enum Language {
 }
 
 struct ClientTemplate {
-    /// Paths and contents. Users edit the first file, and the second has the protocol loop.
+    /// The path and content of each file. Users edit the first one; the second is the adapter that talks to schism.
     files: &'static [(&'static str, &'static str)],
     /// The lines of the suite that build and start the client.
     suite: &'static str,

@@ -1,8 +1,8 @@
 //! The options of `schism sweep dynamo`, which measures the trade-offs of quorum settings (N, R, W) on one database.
 //!
 //! There are three experiments: *freshness* (latency and stale reads without faults), *availability* under a fault, and
-//! *carts* (items lost from shopping carts under last-write-wins and under vector clocks). A [`Keyspace`] is one
-//! setting of R and W in one experiment. Where possible, all settings share a cluster, and so meet the same fault.
+//! *carts* (items lost from shopping carts under last-write-wins and under vector clocks). Each setting of R and W in
+//! each experiment gets a [`Keyspace`]. Where possible, all of them share a cluster, and so meet the same fault.
 
 mod cluster;
 mod subject;
@@ -30,19 +30,19 @@ use super::{Fault, Grid};
 
 /// Default operations per second of each setting on a lightweight target, such as the bundled store.
 const RATE: u32 = 100;
-
-/// The lower default for external targets, which need several times the CPU, and its limit for all settings together.
+/// Default operations per second of each setting on other (external) targets, which need several times the CPU.
 const EXTERNAL_RATE: u32 = 16;
+/// The default for external targets is lowered so that all settings together stay within this rate.
 const EXTERNAL_TOTAL_RATE_MAX: u32 = 144;
-/// The bundled store sends a read to a further replica (hedges) after its timeout divided by this.
+/// The bundled store hedges a read (sends it to one more replica) after `request timeout / HEDGE_DIVISOR`.
 const HEDGE_DIVISOR: u32 = 100;
 const FAULT_DURATION: Duration = Duration::from_millis(3500);
-/// The default and the shortest time that a fault continues after an external target has detected it.
+/// How long a fault continues after an external target has detected it: by default, and at least.
 const AFTER_DETECTION: Duration = Duration::from_secs(15);
 const AFTER_DETECTION_MIN: Duration = Duration::from_secs(1);
 const FAULT_DURATION_MAX: Duration = Duration::from_mins(5);
 
-/// The options of the table.
+/// The options that choose the quorum settings to compare, the network and the faults.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Experiment (lists are separated by commas)")]
 pub struct DynamoTable {
@@ -92,15 +92,15 @@ pub struct DynamoTable {
         hide_possible_values = true
     )]
     fault: Vec<Fault>,
-    /// How long each fault lasts; the time for freshness follows it [default: 3.5s; for other targets, at least 15s beyond their failure detection]
+    /// How long each fault lasts; freshness runs scale with it [default: 3.5s; for other targets, at least 15s beyond their failure detection]
     #[arg(long, value_name = "DURATION", value_parser = duration_or_seconds)]
     lasting: Option<Duration>,
-    /// Operations per second of each configuration under faults; the other rates follow it [default: 100, for other targets 16; less above nine configurations]
+    /// Operations per second of each configuration under faults; other rates scale with it [default: 100, for other targets 16; less above nine configurations]
     #[arg(long, value_parser = value_parser!(u32).range(2..=1000))]
     rate: Option<u32>,
 }
 
-/// The options, resolved for the database under test (`subject`). `quorums` describes what that target supports.
+/// The options, resolved for the database under test: how R and W are set on it, and which `quorums` it supports.
 struct Experiments<'a> {
     options: &'a DynamoTable,
     subject: &'a SweepSubject,
@@ -193,7 +193,6 @@ impl Experiments<'_> {
         setup
     }
 
-    /// Returns the operations per second of each setting of R and W.
     fn rate(&self) -> u32 {
         let count = self.level_pairs().len();
         let default_rate = if self.is_lightweight() { RATE } else { EXTERNAL_RATE };

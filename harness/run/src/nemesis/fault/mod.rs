@@ -1,7 +1,8 @@
 //! The interface between the scheduler and an active fault.
 //!
-//! Each *act* (planned injection of a fault) gets its own [`Nemesis`], which injects it, heals it and records evidence.
-//! Evidence is measured from outside the node, except for disk operations, which only the node's file layer can count.
+//! Each *act* (planned injection of a fault) gets its own [`Nemesis`], which injects it, heals it and records
+//! *evidence*: measurements that show that it took effect. These are taken outside the node, except for counts of disk
+//! operations.
 
 mod evidence;
 mod links;
@@ -20,11 +21,11 @@ use plan::scenario::Scenario;
 
 /// One injection of a fault while it is applied to a cluster, like Jepsen's `Nemesis`.
 ///
-/// *Order of calls*: `inject poll* heal poll* measure?`. `poll` follows `heal` only after [`Healed::StillRunning`].
-/// A fault that repeats an action does so in `poll`, and `heal` ends it, because the plan reserves its nodes only until then.
+/// *Order of calls*: `inject`, any number of `poll`, `heal`, more `poll` after [`Healed::StillRunning`], and perhaps
+/// `measure`. A repeated action belongs in `poll` and must stop at `heal`, after which other faults may use the nodes.
 #[async_trait]
 pub trait Nemesis: Send + 'static {
-    /// Injects the fault.
+    /// Applies the fault to the cluster.
     async fn inject(&mut self, cx: FaultContext<'_>) -> Result<()>;
     /// Continues the fault. Called every few dozen milliseconds while it is active.
     async fn poll(&mut self, _: FaultContext<'_>) -> Result<()> {
@@ -32,16 +33,16 @@ pub trait Nemesis: Send + 'static {
     }
     /// Ends the fault.
     async fn heal(&mut self, cx: FaultContext<'_>) -> Result<Healed>;
-    /// Whether the fault's work is done. `poll` is called until then, even after `heal` returned [`Healed::StillRunning`].
+    /// Whether the work that `heal` reported as [`Healed::StillRunning`] has finished. `poll` is called until it has.
     fn is_over(&self) -> bool {
         true
     }
-    /// Returns how far the fault has got before it is healed.
+    /// Returns the state of the fault between `inject` and `heal`.
     fn progress(&self) -> FaultProgress {
         FaultProgress::Active
     }
 
-    /// Measures the nodes that [`heal`](Nemesis::heal) started, once all of them are back.
+    /// Records evidence from the nodes that [`heal`](Nemesis::heal) restarted, once all of them answer again.
     async fn measure(&mut self, _: FaultContext<'_>) -> Result<()> {
         Ok(())
     }
@@ -63,7 +64,7 @@ pub enum FaultProgress {
     Complete,
 }
 
-/// Returns the entry of `F` for the registry.
+/// Returns the registry entry of `F`. The nemesis is boxed twice, because the entry returns it as a `Box<dyn Any>`.
 pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
     FaultKind::new::<F>(|act| {
         let data = act.data::<F>().expect("the act was looked up by its kind");
@@ -71,7 +72,7 @@ pub const fn kind<F: Fault<Nemesis: Nemesis>>() -> FaultKind {
     })
 }
 
-/// The registry entry for scenarios. It has no nemesis, because the scheduler runs their steps itself.
+/// The registry entry for scenarios (scripted sequences of faults). They have no nemesis: the scheduler runs the steps.
 pub const SCENARIO: FaultKind = FaultKind::new::<Scenario>(|_| Box::new(()));
 
 /// Returns the nemesis that carries out `act`. *Requires* that it is no scenario.
@@ -84,7 +85,7 @@ pub(crate) fn nemesis_of(act: &Act) -> Box<dyn Nemesis> {
     nemesis
 }
 
-/// What a fault works on.
+/// The arguments of every call to a [`Nemesis`].
 pub struct FaultContext<'a> {
     /// Number of the fault, by which the network distinguishes the partitions of different faults.
     pub fault: u64,
@@ -96,7 +97,7 @@ pub struct FaultContext<'a> {
 
 /// What remains to be done after a fault was healed.
 pub enum Healed {
-    /// Nothing.
+    /// The fault has ended, and there is nothing to wait for.
     Over,
     /// These nodes were just restarted. The scheduler waits for them in the background, so other faults begin on time.
     Started(Vec<String>),

@@ -77,12 +77,12 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     let verdict = add_cases(reporter, SUITE, &sweep, dir);
     let tradeoffs = Tradeoffs::measure(&setup, &sweep, &samples, dir).map_err(Failure::harness)?;
     tradeoffs.write(&sweep, &samples, dir).map_err(Failure::harness)?;
-    // The gaps are missing measurements. They make the verdict unknown.
-    let gaps = tradeoffs.gaps();
-    let reasons = gaps.iter().map(|gap| checker::Reason::NotExercised.because(gap)).collect_vec();
+    // The test case `recommendations` is unknown if a measurement that the recommendations need is missing.
+    let missing = tradeoffs.gaps();
+    let reasons = missing.iter().map(|it| checker::Reason::NotExercised.because(it)).collect_vec();
     let completeness = Verdict::of(false, &reasons);
     let case = reporter.new_case(SUITE, "recommendations", completeness);
-    reporter.add(Run { message: gaps.join(" "), ..case });
+    reporter.add(Run { message: missing.join(" "), ..case });
     let scope = deduplicate(runner.executor.scope());
     reporter.add_summary_case(SUITE, &tradeoffs.text(Style::PLAIN), &scope);
     let text = format!("\n{}\n{}", tradeoffs.text(style()), scope.text(style()));
@@ -90,6 +90,7 @@ fn measure(arguments: &DynamoArguments, reporter: &mut Reporter) -> Result<u8, F
     final_exit_code(verdict.max(completeness), result)
 }
 
+/// Resolves `TARGET|SUITE`. A file takes precedence over a target of the same name, but a directory does not.
 fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     let file = arguments.subject.as_deref();
     let name = file.map(|path| path.display().to_string()).or(arguments.target.clone());
@@ -108,7 +109,7 @@ fn subject(arguments: &DynamoArguments) -> Result<SweepSubject> {
     Ok(SweepSubject::from_target(&name))
 }
 
-/// Deduplicates the lists of checked and unchecked properties, which repeat for each of about thirty keyspaces.
+/// Lists each checked and unchecked property once instead of per keyspace, by comparing the text before its details.
 fn deduplicate(mut scope: Scope) -> Scope {
     let before =
         |separator: &str, text: &str| text.split(separator).next().unwrap_or(text).to_owned();

@@ -21,9 +21,9 @@ const SEARCH_DEPTH: usize = 3;
 pub(super) struct HistorySource {
     /// The files to concatenate into one history.
     pub(super) files: Vec<PathBuf>,
-    /// The run or crash state, if the history was recorded by schism.
+    /// The run, or the saved result of a simulated crash, if schism recorded the history.
     pub(super) run: Option<RecordedRun>,
-    /// The client files of an etcd robustness report that are not read into the history.
+    /// The files in the `client-N` directories of an etcd report that are left out of the history.
     pub(super) unread: Vec<PathBuf>,
 }
 
@@ -55,7 +55,8 @@ impl HistorySource {
             || path.join("latest").is_symlink()
     }
 
-    /// Whether `file` is named like the operations or watches of an etcd client, perhaps compressed.
+    /// Whether `file` is an etcd client's `operations.json` or `watch.json`, perhaps with a further suffix such as
+    /// `.gz`.
     pub(super) fn has_events(file: &Path) -> bool {
         is_event_file(file) || is_event_file(&file.with_extension(""))
     }
@@ -74,7 +75,7 @@ impl HistorySource {
     fn in_directory(path: &Path) -> Result<Option<HistorySource>> {
         if RecordedRun::exists_at(path) || RunDirectory::open(path)?.history().exists() {
             let source = HistorySource::from_schism_run(path).map_err(|failure| failure.error)?;
-            // The user may have compressed the history.
+            // If `history.jsonl` is missing, it may have been compressed. `jepsen_history` also finds such files.
             if source.files[0].exists() || jepsen_history(path).is_none() {
                 return Ok(Some(source));
             }
@@ -96,7 +97,8 @@ impl HistorySource {
         // etcd writes `watch.json` only for a client that has watched, so an empty one has lost its events.
         let is_empty = |file: &Path| file.metadata().is_ok_and(|metadata| metadata.len() == 0);
         unread.extend(files.extract_if(.., |file| is_watch_file(file) && is_empty(file)));
-        // A compressed operations file must not be skipped, because other clients may have read that client's writes.
+        // Reject an operations file that exists only compressed: without its writes, other clients' reads would look
+        // wrong.
         if let Some(file) = unread.iter().find(|file| is_operations_file(&file.with_extension("")))
         {
             ensure!(
@@ -151,7 +153,6 @@ fn runs_inside(path: &Path) -> Vec<PathBuf> {
     runs
 }
 
-/// Returns the files of all clients in a report of etcd's robustness tests.
 fn client_files(report: &Path) -> Vec<PathBuf> {
     let list = |path: PathBuf| {
         std::fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path())

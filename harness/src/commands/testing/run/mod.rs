@@ -1,7 +1,7 @@
 //! `schism run` and `demo`: run a suite (a YAML test definition), and check its history. One suite with one seed runs
 //! in this process. Several suites or seeds, or any option for batches or results, make a batch of child processes.
 //!
-//! Usage errors are reported before any Linux namespace is created.
+//! Arguments are validated first, so a usage error is reported even where network namespaces cannot be created.
 
 mod batch;
 mod options;
@@ -56,8 +56,9 @@ pub(crate) struct DemoArguments {
 
 pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
     let RunArguments { options, batch, result, snapshot } = arguments;
-    let is_single = *batch == BatchArguments::default() && *result == ResultOptions::default();
+    let is_plain_run = *batch == BatchArguments::default() && *result == ResultOptions::default();
     match &options.suites[..] {
+        // `--snapshot FILE` compares the findings of a single run with those saved in the file.
         suites if snapshot.is_given() && snapshot.directory().is_none() => {
             let work = |reporter: &mut Reporter| match suites {
                 [source] if *batch == BatchArguments::default() && !options.plan_only => {
@@ -68,10 +69,10 @@ pub(crate) fn run(arguments: &RunArguments) -> Result<u8, Failure> {
             };
             result.with_reporter("run", snapshot.with_comparison(FindingsOrigin::Live, work))
         }
-        [source] if is_single && !snapshot.is_given() && options.plan_only => {
+        [source] if is_plain_run && !snapshot.is_given() && options.plan_only => {
             print_plan(source, options).inspect_err(github::publish_failure)
         }
-        [source] if is_single && !snapshot.is_given() => {
+        [source] if is_plain_run && !snapshot.is_given() => {
             result.with_reporter("run", |reporter| run_one(source, options, reporter))
         }
         _ => result.with_reporter("run", |reporter| {
@@ -86,7 +87,6 @@ fn print_plan(source: &str, arguments: &RunOptions) -> Result<u8, Failure> {
     print_verbatim(plan_yaml(&plan)?.trim_end()).map(|()| 0)
 }
 
-/// Runs a suite in this process.
 fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Result<u8, Failure> {
     let plan = Plan::resolve(arguments.load_suite(source)?, seed_or_random(arguments.seed)?);
     let seed = plan.seed;
@@ -101,8 +101,8 @@ fn run_one(source: &str, arguments: &RunOptions, reporter: &mut Reporter) -> Res
         "{command} run {suite} --seed {seed}{control}{pcap}{record}{runs}{network_mode}{checkers}"
     );
     let directory = create_run_dir(&plan, &arguments.runs, reporter)?;
-    let RunOptions { network_mode, record, checkers, .. } = *arguments;
-    let result = execute_run(&plan, &directory, network_mode, record, &repro_command, checkers);
+    let RunOptions { network_mode: mode, record: records_vm, checkers: checking, .. } = *arguments;
+    let result = execute_run(&plan, &directory, mode, records_vm, &repro_command, checking);
     let status = reporter.add_run(directory.path(), source);
     result.map(|code| adjust_exit_code(code, status))
 }
