@@ -1,4 +1,5 @@
-//! Lets another crate's tests run suites and check histories. It wraps `schism-test`, and returns typed findings.
+//! Lets another crate's tests run suites and check histories. It wraps the crate `schism-test`, which starts the
+//! `schism` program, and parses that program's JSON into typed *findings*: one result for each checker.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -11,8 +12,8 @@ use serde::Deserialize;
 
 /// Runs suites from `cargo test`. Tests may use runners concurrently.
 ///
-/// A run needs a process of its own for its namespaces. That is `schism`, or a binary of your crate that
-/// registers its targets, workloads and faults, and then calls [`run_cli`](crate::api::run_cli).
+/// Each run needs a process of its own, because it creates Linux namespaces. The runner starts either `schism`, or a
+/// binary of your crate that registers its targets, workloads and faults, and calls [`run_cli`](crate::api::run_cli).
 ///
 /// ```no_run
 /// let runner = harness::api::Runner::new("schism", "target/runs");
@@ -41,7 +42,7 @@ impl Runner {
         Ok(Deserialize::deserialize(history.try_check()?.findings())?)
     }
 
-    /// Runs a suite file, or the embedded suite of that name.
+    /// Runs a suite file, or the suite of that name that is built into the program.
     ///
     /// # Errors
     ///
@@ -80,17 +81,17 @@ pub struct RunResult {
 }
 
 impl RunResult {
-    /// Returns the findings without messages, counts and times, in version 1 of the snapshot format.
+    /// Returns the findings without messages, counts and times, to compare with a saved *snapshot* (format version 1).
     pub fn normalized(&self) -> results::NormalizedFindings {
         results::NormalizedFindings::v1(&self.findings)
     }
 
-    /// Returns a snapshot (version 2) of each anomaly with its counterexample. It differs between live runs.
+    /// Returns a snapshot (version 2) of each anomaly with its counterexample. It varies between runs of one suite.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot::full(&self.findings)
     }
 
-    /// Returns a snapshot (version 2) of only the verdict and the kinds of anomalies, which suits live runs.
+    /// Returns a snapshot (version 2) of only the verdict and the kinds of anomalies, which vary less between runs.
     pub fn outline(&self) -> Snapshot {
         Snapshot::outline_with_known(&self.findings, self.known.as_ref())
     }

@@ -1,4 +1,4 @@
-//! Validates the bundled store's options in a suite, to report a mistake with its path before any node starts.
+//! Validates a suite's options for the bundled store (schism's own Dynamo-style database) before any node starts.
 
 use std::time::Duration;
 
@@ -10,10 +10,9 @@ use store::config::Quorum;
 use store::peer::gossip::GOSSIP_EVERY_MS;
 use workloads::{Datatype, WorkloadSpec};
 
-/// The minimum of `reap-every` and `hint-age`. Each tombstone collection ("reap") contacts every node.
+/// The minimum of `hint-age`, and of `reap-every`: the interval of tombstone collection, which contacts every node.
 const TIMER_MIN: Duration = Duration::from_millis(10);
 
-/// Returns an error for the first option that the nodes would refuse.
 pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
     let cluster = &suite.cluster;
     if cluster.timeout.is_zero() {
@@ -60,7 +59,7 @@ pub(super) fn store_options(suite: &Suite) -> Result<(), ValidationError> {
         .map_err(|reason| reason.into_validation_error(yaml_path!["cluster", "keyspaces"]))
 }
 
-/// Rejects the workload option `expiry` on a keyspace that would refuse every expiry command.
+/// Rejects the workload option `expiry` (keys with a time to live) on a keyspace that does not support it.
 fn validate_expiry(suite: &Suite) -> Result<(), ValidationError> {
     for entry in &suite.workloads {
         if let WorkloadSpec::Register(options) = entry.workload.without_command()

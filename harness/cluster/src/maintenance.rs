@@ -1,5 +1,5 @@
-//! Operator actions that faults perform on nodes: graceful stops, swapping data directories, and restarts that observe
-//! whether a node accepts its data or *refuses* it, which means that it exits with an error code rather than a crash.
+//! Operator actions that faults perform on nodes: graceful stops, swapping data directories, and watched restarts. A
+//! restarted node either accepts its data directory (its *disk*), or *refuses* it by exiting with an error code.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,18 +14,18 @@ use crate::tasks::join_all;
 
 /// How long a started node may take to answer or exit. After that, its outcome is unknown.
 const START_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long a node may take for one answer, and the interval between two polls.
+/// How long a node may take to answer one readiness check.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(250);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// Response of a node to the disk it was started on.
+/// How a node reacted to the disk that it was started on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StartOutcome {
     /// The node answers clients.
     Running,
-    /// The node exited by itself. Contains the end of its log.
+    /// The node exited with an error code. The string is the end of its log.
     Refused(String),
-    /// The node is still starting, or it crashed, which is reported like any crash.
+    /// The node is still starting, or it has crashed. A crash is reported separately, by the usual crash detection.
     Unknown,
 }
 
@@ -39,7 +39,7 @@ impl Cluster {
         join_all(stops).await.into_iter().collect()
     }
 
-    /// Declares that `fault` may make these nodes exit, so that their next exit is no crash. Replaces its earlier list.
+    /// Sets the nodes that the fault with number `fault` may cause to exit. Their next exit does not count as a crash.
     pub fn allow_exit(&mut self, fault: u64, names: &[String]) {
         for (name, node) in &mut self.nodes {
             node.faults_allowing_exit.remove(&fault);

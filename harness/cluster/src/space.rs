@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::Cluster;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// With more free space than this, a logged `ENOSPC` has another cause, such as the server's own quota.
+/// Below this much free space, `ENOSPC` in a log means a full disk. Above it, the cause may be the server's own quota.
 const LOW_BYTES: u64 = 1 << 30;
 /// A disk that refuses a write of this size is full.
 const PROBE_BYTES: usize = 256 << 10;
@@ -56,7 +56,6 @@ fn is_out_of_space(error: &io::Error) -> bool {
 pub struct DiskSpaceWatch {
     directory: PathBuf,
     checked_at: Option<Instant>,
-    /// The length of each node's log at the last check.
     log_lengths: BTreeMap<String, u64>,
     full: Option<DiskFull>,
 }
@@ -71,7 +70,7 @@ impl DiskSpaceWatch {
         self.full.as_ref()
     }
 
-    /// Returns the free bytes. `None` if the file system does not count them.
+    /// Returns the free bytes, or 0 if no inode is free. `None` if the file system does not count them.
     fn free_bytes(&self) -> Option<u64> {
         let disk = statvfs(&self.directory).ok().filter(|disk| disk.blocks() > 0)?;
         let lacks_inodes = disk.files() > 0 && disk.files_available() == 0;
@@ -79,7 +78,7 @@ impl DiskSpaceWatch {
         Some(if lacks_inodes { 0 } else { bytes })
     }
 
-    /// Whether a test write fails for lack of space. The free count cannot tell, because root can use reserved blocks.
+    /// Whether a test write fails for lack of space. It may succeed with no free bytes, if root uses reserved blocks.
     fn refuses_write(&self) -> bool {
         let file = tempfile::tempfile_in(&self.directory);
         file.and_then(|mut file| file.write_all(&vec![1; PROBE_BYTES]))
@@ -106,7 +105,7 @@ impl Cluster {
         if free_bytes < PROBE_BYTES as u64 && self.disk_space.refuses_write() {
             return Some("it has no free space".to_owned());
         }
-        let mut reporter = None;
+        let mut complaining_node = None;
         for (name, node) in self.nodes.iter().filter(|(_, node)| !node.runner.is_remote()) {
             let length = node.log_length();
             let start =
@@ -114,18 +113,18 @@ impl Cluster {
             if length != start {
                 let text = node.log_since(start).to_ascii_lowercase();
                 let reports_full = MESSAGES.iter().any(|message| text.contains(message));
-                reporter = reporter.or(reports_full.then(|| name.clone()));
+                complaining_node = complaining_node.or(reports_full.then(|| name.clone()));
             }
         }
-        let reporter = reporter?;
-        // A node may log the error that a fault has injected into its peer.
+        let node_name = complaining_node?;
+        // An `ENOSPC` injected into any node explains the message, because a node may log its peer's error.
         let is_injected = self
             .nodes
             .values_mut()
             .any(|node| node.disk_fault_counts().is_ok_and(|hits| hits.full > 0));
         let free_mib = free_bytes >> 20;
         (!is_injected).then(|| {
-            format!("{reporter} has logged that it has no space, and {free_mib} MiB are free")
+            format!("{node_name} has logged that it has no space, and {free_mib} MiB are free")
         })
     }
 }

@@ -1,8 +1,8 @@
 //! Measures CPU starvation of the nodes, so that timeouts on an overloaded machine are not blamed on the servers.
 //!
 //! `/proc/<pid>/schedstat` reports how long a thread was runnable but waited for a CPU (see Linux's
-//! `Documentation/scheduler/sched-stats.rst`). Samples of it give each node's total wait, and its longest *streak*: a
-//! run of consecutive sampling intervals in which it did almost nothing but wait. A restart resets the counter.
+//! `Documentation/scheduler/sched-stats.rst`). Samples of it give each node's total wait, and its longest *streak*:
+//! consecutive sampling intervals in which it did almost nothing but wait. A new process counts from zero.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,11 +17,11 @@ use super::stall_watch::StallWatch;
 /// The share of a sampling interval that a node must have waited for its streak to continue.
 const STREAK_SHARE_MIN: f64 = 0.8;
 
-/// A sample of all running nodes: process id, and how long that process has waited so far.
+/// For each running node's name, its process id and how long that process has waited for a CPU so far.
 pub(crate) type CpuWaitSample = BTreeMap<String, (i32, Duration)>;
 
-/// Measures the stall time in a period, by which deadlines are extended: the CPU wait of the node that waited longest,
-/// plus the time for which the harness itself did not run.
+/// Measures a period's *stall time*: the CPU wait of the node that waited longest, plus the time for which the harness
+/// itself did not run. Callers extend their deadlines by it.
 pub struct StallTimer {
     start: Instant,
     waits: CpuWaits,
@@ -42,9 +42,9 @@ impl StallTimer {
 
     /// Adds a sample that the caller has taken, and returns the elapsed time and the stall time so far.
     pub fn add(&mut self, sample: CpuWaitSample) -> Period {
-        let lost = self.waits.add(sample) + self.stalls.total();
+        let stall_time = self.waits.add(sample) + self.stalls.total();
         let length = self.start.elapsed();
-        Period::new(length, lost.min(length))
+        Period::new(length, stall_time.min(length))
     }
 }
 
@@ -56,7 +56,7 @@ struct CpuWaits {
 }
 
 impl CpuWaits {
-    /// Adds a sample, and returns the highest total of any node. The result does not depend on the sampling rate.
+    /// Adds a sample, and returns the highest total wait of any node.
     fn add(&mut self, sample: CpuWaitSample) -> Duration {
         for (node, (pid, waited)) in sample {
             let before = self.last.insert(node.clone(), (pid, waited));
@@ -74,7 +74,7 @@ pub struct Starvation {
     sampled: Duration,
     last: Option<(Duration, CpuWaitSample)>,
     nodes: BTreeMap<String, NodeWait>,
-    /// The slowest fsync, and the longest delay of a remote host.
+    /// Other signs of an overloaded machine: the slowest fsync, and the slowest heartbeat of a remote host.
     pub delays: MachineDelays,
     /// The longest time for which the harness did not run.
     pub longest_harness_stall: Option<Duration>,
@@ -96,7 +96,7 @@ impl Starvation {
             let interval = now.saturating_sub(*last_time);
             self.sampled += interval;
             for (node, (pid, waited)) in &sample {
-                let Some((_, waited_before)) = before.get(node).filter(|(same, _)| same == pid)
+                let Some((_, waited_before)) = before.get(node).filter(|(old, _)| old == pid)
                 else {
                     continue;
                 };
@@ -107,7 +107,7 @@ impl Starvation {
         self.last = Some((now, sample));
     }
 
-    /// Returns the totals in the format of the history.
+    /// Returns the totals as a *note*: an entry in the history that is not a client's operation.
     pub fn to_history_note(&self) -> Starved {
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let wait = |node: &NodeWait| CpuWait {
@@ -128,9 +128,9 @@ impl Starvation {
 impl NodeWait {
     fn add(&mut self, waited: Duration, interval: Duration) {
         self.sum += waited;
-        let is_continuous = waited >= interval.mul_f64(STREAK_SHARE_MIN);
+        let extends_streak = waited >= interval.mul_f64(STREAK_SHARE_MIN);
         self.current_streak =
-            if is_continuous { self.current_streak + waited } else { Duration::ZERO };
+            if extends_streak { self.current_streak + waited } else { Duration::ZERO };
         self.longest = self.longest.max(self.current_streak).max(waited);
     }
 }
@@ -154,13 +154,13 @@ mod tests {
     }
 
     #[test]
-    fn looks_between_which_a_node_only_waited_are_one_stretch() {
+    fn consecutive_intervals_of_waiting_form_one_streak() {
         let ms = Duration::from_millis;
         let mut starvation = Starvation::default();
         // Before 300 ms the node was restarted, so its count began at zero.
-        let looks =
+        let samples =
             [(0, 1, 5), (50, 1, 10), (100, 1, 60), (150, 1, 105), (200, 1, 110), (300, 2, 7)];
-        for (now, process, waited) in looks {
+        for (now, process, waited) in samples {
             starvation.add_sample(ms(now), [("n1".to_owned(), (process, ms(waited)))].into());
         }
         let expected =

@@ -7,10 +7,11 @@ use std::slice::from_ref;
 
 use super::prelude::*;
 
-/// The minimum of `lasting`, a mean: a fault may last only half as long, and the second kill comes after 50 ms.
+/// The minimum of the option `lasting`. An injection may last only half of `lasting`, and must still reach the second
+/// kill, which comes 50 ms after the first.
 const LASTING_MIN: Duration = Duration::from_millis(200);
 
-/// Kills and restarts one node repeatedly. Its act (planned injection) is the name of that node.
+/// Kills and restarts one node repeatedly. The plan's entry for one injection (`Act`) is only that node's name.
 pub struct CrashLoop {
     node: String,
     kills: u64,
@@ -53,7 +54,7 @@ impl Fault for CrashLoop {
 }
 
 impl CrashLoop {
-    /// Kills the node, and starts it without waiting. Does nothing if another fault has already killed the node.
+    /// Kills the node and restarts it, without waiting until it is ready. Does nothing if the node is already down.
     async fn kill_and_start(&mut self, cx: FaultContext<'_>) -> Result<()> {
         let exits = cx.cluster.kill(from_ref(&self.node)).await?;
         if exits.values().any(Option::is_some) {
@@ -76,7 +77,7 @@ impl Nemesis for CrashLoop {
     async fn poll(&mut self, cx: FaultContext<'_>) -> Result<()> {
         self.polls += 1;
         // Uptimes are 1, 2, 1, 4, 1, 2, 1, 8, … polls, so that even a slow server sometimes reaches its recovery.
-        if self.polls < 1 << self.kills.max(1).trailing_zeros() {
+        if self.polls < (1 << self.kills.max(1).trailing_zeros()) {
             return Ok(());
         }
         self.polls = 0;

@@ -46,9 +46,8 @@ pub struct RollingRestart {
     stopping: Option<(String, Instant)>,
     /// The node that was restarted most recently. `None` once the cluster is healthy again.
     recovering: Option<RecoveringNode>,
-    /// Why the next restart cannot begin yet.
     wait_reason: watch::Sender<String>,
-    /// This map and the next two collect the evidence, by node.
+    /// How each node's process exited. This map and the next two are the *evidence* that the fault took effect.
     exits: BTreeMap<String, String>,
     recovery_ms: BTreeMap<String, Value>,
     executables: BTreeMap<String, String>,
@@ -59,7 +58,6 @@ impl Fault for RollingRestart {
     type Act = RestartAct;
     type Nemesis = RollingRestart;
 
-    /// The entry in `schism faults` and the manual: `about`, `evidence`, `example` and `nodes_help` are help texts.
     const INFO: FaultInfo = FaultInfo {
         name: "restart",
         about: "Nodes are shut down cleanly and restarted one after the other, as in an \
@@ -70,7 +68,7 @@ impl Fault for RollingRestart {
             during the shutdown is a crash.",
         evidence: "the exit status of each process, and time until the cluster was healthy again",
         example: "restart: { at: 1s, lasting: 10s }",
-        // Rejects the option `at-once`, with this message.
+        // The fault picks its nodes itself, so a suite that sets `at-once` is rejected with this message.
         node_selection: NodeSelection::FaultDecides(
             "has no effect, because a rolling restart takes one node after the other",
         ),
@@ -100,8 +98,8 @@ impl Fault for RollingRestart {
     }
 
     fn draw(spec: &RestartSpec, cx: &DrawContext<'_>, rng: &mut ChaCha8Rng) -> TimedActs<Self> {
-        let all_at_once = CommonOptions { at_once: AtOnce::All, ..spec.common() };
-        let nodes = shuffled(&all_at_once.choose_nodes(cx, rng), rng);
+        let select_all = CommonOptions { at_once: AtOnce::All, ..spec.common() };
+        let nodes = shuffled(&select_all.choose_nodes(cx, rng), rng);
         if nodes.is_empty() {
             return Vec::new();
         }
@@ -113,8 +111,9 @@ impl Fault for RollingRestart {
     }
 
     fn describe_act(act: &RestartAct) -> ActInfo {
-        let with = act.program.as_ref().map_or_default(|program| format!(" with {program}"));
-        ActInfo { program: act.program.clone(), ..ActInfo::new(act, act.nodes.join(", ") + &with) }
+        let suffix = act.program.as_ref().map_or_default(|program| format!(" with {program}"));
+        let text = act.nodes.join(", ") + &suffix;
+        ActInfo { program: act.program.clone(), ..ActInfo::new(act, text) }
     }
 
     fn nemesis(act: RestartAct) -> RollingRestart {
@@ -127,7 +126,6 @@ impl Fault for RollingRestart {
 struct RecoveringNode {
     node: String,
     began_at: Instant,
-    /// A background task that finishes when the cluster is healthy.
     health_check: JoinHandle<()>,
 }
 
@@ -161,7 +159,7 @@ impl RollingRestart {
         self.stopping = None;
         self.exits.insert(node.clone(), shutdown.exit.to_string());
         cx.evidence.note_each("exit", &self.exits);
-        // Only a timeout is noted here. `Cluster` itself reports a shutdown that was in time but unclean.
+        // `NOT_COMPLETE` makes the verdict Unknown. `Cluster` itself reports a shutdown that was in time but unclean.
         match shutdown.killed_after {
             Some(timeout) => cx.evidence.note(FaultWindow::NOT_COMPLETE, format!(
                     "{node} did not shut down within {timeout:?} and was killed; set the target's `stop-signal`, or raise its `stop-timeout`"
@@ -169,10 +167,10 @@ impl RollingRestart {
             ),
             None => cx.evidence.set_effective(true),
         }
-        let (name, nodes, waits_for) =
+        let (name, probes, wait_reason) =
             (node.clone(), cx.cluster.probes(), self.wait_reason.clone());
         let health_check =
-            spawn(async move { catch_up::await_healthy(&name, &nodes, &waits_for).await });
+            spawn(async move { catch_up::await_healthy(&name, &probes, &wait_reason).await });
         self.recovering = Some(RecoveringNode { node, began_at, health_check });
         Ok(())
     }

@@ -1,5 +1,5 @@
 //! Writes to standard output and standard error. Text for humans moves to standard error when standard output carries
-//! JSON. It can also be buffered, so that a command whose `--snapshot` matches stays quiet.
+//! JSON. Text can also be buffered, so that it can be dropped if the result matches the file given with `--snapshot`.
 
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
@@ -27,25 +27,22 @@ fn buffered_text() -> MutexGuard<'static, Option<Vec<String>>> {
     BUFFERED_TEXT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Buffers the output of [`print_text`] until [`end_buffering`].
 pub(crate) fn buffer_stdout() {
     *buffered_text() = Some(Vec::new());
 }
 
-/// Stops buffering, and prints or discards the buffered text.
 pub(crate) fn end_buffering(should_print: bool) -> Result<(), Failure> {
     let texts = buffered_text().take().filter(|_| should_print);
     texts.iter().flatten().try_for_each(|text| print_text(text))
 }
 
-/// Turns off all colours, also those of `--help`, under `TERM=dumb`. `anstream` alone keeps them if `CI` is set.
+/// Turns off all colours, also those of `--help`, if `TERM=dumb`. The crate `anstream` would keep them if `CI` is set.
 pub(crate) fn respect_dumb_terminal() {
     if std::env::var_os("TERM").is_some_and(|term| term == "dumb") {
         ColorChoice::Never.write_global();
     }
 }
 
-/// Whether standard output is a terminal, and neither `NO_COLOR` nor `TERM` forbids colours.
 fn supports_colours() -> bool {
     io::stdout().is_terminal() && AutoStream::choice(&io::stdout()) != ColorChoice::Never
 }
@@ -60,7 +57,7 @@ pub(crate) fn style() -> Style {
     if supports_colours() { style.coloured() } else { style }
 }
 
-/// Prints text as [`print_stdout`] does, or to standard error if standard output is reserved.
+/// Prints text for humans: into the buffer if there is one, else to standard error in JSON mode, else to stdout.
 pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
     if let Some(texts) = &mut *buffered_text() {
         texts.push(text.to_owned());
@@ -92,7 +89,7 @@ pub(crate) fn print_verbatim(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Prints a line to standard error, escaped as by [`print_text`].
+/// Prints a line to standard error, escaped as by [`print_stdout`].
 pub(crate) fn print_error(text: &str) {
     status_line::print_above(&printable::for_log(text, false));
 }

@@ -9,7 +9,8 @@ use store_cli::Failure;
 
 use super::console::print_error;
 
-/// Masks secrets in the logs. Moves other files with secrets to a directory below `runs`, unless `include_secrets`.
+/// Masks secrets in the logs in `results`. Other files with secrets are moved out, unless `include_secrets` is set.
+/// They normally go below `runs`, the local directory for runs, which CI does not upload.
 pub(crate) fn withhold_secrets(
     results: &Path,
     runs: &Path,
@@ -18,8 +19,8 @@ pub(crate) fn withhold_secrets(
     let protect = || -> Result<()> {
         let private = private_directory(results, runs)?;
         let withheld = artifact::withhold(results, (!include_secrets).then_some(&private))?;
-        for part in &withheld {
-            print_error(&format!("note: {part}"));
+        for item in &withheld {
+            print_error(&format!("note: {item}"));
         }
         if !withheld.is_empty() {
             print_error(&format!(

@@ -1,6 +1,5 @@
-//! Checks that every known failure that a suite marks as `required` occurred in some run, so that a fix is noticed.
-//!
-//! A known failure is a violation that the suite expects. `record.calls` are the recorded invocations of `schism`.
+//! A suite may list violations that it expects (*known failures*), and mark them as `required`. This module checks that
+//! each required one occurred in some run, so that users notice when its bug is fixed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,20 +10,21 @@ use super::invocation::{Invocation, InvocationEnd};
 use super::record::BatchRecord;
 use super::selection::Shard;
 
-/// Makes `report` invalid if a required failure occurred in no run of `record`. If the report covers only one shard, or
-/// has not passed anyway, only a note is added, because a missing run might have shown the failure.
+/// Makes `report` invalid if a required failure occurred in no run of `record`, whose `calls` are the invocations of
+/// `schism`. If the report has not passed, or covers only one shard (one machine's part of the runs), it only gets a
+/// note, because a missing run might have shown the failure.
 pub(super) fn check_required_failures(record: &BatchRecord, report: &mut Report) {
     let explored = record.explorations.iter().flat_map(|merged| &merged.cases);
-    let mut failures =
+    let mut missing =
         missing_failures(record.calls.iter().flat_map(|call| &call.runs).chain(explored));
-    // A complete, unsharded invocation must show the failures itself. Merging it with others must not excuse it.
+    // An invocation that ran all its runs must show each failure itself, even if another one in `record` did.
     for invocation in record.calls.iter().filter(|call| is_whole_job(call)) {
-        failures.extend(missing_failures(invocation.runs.iter()));
+        missing.extend(missing_failures(invocation.runs.iter()));
     }
-    let is_decided = report.shard.is_none()
+    let has_passed_all_runs = report.shard.is_none()
         && matches!(report.conclusion, Conclusion::Valid | Conclusion::Passed);
-    for (suite, failure) in failures {
-        if is_decided {
+    for (suite, failure) in missing {
+        if has_passed_all_runs {
             report.conclusion = Conclusion::Invalid;
             report.problems.push(format!(
                 "A required known failure of {suite} did not occur ({failure}). If it is fixed, remove the entry."

@@ -1,7 +1,7 @@
 //! Decides whether a node's exit is a crash, and applies its Docker-style restart policy, with exponential backoff.
 //!
-//! When a fault kills a node, the policy is suspended until the fault restarts the node. This also applies to a node
-//! that is killed during its backoff, and to one whose exit a fault has caused indirectly, such as by a disk error.
+//! When a fault kills a node, the policy is suspended until the fault restarts the node. The same holds if the node was
+//! already waiting out its backoff, or if the fault made it exit indirectly, for example through a disk error.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +23,7 @@ const FIRST_RESTART_DELAY: Duration = Duration::from_millis(100);
 const RESTART_DELAY_MAX: Duration = Duration::from_millis(3200);
 const BACKOFF_RESET: Duration = Duration::from_secs(10);
 
-/// The starts and exits of one node.
+/// The starts and exits of one node, and the state of its restart policy.
 #[derive(Default)]
 pub struct Supervision {
     pub(crate) first_started_at: Option<Instant>,
@@ -32,9 +32,10 @@ pub struct Supervision {
     pub(super) has_new_process: bool,
     /// The uptime at which the startup loop last ran the health check of this process.
     pub(super) health_checked_at: Duration,
-    /// False during startup, when any exit is tolerated if the policy restarts the node.
+    /// False while the cluster starts up. During that time, an exit is no crash as long as the policy restarts the
+    /// node.
     pub(super) has_test_begun: bool,
-    /// Whether the node is a job or a support service that has exited with code 0.
+    /// Whether the node gets no faults, like a one-off job, and has exited with code 0.
     pub has_completed: bool,
     backoff: Option<Backoff>,
     delay: Duration,
@@ -43,6 +44,7 @@ pub struct Supervision {
     pub(crate) crashes: Vec<UnplannedExit>,
     /// The exits that do not count as crashes, because they were allowed and the policy has restarted the node.
     pub tolerated_exits: Vec<UnplannedExit>,
+    /// The task that runs the target's `after-start` hook. Dropping the set cancels it.
     after_start: JoinSet<()>,
 }
 
@@ -60,12 +62,11 @@ pub struct UnplannedExit {
     pub time: Instant,
     pub uptime: Duration,
     pub is_during_test: bool,
-    /// Whether the node had been asked to stop.
     pub(crate) is_during_shutdown: bool,
 }
 
 impl Cluster {
-    /// Applies the restart policies once.
+    /// Restarts the nodes whose backoff is over. Fails if the disk that holds the run directory is full.
     pub async fn supervise(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
             node.supervise().await?;
@@ -77,7 +78,7 @@ impl Cluster {
     pub async fn supervise_during<T>(&mut self, work: impl Future<Output = T>) -> Result<T> {
         let mut work = Box::pin(work);
         loop {
-            // `select!` could cancel a node's start halfway, so supervision and `work` alternate instead.
+            // With `select!`, the end of `work` could cancel a node's start halfway. So the two take turns instead.
             let step: BoxFuture<'_, _> = Box::pin(self.supervise());
             step.await?;
             if let Ok(output) = timeout(POLL_INTERVAL, &mut work).await {
@@ -103,19 +104,19 @@ impl Cluster {
                 node.handle_exit()?;
             }
             for crash in node.supervision.crashes.drain(..) {
-                let UnplannedExit { status, log_summary: ending, is_during_shutdown, .. } = crash;
+                let UnplannedExit { status, log_summary, is_during_shutdown, .. } = crash;
                 // The file only helps people who read the logs, so an error is ignored. The history records the crash.
                 let _ = std::fs::write(node.directory.join("exit"), format!("{status}\n"));
                 let when = if is_during_shutdown { " during its shutdown" } else { "" };
                 crashes.push(notes::Crash {
                     node: name.clone(),
                     status: format!("{status}{when}"),
-                    cause: ending.cause,
-                    last_output: ending.excerpt,
+                    cause: log_summary.cause,
+                    last_output: log_summary.excerpt,
                 });
             }
         }
-        self.check_space(!crashes.is_empty())?;
+        self.check_space(/* is_urgent */ !crashes.is_empty())?;
         Ok(crashes)
     }
 }
@@ -175,10 +176,10 @@ impl Node {
         let Some(status) = self.poll_exit()? else { return Ok(()) };
         self.supervision.after_start = JoinSet::default();
         let uptime = self.uptime().unwrap_or_default();
-        let explanation = self.classify_exit(status)?;
+        let expected_exit = self.classify_exit(status)?;
         // After an injected crash, the node counts as started until the fault has collected its exit status.
-        self.is_started = explanation == Some(ExpectedExit::CrashPoint);
-        if explanation.is_some() {
+        self.is_started = expected_exit == Some(ExpectedExit::CrashPoint);
+        if expected_exit.is_some() {
             return Ok(());
         }
         let is_restarting = self.schedule_restart(status, uptime);
@@ -212,7 +213,6 @@ impl Node {
         Ok(())
     }
 
-    /// Schedules a restart if the policy calls for one after `exit`, and returns whether it did.
     fn schedule_restart(&mut self, exit: ExitEvidence, uptime: Duration) -> bool {
         let applies = match self.launch.restart {
             RestartPolicy::Never => false,

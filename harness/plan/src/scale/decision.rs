@@ -2,10 +2,10 @@
 //!
 //! Members are changed one at a time, and only if
 //!
-//! - a threshold has been crossed for as long as the policy asks for, at every poll in that time,
-//! - the last change ended, or was decided, at least one `pause` ago,
+//! - a *gauge* (a load metric with its thresholds) has been beyond a threshold at every poll for `policy.lasting`,
+//! - the cooldown (`policy.pause`) has passed since the last change was decided or seen in progress,
 //! - all members answer, and none is down or has yet to finish the last change,
-//! - the members that are left hold enough replicas, and would not exceed a threshold for growing.
+//! - after a removal, the remaining members could hold all replicas, and would not exceed a threshold for growing.
 //!
 //! The last rule keeps a steady load from making the cluster grow and shrink in turns.
 
@@ -92,9 +92,8 @@ impl Autoscaler {
         let gauges = self.policy.gauges(load);
         let is_high = gauges.iter().any(|gauge| gauge.value > gauge.thresholds.grow);
         let is_low = gauges.iter().all(|gauge| gauge.value < gauge.thresholds.shrink);
-        let since = |since: Option<Duration>, is_met: bool| is_met.then(|| since.unwrap_or(now));
-        self.high_since = since(self.high_since, is_high);
-        self.low_since = since(self.low_since, is_low);
+        self.high_since = is_high.then_some(self.high_since.unwrap_or(now));
+        self.low_since = is_low.then_some(self.low_since.unwrap_or(now));
         if let Some(left) = self.cooldown_left(now) {
             let left = left.as_secs_f64().ceil();
             return Decision::hold(format!("the pause after the last change lasts {left} s more"));
@@ -125,8 +124,8 @@ impl Autoscaler {
             }
             _ => return Decision::hold(format!("{values}, between the thresholds")),
         };
-        if let Some(elapsed) = self.describe_wait(now, since) {
-            return Decision::hold(format!("{reason}{elapsed}"));
+        if let Some(suffix) = self.describe_wait(now, since) {
+            return Decision::hold(format!("{reason}{suffix}"));
         }
         if members == limit {
             let end = if high.is_some() { "most" } else { "fewest" };

@@ -1,5 +1,6 @@
 //! Implements the fault `scenario`: a script of steps that start and stop other faults, and wait for events. A *round*
-//! is one pass through the steps. Planning turns the suite's options into an *act*, the scenario's entry in the plan.
+//! is one pass through the steps. An *entry* is one item of a suite's `faults`. Planning turns the entry's options
+//! (`ScenarioSpec`) into an *act* (`ScenarioAct`), which the run then executes.
 
 use std::time::Duration;
 
@@ -101,6 +102,7 @@ impl Fault for Scenario {
                 .help(format!("there are: {}", BUILT_IN_SCENARIOS.keys().join(", "))));
         }
         let result = Self::validate_act(&spec.act(suite, 0), suite, path);
+        // A built-in scenario's steps are not in the suite's file, so its errors point at the entry itself.
         result.map_err(|error| if spec.steps.is_empty() { error.truncated_to(path) } else { error })
     }
 

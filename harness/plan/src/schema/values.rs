@@ -1,4 +1,5 @@
-//! Schemas for `#[schemars(with = "…")]`, where a field's Rust type does not describe its YAML.
+//! JSON Schemas for values in a suite whose Rust type does not describe their YAML form. Each `Name = { … }` below
+//! becomes a marker type, which a field selects with `#[schemars(with = "Name")]`.
 
 use std::borrow::Cow;
 

@@ -1,17 +1,18 @@
 //! Rejects a suite that checks `convergence` with the S3 client. That check needs *local reads*, which return one
-//! node's own copy of a key. With S3, they are possible only by partitioning the node off (`isolated-reads`).
+//! node's own copy of a key. S3 has none, unless the target allows reads from a partitioned node (`isolated-reads`).
 
 use checker::Reason;
 use workloads::Protocol;
 
 use super::{Suite, ValidationError, ValidationResult, yaml_path};
 
-/// Passes if the suite waives the missing check. A subprocess client's support is known only at run time.
+/// A suite may accept the missing check under `waive`. Other clients are not rejected here: whether one that runs as a
+/// subprocess has local reads is known only at run time.
 pub fn validate(suite: &Suite) -> ValidationResult {
     let target = suite.cluster.target();
-    let can_compare = !matches!(target.info.protocol, Some(Protocol::S3))
+    let has_local_reads = !matches!(target.info.protocol, Some(Protocol::S3))
         || target.info.isolated_reads.is_some() && suite.member_names().len() > 1;
-    if can_compare || suite.waive.iter().any(|waiver| waiver.gap == Reason::NoLocalReads) {
+    if has_local_reads || suite.waive.iter().any(|waiver| waiver.gap == Reason::NoLocalReads) {
         return Ok(());
     }
     let index = suite.workloads.iter().position(|entry| entry.workload.demands_local_reads());

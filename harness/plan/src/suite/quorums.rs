@@ -18,6 +18,7 @@ pub(super) fn validate(suite: &Suite) -> ValidationResult {
                     .help("the bundled store has its quorums in `keyspaces`"));
             }
             let replicas = target.replica_count(suite, workload.describe().keyspace);
+            // Zero means that the replication factor is unknown. The number of nodes is then its upper bound.
             let replicas = if replicas == 0 { suite.cluster.nodes } else { replicas };
             if let Some(why) = quorums.unsupported_reason(level, replicas) {
                 return Err(ValidationError::at(path, why));

@@ -25,15 +25,16 @@ pub trait Inspector: Send + Sync {
     /// Returns the state of the failure detector of `node`.
     async fn peer_view(&self, node: &NodeContext, timeout: Duration) -> Result<PeerView>;
 
-    /// Returns the environment variables that make `node` log its events and, if `is_local`, trace its requests.
+    /// Returns the environment variables that make `node` log its internal events. If it runs on this machine
+    /// (`is_local`), they also make it trace its requests.
     fn recording_environment(&self, node: &NodeContext, is_local: bool)
     -> BTreeMap<String, String>;
 
-    /// Parses the nodes' `marks` files, which record the instrumented code paths (coverage marks) that they reached.
+    /// Parses the `text` of the nodes' `marks` files, which list the instrumented code paths that the nodes reached.
     fn recorded_marks(&self, text: &str) -> Marks;
 }
 
-/// Each node's copy of one key. It prints as escaped text, and serializes as the target's own JSON.
+/// Each node's copy of one key. `Display` prints `text`, and `Serialize` writes `json`.
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
 pub struct KeyReport {
@@ -55,7 +56,7 @@ impl fmt::Display for KeyReport {
 pub struct PeerView {
     /// The nodes that it has marked down.
     pub down: Vec<String>,
-    /// The nodes whose heartbeats it misses, while too few others confirm that.
+    /// The nodes whose heartbeats it misses, but which it has not marked down because too few peers miss them too.
     pub suspected: Vec<String>,
     /// The number of writes that it stores for hinted handoff.
     pub hints: u64,

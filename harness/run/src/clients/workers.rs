@@ -1,5 +1,5 @@
-//! Starts and stops the workers of a run or a crash test: one task for each client of the plan. A worker sends
-//! generated operations, or replays a *script* (a fixed list of operations), over a connection that its *slot* manages.
+//! Starts and stops the *workers*: one task for each client of the plan. A worker sends generated operations, or
+//! replays a *script* (a fixed list of operations). Its *slot* holds its connection, and chooses the node.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -21,14 +21,13 @@ use crate::clients::slot::ClientSlot;
 use crate::clients::worker::{SharedGenerator, Worker};
 use crate::history::recorder::Recorder;
 
-/// How long a script may run beyond its planned end. The limit matters if its clients wait for a dead node.
+/// How long a script may run beyond its planned end. Without a limit, it could wait for ever for a dead node.
 const SCRIPT_DELAY_MAX: Duration = Duration::from_secs(10);
 
 /// The running workers.
 pub struct Workers {
     running: JoinSet<Result<()>>,
     stop: watch::Sender<bool>,
-    /// The source of each workload's operations.
     generators: Vec<SharedGenerator>,
 }
 
@@ -40,7 +39,8 @@ impl Workers {
         Workers::start(plan, clients, recorder, slots, Instant::now(), &no_schedules)
     }
 
-    /// Starts a worker on each slot.
+    /// Starts a worker on each slot. Several copies of a script may run at once, so there can be more slots than
+    /// clients. `open_loops` has the send times of workloads that do not wait for replies.
     pub(crate) fn start(
         plan: &Plan,
         clients: &Clients,
@@ -92,7 +92,7 @@ impl Workers {
         Ok(())
     }
 
-    /// Lets a script finish on a slow machine, because its last operation usually shows the anomaly.
+    /// Waits for a script that is behind schedule, because its last operation usually shows the anomaly to reproduce.
     pub(crate) async fn await_script(&mut self) -> Result<()> {
         let deadline = Instant::now() + SCRIPT_DELAY_MAX;
         while let Ok(Some(result)) = timeout_at(deadline, self.running.join_next()).await {
@@ -149,7 +149,6 @@ pub(crate) async fn create_slots(
     slots
 }
 
-/// Returns the source of operations for each workload: one script for all, or generators.
 fn new_generators(plan: &Plan, clients: &Clients, script: Option<Script>) -> Vec<SharedGenerator> {
     let shared = |generator: Box<dyn Generator>| Arc::new(Mutex::new(generator));
     if let Some(script) = script {

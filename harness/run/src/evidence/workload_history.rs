@@ -1,5 +1,7 @@
 //! A view of one workload's operations by kind (read, update, and so on), before the first fault and after the last. It
 //! tells whether there was data to lose, and whether the cluster was available again afterwards.
+//! A *probe* is a request that the harness itself sends at the end of a run, to test availability. A *test command* is
+//! a program of an Antithesis test template. A *named* kind is a custom function whose effect is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -8,12 +10,11 @@ use checker::notes::{Probe, Quiesce};
 use checker::{History, Operation, Outcome};
 use workloads::{Invocation, OperationKind, Workload};
 
-/// How many attempts must all have failed to count as a partial outage. Fewer may be chance.
+/// A function counts as unavailable only after this many attempts have all failed. Fewer failures may be chance.
 const PARTIAL_OUTAGE_MIN: usize = 3;
 
 pub(crate) struct WorkloadHistory<'h> {
     pub(crate) keyspace: String,
-    /// The outcomes of the requests that the harness itself sent at the end of the run to test availability.
     pub(crate) probes: Vec<Probe>,
     history: &'h History,
     attempts: Vec<Attempt<'h>>,
@@ -21,7 +22,6 @@ pub(crate) struct WorkloadHistory<'h> {
     fault_period: Option<Range<u64>>,
 }
 
-/// An operation of the history, with the kind that its workload assigns to it.
 pub(crate) struct Attempt<'h> {
     pub(crate) operation: &'h Operation,
     pub(crate) kind: OperationKind,
@@ -38,7 +38,6 @@ impl Attempt<'_> {
         self.operation.node.as_deref().unwrap_or("a node")
     }
 
-    /// Returns the node and the error with which the operation failed.
     pub(crate) fn describe_failure(&self) -> String {
         let fallback = if self.operation.is_ok() { "it changed nothing" } else { "no reply" };
         format!("{}: {}", self.node(), self.operation.error.as_deref().unwrap_or(fallback))
@@ -58,15 +57,16 @@ impl<'h> WorkloadHistory<'h> {
         let injected = history.faults().into_iter().filter_map(|fault| {
             Some(fault.asked.unwrap_or(fault.begin?)..fault.end.unwrap_or(u64::MAX))
         });
-        let faults = injected.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
-        WorkloadHistory { keyspace, probes, history, attempts, fault_period: faults }
+        let fault_period =
+            injected.reduce(|all, next| all.start.min(next.start)..all.end.max(next.end));
+        WorkloadHistory { keyspace, probes, history, attempts, fault_period }
     }
 
     pub(crate) fn has_faults(&self) -> bool {
         self.fault_period.is_some()
     }
 
-    /// Whether the run got as far as its final reads.
+    /// Whether the run reached its last phase (`quiesce`), in which the harness reads back all data.
     pub(crate) fn reached_final_reads(&self) -> bool {
         self.history.has_note::<Quiesce>()
     }
@@ -74,17 +74,16 @@ impl<'h> WorkloadHistory<'h> {
     /// Returns the kinds of operations that the workload's generator has produced. Setup operations do not count.
     pub(crate) fn kinds(&self) -> BTreeSet<OperationKind> {
         let start = self.history.phases().first().map_or(0, |&(_, begin, _)| begin);
-        let ended =
+        let after_setup =
             self.attempts.iter().filter(|it| it.operation.ended.is_none_or(|at| at >= start));
         let probed = self.was_probed(&OperationKind::Update).then_some(OperationKind::Update);
-        ended.map(|attempt| attempt.kind.clone()).chain(probed).collect()
+        after_setup.map(|attempt| attempt.kind.clone()).chain(probed).collect()
     }
 
     pub(crate) fn successes(&self) -> impl DoubleEndedIterator<Item = &Attempt<'h>> {
         self.attempts.iter().filter(|attempt| attempt.succeeded())
     }
 
-    /// Returns the attempts of one kind that ended before the first fault.
     pub(crate) fn attempts_before_faults(
         &self,
         kind: &OperationKind,
@@ -92,7 +91,7 @@ impl<'h> WorkloadHistory<'h> {
         self.attempts.iter().filter(move |it| it.kind == *kind && self.is_before_faults(it))
     }
 
-    /// Returns the attempts of one kind that followed the last fault.
+    /// Returns the attempts after the last fault that are of `kind`, or of a kind that [`can_substitute`] for it.
     pub(crate) fn attempts_after_faults(
         &self,
         kind: &OperationKind,
@@ -101,7 +100,6 @@ impl<'h> WorkloadHistory<'h> {
         attempts.filter(move |attempt| self.is_after_faults(attempt))
     }
 
-    /// Returns how many operations may have changed data without being acknowledged.
     pub(crate) fn count_indeterminate_updates(&self) -> usize {
         let updates = self.attempts.iter().filter(|attempt| attempt.kind != OperationKind::Read);
         updates.filter(|update| update.operation.outcome == Outcome::Info).count()
@@ -113,9 +111,9 @@ impl<'h> WorkloadHistory<'h> {
     }
 
     fn is_after_faults(&self, Attempt { operation, kind }: &Attempt<'_>) -> bool {
-        // A singleton driver is a test command that spans all faults, so its end counts instead of its start.
-        let is_singleton = *kind == OperationKind::SingleCommand;
-        let time = operation.ended.filter(|_| is_singleton).unwrap_or(operation.began);
+        // A test command that runs only once may span all faults, so its end counts instead of its start.
+        let runs_once = *kind == OperationKind::SingleCommand;
+        let time = operation.ended.filter(|_| runs_once).unwrap_or(operation.began);
         self.fault_period.as_ref().is_none_or(|faults| time >= faults.end)
     }
 
@@ -123,8 +121,8 @@ impl<'h> WorkloadHistory<'h> {
         self.probes.iter().any(|probe| probe.operation == kind.to_string())
     }
 
-    /// Returns the kinds that must have succeeded after the last fault. A generator need not repeat every named
-    /// function, so once any kind has succeeded, the functions that have not are left to the final probes.
+    /// Returns the kinds that must have succeeded after the last fault. A generator may never repeat some named
+    /// function. So if any kind has succeeded, the named ones that have not are omitted; probes test those.
     pub(crate) fn required_after_faults(&self) -> Vec<OperationKind> {
         let mut kinds = kinds_to_probe(&self.kinds());
         if kinds.iter().any(|kind| self.succeeded_after_faults(kind)) {
@@ -146,8 +144,8 @@ impl<'h> WorkloadHistory<'h> {
         latest.into_keys().collect()
     }
 
-    /// Whether the client has shown that it can perform `kind`. A read must have returned a value, because a client
-    /// that cannot parse values still reads nil. It also suffices that no read failed before the faults.
+    /// Whether the client has shown that it can perform `kind`. A client that cannot parse values still reads nil, so
+    /// reads count only if one returned a value, or if all reads before the first fault succeeded.
     pub(crate) fn has_ever_succeeded(&self, kind: &OperationKind) -> bool {
         let mut successes = self.successes().filter(|attempt| attempt.kind == *kind);
         if *kind != OperationKind::Read {

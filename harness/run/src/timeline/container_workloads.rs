@@ -1,6 +1,7 @@
-//! Finds and awaits workloads that run inside the target's containers, in the style of Antithesis. Such a workload is
-//! either a test template (a directory of test commands, of which "drivers" generate load), or a "self-driven"
-//! container, whose own command is the test. Anything skipped is recorded as a gap, which makes the run Unknown.
+//! Finds and awaits workloads that run inside the target's containers, in the style of the Antithesis test platform. A
+//! *test template* is a directory of programs (*test commands*). Of these, *drivers* generate load, `anytime_` commands
+//! check invariants during faults, and *final checks* run afterwards. In a *self-driven* container, the container's own
+//! command is the test. Anything skipped is recorded as a *gap*, which makes the verdict Unknown.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -33,9 +34,10 @@ pub struct ContainerWorkloads {
     pub(crate) plan: Option<Plan>,
     pub(crate) not_checked: Vec<String>,
     self_driven: Vec<String>,
+    /// Whether any test command runs during the faults: a driver or an `anytime_` command.
     has_drivers: bool,
     has_final_checks: bool,
-    /// Describes the skipped commands and lost assertions that were known at the start.
+    /// The gaps known at the start: skipped commands, and Antithesis SDK assertions that the harness may not receive.
     gaps: BTreeSet<Undecided>,
     /// How long a command may go on after the faults.
     timeout: Duration,
@@ -56,8 +58,8 @@ impl ContainerWorkloads {
         }
         let (candidates, mut manifest) = inspect_containers(cluster)?;
         let mut plan = plan.clone();
-        for config in &mut plan.suite.workloads {
-            if let WorkloadSpec::TestTemplate(options) = &mut config.workload
+        for entry in &mut plan.suite.workloads {
+            if let WorkloadSpec::TestTemplate(options) = &mut entry.workload
                 && options.is_in_containers()
             {
                 found.choose_commands(&candidates, plan.seed, &mut manifest)?;
@@ -69,7 +71,7 @@ impl ContainerWorkloads {
         }
         let with_commands = candidates.iter().filter(|it| it.commands().next().is_some());
         for TemplateCandidate { name, .. } in with_commands {
-            // A target that only takes its binary from an image cannot hide the commands by a mount, so this is no gap.
+            // The remedy below needs a container. If a node only takes its binary from an image, there is no gap.
             if cluster.node(name)?.launch.container.is_none() {
                 found.not_checked.push(format!("the test commands in the image of {name}"));
                 continue;
@@ -99,7 +101,7 @@ impl ContainerWorkloads {
         }
         self.has_drivers = commands.keys().any(|name| runs_under_faults(name));
         self.has_final_checks = commands.keys().any(|name| is_final_check(name));
-        // `anytime_` commands may only monitor a workload that runs on its own.
+        // `anytime_` commands generate no load, so without a driver the workload containers must drive themselves.
         let has_load = commands.keys().any(|name| is_driver(name));
         for workload in candidates.iter().filter(|candidate| candidate.is_workload) {
             if !self.has_drivers {
@@ -203,10 +205,8 @@ fn inspect_containers(cluster: &mut Cluster) -> Result<(Vec<TemplateCandidate>, 
 fn lost_assertions(cluster: &mut Cluster) -> BTreeSet<Undecided> {
     let names = cluster.nodes().keys().cloned().collect_vec();
     let loss = |name: String| {
-        Some(lost_assertions_gap(
-            &name,
-            &cluster.local_instance(&name).ok()?.find_assertion_loss()?,
-        ))
+        let reason = cluster.local_instance(&name).ok()?.find_assertion_loss()?;
+        Some(lost_assertions_gap(&name, &reason))
     };
     names.into_iter().filter_map(loss).collect()
 }

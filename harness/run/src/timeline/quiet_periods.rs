@@ -1,7 +1,7 @@
-//! Grants quiet periods: pauses in the faults, which Antithesis test commands request with `$ANTITHESIS_STOP_FAULTS`. A
-//! request heals all faults, and cancels those planned within its period. A test that asks all the time would then meet
-//! no fault. So the first fault of each entry in the suite's `faults` is postponed until the period ends instead, and
-//! no further test command starts until then.
+//! Grants *quiet periods*, in which no fault is active. A *test command* (a program of an Antithesis test template)
+//! requests one by running `$ANTITHESIS_STOP_FAULTS`. That heals all faults, and cancels those planned for the period.
+//! A test that asks constantly would thus never see a fault. To prevent that, the first fault of each entry in the
+//! suite's `faults` is postponed to the period's end instead of cancelled, and no new test command starts until then.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,29 +14,28 @@ use tokio::time::Instant;
 use workloads::Workload;
 use workloads::test_template::{QuietRequest, QuietRequests};
 
-/// How long a fault may last before a request heals it, so that it can take effect.
+/// A request waits until a new fault has lasted this long, so that the fault can take effect before it is healed.
 const FAULT_LENGTH_MIN: Duration = Duration::from_secs(1);
-/// How long the first fault of an entry waits for a quiet period to end, before it is cancelled too.
+/// The first fault of an entry is postponed by at most this long. If it would have to wait longer, it is cancelled.
 const WAIT_MAX: Duration = Duration::from_mins(2);
 
 /// The quiet periods of a run. Dropping this releases all test commands that wait for one.
 pub(crate) struct QuietPeriods {
     workloads: Vec<Arc<dyn Workload>>,
     quiet_until: Instant,
-    /// Before this time no request is granted.
     no_grant_before: Instant,
-    /// The indexes of the entries in the suite's `faults` that have injected a fault.
+    /// The indexes of the entries in the suite's `faults` (`PlannedFault::spec`) that have injected a fault.
     begun_entries: BTreeSet<usize>,
 }
 
 impl QuietPeriods {
     pub(crate) fn listen(workloads: &[Arc<dyn Workload>]) -> Result<QuietPeriods> {
-        let (workloads, now, begun) = (workloads.to_vec(), Instant::now(), BTreeSet::new());
+        let now = Instant::now();
         let periods = QuietPeriods {
-            workloads,
+            workloads: workloads.to_vec(),
             quiet_until: now,
             no_grant_before: now,
-            begun_entries: begun,
+            begun_entries: BTreeSet::new(),
         };
         let result = periods.channels().try_for_each(|channel| channel.set_listening(true));
         result.context("failed to create the program for ANTITHESIS_STOP_FAULTS")?;
@@ -66,23 +65,23 @@ impl QuietPeriods {
         Ok(())
     }
 
-    /// Whether `fault`, planned for `waited` ago, should wait for the period to end. If so, holds back test commands.
-    pub(crate) fn postpones(&self, fault: &PlannedFault, waited: Duration) -> bool {
+    /// Whether `fault`, which is `overdue`, should wait for the period to end. If so, no test command may start.
+    pub(crate) fn postpones(&self, fault: &PlannedFault, overdue: Duration) -> bool {
         let left = self.quiet_until.saturating_duration_since(Instant::now());
         let waits = !left.is_zero()
-            && waited + left < WAIT_MAX
+            && overdue + left < WAIT_MAX
             && !self.begun_entries.contains(&fault.spec);
         self.channels().for_each(|channel| channel.hold_commands(waits));
         waits
     }
 
-    /// Returns whether `fault` may begin now.
+    /// Returns whether `fault` may begin now. If so, delays requests so that the fault can take effect.
     pub(crate) fn admit(&mut self, fault: &PlannedFault) -> Result<bool> {
         let now = Instant::now();
         if now < self.quiet_until {
             return Ok(false);
         }
-        // Frequent faults must not keep a request waiting for ever.
+        // Only an entry's first fault may overtake a waiting request, or frequent faults would starve the request.
         if self.begun_entries.insert(fault.spec) || self.pending()?.is_empty() {
             self.no_grant_before =
                 self.no_grant_before.max(now + fault.lasting.min(FAULT_LENGTH_MIN));

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use anyhow::Result;
-use checker::{Event, Finding, History};
+use checker::{Event, Finding};
 use cluster::Cluster;
 use cluster::tasks::block_on;
 use crash::{ACKNOWLEDGED, Check, Outcome, Recorded, STATE, Subject};
@@ -28,10 +28,11 @@ use super::session::ClientSession;
 /// The value of `network_mode` that marks a run directory as a saved crash state. All releases rely on this text.
 pub const NETWORK_MODE: &str = "a recorded crash state";
 
-/// Returns why `suite` cannot be tested from one recording, so that each crash state needs a run of its own.
+/// Returns why `suite` cannot be tested from one recording, if so. Each crash then needs a *live run*: a normal run in
+/// which the server is really killed.
 pub fn live_runs_reason(suite: &Suite) -> Option<&'static str> {
-    let has_final_reads = suite.workloads.iter().all(|load| {
-        let workload = load.workload.build();
+    let has_final_reads = suite.workloads.iter().all(|entry| {
+        let workload = entry.workload.build();
         let datatype = workload.describe().datatype;
         !matches!(datatype, Datatype::Custom | Datatype::Lock | Datatype::Watch)
             && workload.hooks().is_none_or(|hooks| hooks.final_checks().is_empty())
@@ -53,27 +54,26 @@ pub(super) struct Server {
     pub(super) directory: RunDirectory,
     /// If set, replaces the suite's timeouts with a shorter one for the current check.
     pub(super) timeout: Option<Duration>,
-    /// The findings of the last check.
     pub(super) findings: Vec<Finding>,
     pub(super) events_before_crash: usize,
-    /// A cache of the recorded history that was read last: its path and its events.
+    /// The path and events of the recorded history that was read last. Many crash states share one history.
     recorded: (PathBuf, Vec<Event>),
 }
 
 struct ServerSubject {
     server: Server,
-    /// Single-threaded, so that the history shows the order in which generators were called.
+    /// The runtime has one thread, so that the history records operations in the order in which they were generated.
     runtime: Runtime,
 }
 
-/// Prepares the node of `plan` in `output_dir`, without starting it.
-pub fn open(plan: &str, output_dir: &Path) -> Result<Box<dyn Subject>> {
-    let (plan, directory) = (Plan::parse("the plan", plan)?, RunDirectory::open(output_dir)?);
+/// Prepares the node of the serialized plan in `output_dir`, without starting it.
+pub fn open(plan_text: &str, output_dir: &Path) -> Result<Box<dyn Subject>> {
+    let (plan, directory) = (Plan::parse("the plan", plan_text)?, RunDirectory::open(output_dir)?);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     // The crate `crash` simulates the crashes, so the cluster itself gets no faults.
     let without_faults = Plan { faults: Vec::new(), ..plan.clone() };
     let cluster = block_on(&runtime, Cluster::create_stopped(&without_faults, &directory))?;
-    let (plan, (timeout, findings, position, recorded)) = (Arc::new(plan), Default::default());
+    let plan = Arc::new(plan);
     let clients = Clients::new(&plan, cluster.addresses(), cluster.driver());
     let session = ClientSession::new(Arc::clone(&plan), clients);
     let server = Server {
@@ -81,10 +81,10 @@ pub fn open(plan: &str, output_dir: &Path) -> Result<Box<dyn Subject>> {
         cluster,
         session,
         directory,
-        timeout,
-        findings,
-        events_before_crash: position,
-        recorded,
+        timeout: None,
+        findings: Vec::new(),
+        events_before_crash: 0,
+        recorded: Default::default(),
     };
     Ok(Box::new(ServerSubject { server, runtime }))
 }
@@ -101,7 +101,8 @@ pub(super) fn write_events(path: &Path, events: &[Event]) -> Result<()> {
 impl Subject for ServerSubject {
     fn record(&mut self, options: RecorderOptions) -> Result<Recorded> {
         let recorded = block_on(&self.runtime, self.server.record(options));
-        // A recording over its size limit fails the server's writes. Report that cause before any other error.
+        // A recording that exceeds its size limit makes the server's writes fail. `current_crash_point` then returns
+        // that cause, which is more useful than the error in `recorded`.
         self.server.mounted_disk().map_or(Ok(0), MountedDisk::current_crash_point)?;
         recorded
     }
@@ -112,9 +113,9 @@ impl Subject for ServerSubject {
 
     /// Saves the history, plan, log and reports of the last check, so that `directory` is a normal run directory.
     fn save_evidence(&mut self, directory: &Path, repro_command: &str) -> Result<()> {
-        let Server { plan, session, findings, events_before_crash: position, .. } = &self.server;
-        let (run, history): (_, History) = (RunDirectory::open(directory)?, session.history()?);
-        write_events(&directory.join(ACKNOWLEDGED), &session.events[..*position])?;
+        let Server { plan, session, findings, events_before_crash, .. } = &self.server;
+        let (run, history) = (RunDirectory::open(directory)?, session.history()?);
+        write_events(&directory.join(ACKNOWLEDGED), &session.events[..*events_before_crash])?;
         write_events(&run.history(), history.events())?;
         batch::write_yaml(&**plan, &run.plan())?;
         fs::create_dir_all(run.node(&session.node))?;
@@ -149,14 +150,15 @@ impl Server {
         self.session.resume(&events[..self.events_before_crash]);
         let instance = self.cluster.local_instance(&self.session.node)?;
         instance.reset(&self.directory.path().join(STATE))?;
-        let resumed = self.session.events.len();
+        let resumed_len = self.session.events.len();
         if let Some(options) = &check.recorder {
+            // The recovery is recorded too. Each file operation is stamped with the history's length at that time.
             let added_events = Arc::clone(&self.session.added_events);
-            let before = added_events.load(SeqCst);
+            let added_before = added_events.load(SeqCst);
             let crash = self.events_before_crash as u64;
-            let position = move || match added_events.load(SeqCst) - before {
+            let position = move || match added_events.load(SeqCst) - added_before {
                 0 => crash,
-                count => resumed as u64 + count,
+                count => resumed_len as u64 + count,
             };
             instance.data.record(options.clone(), Box::new(position))?;
         }
@@ -164,7 +166,7 @@ impl Server {
         self.kill().await?;
         if let Some(options) = &check.recorder {
             self.mounted_disk()?.current_crash_point()?;
-            self.session.mark_reads_unchecked(resumed);
+            self.session.mark_reads_unchecked(resumed_len);
             write_events(&options.directory.join(ACKNOWLEDGED), &self.session.events)?;
         }
         Ok(outcome)

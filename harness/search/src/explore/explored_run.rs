@@ -1,5 +1,6 @@
 //! Adds the result of one run of `schism explore` to the exploration's state: its coverage, and whether it was valid,
-//! showed a bug, or was undecided (had an unknown verdict or a harness error). To save space, only the first run of
+//! showed a bug, or was *undecided* (had an unknown verdict or a harness error). A *symptom* is a kind of violation, by
+//! which runs are grouped into bugs. A *gap* is a reason for an unknown verdict. To save space, only the first run of
 //! each bug, and of each reason for being undecided, keeps its directory.
 
 use std::fs;
@@ -41,22 +42,23 @@ impl ExploredRun {
         let summary: Summary = read_json(&run.summary())?;
         self.add_coverage(&run, &summary, state);
         state.results.scope.merge(&Scope::of(&summary, &outcome.findings));
-        let unlisted = outcome.unexpected_findings();
+        let findings = outcome.unexpected_findings();
         let symptoms =
             BugSymptom::all(&fingerprint_target(&self.plan), &outcome.symptoms, &outcome.findings);
-        let not_valid = unlisted.iter().filter(|finding| finding.verdict() != Verdict::Valid);
-        let reason = not_valid.min_by_key(|finding| Undecided::is_expected(&finding.checker));
+        let not_valid = findings.iter().filter(|finding| finding.verdict() != Verdict::Valid);
+        // `is_expected` holds for checkers that random plans often leave undecided. Prefer any other checker.
+        let main_finding = not_valid.min_by_key(|finding| Undecided::is_expected(&finding.checker));
         if !symptoms.is_empty() {
             return self.record_bug(&symptoms, (outcome, summary.run), explorer, state);
         }
         let unexpected =
-            unlisted.iter().filter(|finding| !Undecided::is_expected(&finding.checker));
+            findings.iter().filter(|finding| !Undecided::is_expected(&finding.checker));
         let mut gaps = unexpected.flat_map(|finding| &finding.undecided);
         if let Some(cause) = gaps.find(|gap| gap.may_be_a_bug()) {
             let (name, why) = (cause.reason.name(), cause.to_string());
             return self.record_undecided(name, why, Some(cause), explorer, state);
         }
-        if let Some(finding) = reason {
+        if let Some(finding) = main_finding {
             let why = format!("{}: {}", finding.checker, finding.summary_with_reasons());
             return self.record_undecided(&finding.checker, why, None, explorer, state);
         }
@@ -78,12 +80,13 @@ impl ExploredRun {
         state: &mut ExplorationState,
     ) -> Result<()> {
         let error = format!("{error:#}");
-        // Strip the scratch directory from both ends of the message, because it will be deleted.
+        // The message names the scratch directory before and after the cause. Strip both, because it will be deleted.
         let after_path =
             error.split_once("its files are in").and_then(|(_, rest)| rest.split_once(": "));
         let cause = after_path.map_or(&*error, |(_, cause)| cause);
         let cause = cause.rsplit_once(" (see ").map_or(cause, |(cause, _)| cause);
         state.results.errors += 1;
+        // Words with digits, such as ports, vary between runs. Without them, equal errors share a directory.
         let words = cause.split(|c: char| !c.is_alphanumeric() && c != '_');
         let stable_words: String = words.filter(|word| !word.contains(char::is_numeric)).collect();
         let name = format!("{ERROR_PREFIX}{:08x}", xxh3_64(stable_words.as_bytes()) >> 32);
@@ -91,13 +94,15 @@ impl ExploredRun {
         self.record_undecided(&name, why, None, explorer, state)
     }
 
+    /// Records the run's random choices and its *marks*: the instrumented code paths that it reached, and the patterns
+    /// (`shapes`) of its log lines and file operations.
     fn add_coverage(&self, run: &RunDirectory, summary: &Summary, state: &mut ExplorationState) {
         let Choices { taken, offered, .. } = &self.choices;
         let reached = summary.marks.iter().filter(|(_, mark)| mark.hits > 0);
         let suite = &self.plan.suite;
         let sees_files = suite.cluster.supports(Capability::FileOperations);
-        let shapes = sees_files.then(|| shapes::collect(run, &suite.node_names()));
-        let marks = reached.map(|(name, _)| name).chain(shapes.iter().flatten());
+        let derived_marks = sees_files.then(|| shapes::collect(run, &suite.node_names()));
+        let marks = reached.map(|(name, _)| name).chain(derived_marks.iter().flatten());
         state.corpus.add(taken, marks.map(String::as_str));
         state.results.add(summary);
         for (choice, option) in offered {
@@ -125,9 +130,8 @@ impl ExploredRun {
             }
         };
         let run = keep_run(&outcome.directory, &explorer.directory.join(&bug.directory))?;
-        // `repeat` is the command that reproduces the bug.
-        let repeat = explorer.command_for("replay", &run.plan());
-        let info = RunInfo { repeat: repeat.clone(), ..info };
+        let replay_command = explorer.command_for("replay", &run.plan());
+        let info = RunInfo { repeat: replay_command.clone(), ..info };
         let history = results::load_history(&run.history())?;
         let known_failures = &self.plan.suite.known_failures;
         results::render_with_known(&run, &info, &history, &outcome.findings, known_failures)?;
@@ -135,7 +139,7 @@ impl ExploredRun {
             setting: self.plan.summary(),
             found_after_ms: state.results.duration_ms,
             options: Some(explorer.executor.run_options.clone()),
-            repeat,
+            repeat: replay_command,
             suggestion: results::known::suggest(&outcome.unexpected_findings()),
             ..bug
         });
@@ -168,7 +172,6 @@ pub(crate) fn fingerprint_target(plan: &Plan) -> String {
     if name == BUNDLED_STORE_NAME { String::new() } else { name }
 }
 
-/// Moves a run out of the scratch directory.
 fn keep_run(run: &Path, to: &Path) -> Result<RunDirectory> {
     // An invocation that was killed before it saved its state may have left a run there.
     let _ = fs::remove_dir_all(to);

@@ -74,7 +74,7 @@ fn select(arguments: &MatrixArguments) -> Result<(Grid, Vec<usize>), Failure> {
 
 fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8, Failure> {
     let (matrix, mut indexes) = select(arguments)?;
-    let name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
+    let file_name = arguments.file.as_ref().map_or_default(|file| file.display().to_string());
     indexes.retain(|&index| !matrix.cells[index].predictions.is_empty());
     if indexes.is_empty() {
         bail_usage!(
@@ -83,20 +83,20 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     }
     let started = Instant::now();
     let search = arguments.search.start(reporter)?;
-    // A tally counts the verdicts of one cell's runs.
-    let (tallies, result) = run_cells(&search, &matrix, &indexes, print_error);
+    // A tally counts the verdicts of one cell's runs. Its `agreement` is Valid if they confirm the cell's predictions.
+    let (tallies, run_result) = run_cells(&search, &matrix, &indexes, print_error);
     for tally in tallies.values() {
         let cell = tally.cell;
         reporter.add(Run {
             message: describe_mismatches(tally).join("\n"),
             duration_ms: tally.total_time.as_millis() as u64,
             directory: Some(search.runs_dir.join(&cell.suite.suite)).filter(|dir| dir.exists()),
-            ..reporter.new_case(&name, &cell.title(), tally.agreement())
+            ..reporter.new_case(&file_name, &cell.title(), tally.agreement())
         });
     }
     let text = render(&matrix, &tallies);
     let scope = search.executor.scope();
-    reporter.add_summary_case(&name, &text, &scope);
+    reporter.add_summary_case(&file_name, &text, &scope);
     print_text(format!("{text}\n{}", scope.text(style())).trim_end())?;
     let verdict = Verdict::worst(tallies.values().map(CellTally::agreement));
     let location = if verdict == Verdict::Valid || tallies.is_empty() {
@@ -108,7 +108,7 @@ fn test_cells(arguments: &MatrixArguments, reporter: &mut Reporter) -> Result<u8
     let plural = if tallies.len() == 1 { "" } else { "s" };
     let (cells, took) = (tallies.len(), started.elapsed());
     print_error(&format!("\n{cells} cell{plural}, {runs} runs in {took:.0?}{location}"));
-    final_exit_code(verdict, result)
+    final_exit_code(verdict, run_result)
 }
 
 fn read_table(arguments: &MatrixArguments) -> anyhow::Result<Grid> {

@@ -8,7 +8,8 @@ use plan::registry;
 use run::nemesis::control::ALL_FAULTS;
 use serde_json::{Value, json};
 
-/// Returns the step for `schism ctl CALL ARGS…`. `nodes` are the names of all nodes in the cluster.
+/// Returns the step for `schism ctl CALL ARGS…`. `call` is a verb such as `heal`, or a fault's name such as `kill`.
+/// `nodes` are the names of all nodes in the cluster.
 pub(super) fn parse(call: &str, args: &[String], nodes: &[String]) -> Result<Value> {
     Ok(match (call, args) {
         ("heal", []) => json!({ "stop": ALL_FAULTS }),
@@ -53,6 +54,7 @@ fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
             "`{kind}` is neither a call nor a fault; see `schism ctl --help` and `schism faults`"
         )
     })?;
+    // Arguments without `=` are groups of nodes. `partition n1,n2 n3` has two; `partition n1,n2` implies the rest.
     let (options, groups): (Vec<_>, Vec<_>) =
         args.iter().cloned().partition(|arg| arg.contains('='));
     let selected = selectors(&groups);
@@ -71,7 +73,7 @@ fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
         fields["groups"] = json!([selected, rest]);
     } else if !selected.is_empty() {
         fields["nodes"] = json!(selected);
-        // In a suite, such a fault picks one of the listed nodes. Here it must affect every node that the user names.
+        // By default the fault would pick only one of these nodes, but the user expects it to affect all of them.
         if fault.chooses_one_node() && (selected.len() > 1 || selects_many(selected[0])) {
             fields["at-once"] = json!("all");
         }
@@ -80,6 +82,7 @@ fn parse_fault(kind: &str, args: &[String], nodes: &[String]) -> Result<Value> {
     Ok(fields)
 }
 
+/// Splits the arguments at commas into *selectors*: node names, or words such as `leader` and `all`.
 fn selectors(args: &[String]) -> Vec<&str> {
     args.iter().flat_map(|arg| arg.split(',')).collect()
 }

@@ -50,12 +50,8 @@ fn catalogue() -> impl Iterator<Item = &'static CatalogueEntry> {
 }
 
 fn requirements(entry: &CatalogueEntry) -> Option<String> {
-    let needs: Vec<_> = registry::find_fault(entry.kind)?
-        .info
-        .requires
-        .iter()
-        .map(|need| need.description())
-        .collect();
+    let fault = registry::find_fault(entry.kind)?;
+    let needs = fault.info.requires.iter().map(|need| need.description()).collect_vec();
     (!needs.is_empty()).then(|| format!("Needs a target with {}.", needs.join(" and ")))
 }
 
@@ -88,7 +84,7 @@ fn describe_fault(entry: &CatalogueEntry) -> String {
             format!("{} ({}): {}", parameter.name, parameter.value_type, parameter.description);
         text += &paragraph("", &line);
     }
-    // A custom fault has only a description.
+    // A fault that an extension registers may have no example, and then shows no evidence either.
     if entry.example.is_empty() {
         return text;
     }
@@ -96,7 +92,6 @@ fn describe_fault(entry: &CatalogueEntry) -> String {
     text + &format!("{:FAULT_NAME_WIDTH$}- {}\n", "", entry.example)
 }
 
-/// Wraps `text`, with `head` at the beginning of the first line.
 fn paragraph(head: &str, text: &str) -> String {
     style().wrap(&format!("{head:<FAULT_NAME_WIDTH$}"), text)
 }
@@ -115,7 +110,7 @@ fn markdown() -> String {
     catalogue().fold(preface, |page, entry| page + &section(entry))
 }
 
-/// Whether `parameter` selects nodes just as it does for `kill`. The page on suites documents such parameters once.
+/// Whether `parameter` is `nodes` or `at-once` with its usual text, that of `kill`. The page on suites documents those.
 fn is_common(parameter: &FaultParameter) -> bool {
     let mut common =
         catalogue().filter(|entry| entry.kind == "kill").flat_map(|entry| entry.parameters);
@@ -124,13 +119,15 @@ fn is_common(parameter: &FaultParameter) -> bool {
 }
 
 fn section(entry: &CatalogueEntry) -> String {
-    let CatalogueEntry { effect: what, parameters, evidence, example, .. } = entry;
+    let CatalogueEntry { effect, parameters, evidence, example, .. } = entry;
     let kind = entry.kind;
+    // If an earlier fault has the same evidence, link to it instead of repeating the text.
     let first = catalogue().find(|other| other.evidence == *evidence);
     let earlier = first.map(|first| first.kind).filter(|first| *first != kind);
     let evidence =
         earlier.map_or((*evidence).to_owned(), |first| format!("as for [{first}](#{first})"));
-    let what = requirements(entry).map_or((*what).to_owned(), |needs| format!("{what} {needs}"));
+    let what =
+        requirements(entry).map_or((*effect).to_owned(), |needs| format!("{effect} {needs}"));
     let row = |key: &FaultParameter| {
         format!("| `{}` | {} | {} |\n", key.name, key.value_type, key.description)
     };

@@ -1,8 +1,8 @@
 //! Creates a command's output directory, collects its test cases, and finally writes its reports and exit code.
 //!
-//! A *case* (the type `Run`) is one entry in the JUnit and JSON reports: a run, a checked history, a benchmark and so
-//! on. Its `scope` lists what was and was not checked. `recorder.invocation` is this command's record, and
-//! `recorder.results_dir()` is the directory that holds only this result, usually that of `--results`.
+//! A *case* is one entry in the JUnit and JSON reports. Its type is `Run`, but it may also be a checked history or a
+//! benchmark. Its `scope` lists what was and was not checked. The `recorder` saves the cases of this command
+//! (`recorder.invocation`) in the directory given with `--results`, or beside the command's other output.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,9 +32,8 @@ pub(crate) struct Reporter {
     /// Whether this is a child process whose parent reports the result, so that nothing is written or printed.
     is_silent: bool,
     pub(crate) recorder: BatchRecorder,
-    /// The findings so far, if a snapshot needs them.
+    /// The checkers' findings so far, if `--snapshot` will compare them with a saved file.
     pub(crate) collected: Option<CollectedFindings>,
-    /// The Markdown report of the last run that was added.
     last_run_markdown: Option<String>,
     /// Overrides the exit code. `schism up` uses it to pass on the exit code of the user's command.
     pub(crate) exit_code: Option<u8>,
@@ -105,10 +104,9 @@ impl Reporter {
     /// Makes the reporter write its result files into `directory`, beside the command's other output.
     pub(crate) fn write_results_to(&mut self, directory: &Path) -> Result<(), Failure> {
         if self.is_silent {
-            Ok(())
-        } else {
-            self.recorder.use_output_dir(directory).map_err(Failure::usage)
+            return Ok(());
         }
+        self.recorder.use_output_dir(directory).map_err(Failure::usage)
     }
 
     /// Returns a new case whose repro command is this command line. The caller fills it in and calls [`Reporter::add`].
@@ -117,7 +115,7 @@ impl Reporter {
         Run { case: Some(name.to_owned()), ..run }
     }
 
-    /// Adds a summary case with the table `text` and the `scope` of all runs, unless there are no other cases.
+    /// Adds a case that summarizes all runs with the table `text` and their `scope`. Does nothing if there are no runs.
     pub(crate) fn add_summary_case(&mut self, suite: &str, text: &str, scope: &Scope) {
         if !self.recorder.invocation.runs.is_empty() {
             self.add(self.new_summary_case(suite, text, scope.clone()));
@@ -130,7 +128,7 @@ impl Reporter {
         Run { details: text.to_owned(), scope, ..case }
     }
 
-    /// Keeps findings for `--snapshot`.
+    /// Keeps findings for `--snapshot`. `known` tells which of them the suite lists as expected failures.
     pub(crate) fn keep_for_snapshot(
         &mut self,
         findings: &[Finding],

@@ -1,8 +1,9 @@
 //! The regression gate: decides whether a benchmark's metrics are within a tolerance of a baseline's.
 //!
-//! Each side runs several times (*rounds*), and each round has a *step* for each request rate. A metric passes or fails
-//! only if its whole confidence interval is on one side of the tolerance. Otherwise there is a *gap*: a reason for an
-//! unknown verdict, which a *waiver* can accept. The number of rounds is fixed, as stopping early would add bias.
+//! Both *sides*, the baseline and the candidate under test, run the benchmark several times (*rounds*). A round has a
+//! *step* for each request rate. A metric is decided only if its whole confidence interval is within the tolerance, or
+//! beyond it. Otherwise there is a *gap*: a reason for an unknown verdict, which the user can accept with a *waiver*.
+//! The number of rounds is fixed, because stopping early would add bias.
 //!
 //! Source: Schuirmann, "A Comparison of the Two One-Sided Tests Procedure and the Power Approach", 1987.
 
@@ -21,7 +22,7 @@ use super::figure::GeneratorDelay;
 use super::{ALPHA, BenchRound, Ratio, conditions};
 use crate::runner::BenchChecks;
 
-/// The rounds of both sides.
+/// The rounds of the baseline and of the candidate.
 pub struct GateRounds<'r> {
     /// The rounds to compare with. Empty if there is no baseline.
     pub baseline: &'r [BenchRound],
@@ -31,7 +32,6 @@ pub struct GateRounds<'r> {
     pub are_paired: bool,
 }
 
-/// One metric of one step, with its tolerance.
 #[derive(Clone, Copy)]
 struct Limit {
     step: usize,
@@ -40,15 +40,16 @@ struct Limit {
 }
 
 impl GateRounds<'_> {
-    /// Returns the verdict. Metrics are checked only if the sides are comparable, or `waivers` accept the mismatch.
+    /// Returns the verdict. Metrics are checked only if both sides ran under like conditions, or a waiver allows it.
     pub fn evaluate(&self, tolerances: &[Tolerance], waivers: &[Waiver], info: RunInfo) -> Gate {
-        let [old, new] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
-        let gaps = conditions::gaps(&old, &new, self.are_paired).into_iter();
+        let [before, after] = [self.baseline, self.candidate].map(BenchRound::gate_conditions);
+        let gaps = conditions::gaps(&before, &after, self.are_paired).into_iter();
         let mut conclusion =
             BenchChecks { checks: self.threshold_checks(), gaps: gaps.map(Gap::from).collect() };
         let is_compared = !self.baseline.is_empty()
             && !conditions::are_incomparable(&conclusion.ruling(waivers).undecided);
         let limits = self.limits(tolerances);
+        // Bonferroni correction: all metrics together have the probability `ALPHA` of a wrong conclusion.
         let confidence = 1.0 - ALPHA / limits.len() as f64;
         let measure = |limit: &Limit| self.measure(*limit, confidence, GeneratorDelay::Included);
         let mut metrics = limits.iter().map(measure).collect_vec();
@@ -56,13 +57,13 @@ impl GateRounds<'_> {
             for (limit, measured) in limits.iter().zip(&mut metrics) {
                 conclusion.extend(self.decide(*limit, measured, confidence, waivers));
             }
-            conclusion.extend(conditions::check_error_rates(&old, &new));
+            conclusion.extend(conditions::check_error_rates(&before, &after));
         }
         let not_checked =
             self.candidate.iter().flat_map(|round| &round.bench.ruling.not_checked).unique();
         conclusion.gaps.extend(not_checked.map(Gap::scope));
         let mut gate = Gate::new(info, self.candidate.len(), conclusion.ruling(waivers));
-        gate.ruling.waived.extend(conditions::waived(&old, &new));
+        gate.ruling.waived.extend(conditions::waived(&before, &after));
         (gate.checks, gate.metrics) = (conclusion.checks, metrics);
         gate
     }
@@ -79,7 +80,7 @@ impl GateRounds<'_> {
         limits.collect()
     }
 
-    /// Returns the failed checks of the candidate's first failing round, or else the checks of its first round.
+    /// Returns the checks of absolute thresholds: the failed ones of the first failing round, or else those of round 1.
     fn threshold_checks(&self) -> Vec<Check> {
         let failed = self.candidate.iter().position(|round| round.bench.ruling.is_violated);
         let index = failed.unwrap_or_default();
@@ -117,8 +118,8 @@ impl GateRounds<'_> {
         measured
     }
 
-    /// Checks one metric against its tolerance. If subtracting the load generator's own delays would change the result,
-    /// the metric is unknown, unless `waivers` accept a late generator.
+    /// Checks one metric against its tolerance. The load generator may itself fall behind its schedule. If subtracting
+    /// those delays would change the result, the metric is unknown, unless `waivers` accept that.
     fn decide(
         &self,
         limit: Limit,

@@ -1,5 +1,6 @@
-//! Parses `--tolerance`, the percentage by which a benchmark's metric may be worse than its baseline, and tests a
-//! confidence interval against it. A *step* is one request rate; a *period* is before, during or after a fault.
+//! Parses `--tolerance`, the percentage by which a metric may be worse than its baseline, and tests a confidence
+//! interval against it. A benchmark has a *step* for each request rate. A *period* is the part of a step before, during
+//! or after a fault. In a *closed loop*, clients send as fast as the server replies.
 
 use std::str::FromStr;
 
@@ -13,10 +14,11 @@ use crate::definition::split_period;
 
 /// The most repetitions (rounds) of a benchmark that a regression gate may run on each side.
 pub const ROUNDS_MAX: usize = 1000;
-/// An interval that only just fits is conclusive half the time. One narrower by this factor has 80 % power.
+/// If the expected interval only just excludes the tolerance, a real one does so half the time. An interval that is
+/// narrower by this factor does so 80 % of the time.
 const POWER_FACTOR: f64 = 1.4;
 
-/// An entry of `--tolerance`.
+/// One comma-separated entry of `--tolerance`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Tolerance {
     /// `None` stands for the default metrics: p50 and p99 at a fixed rate, and throughput in a closed loop.
@@ -34,12 +36,12 @@ impl Tolerance {
     /// Applies without `--tolerance`: 10 % for the default metrics.
     pub const DEFAULT: Tolerance = Tolerance { metric: None, percent: 10.0 };
 
-    /// Whether it limits one period, such as `during.p99`, which exists only with faults or a load spike.
+    /// Whether this tolerance names a period, as `during.p99` does. Periods exist only with faults or a load spike.
     pub fn needs_periods(&self) -> bool {
         matches!(self.metric, Some(Metric::Latency(Some(_), _)))
     }
 
-    /// Returns the highest percentile that it limits at a fixed rate.
+    /// Returns the highest latency percentile that this tolerance applies to, or `None` if it is for throughput.
     pub fn percentile(&self) -> Option<Percentile> {
         match self.metric {
             None => Some(Percentile::P99),
@@ -48,7 +50,7 @@ impl Tolerance {
         }
     }
 
-    /// Returns each metric of `step` with its tolerance in percent. A named metric overrides an unnamed tolerance.
+    /// Returns each metric of `step` with its tolerance in percent. An entry such as `p99=20%` overrides a plain `10%`.
     pub(super) fn for_step(tolerances: &[Tolerance], step: &Step) -> Vec<(Metric, f64)> {
         let defaults = match step.asked_per_second {
             Some(_) => {
@@ -78,7 +80,8 @@ impl Metric {
         }
     }
 
-    /// Returns the metric's value in `step`, including estimates for timed-out operations. `None` with too few samples.
+    /// Returns the metric's value in `step`, or `None` if there are too few samples. Timed-out operations count with
+    /// estimated latencies. An *undelayed* value omits the time by which the load generator itself was late.
     pub(super) fn value(self, step: &Step, delays: GeneratorDelay) -> Option<f64> {
         let is_undelayed = delays == GeneratorDelay::Removed;
         let (measured, undelayed, percentile) = match self {
@@ -102,7 +105,7 @@ impl Metric {
         if self == Metric::Throughput { 1.0 - percent / 100.0 } else { 1.0 + percent / 100.0 }
     }
 
-    /// Whether the whole interval of `ratio` is within the tolerance or beyond it. `None` if it spans the tolerance.
+    /// `Some(true)` if all of `ratio`'s interval is within the tolerance, `Some(false)` if none of it is, else `None`.
     pub(super) fn is_within(self, ratio: Ratio, percent: f64) -> Option<bool> {
         let [low, high] = [ratio.low, ratio.high]
             .map(|end| (end <= self.limit(percent)) != (self == Metric::Throughput));

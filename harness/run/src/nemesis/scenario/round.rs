@@ -1,5 +1,6 @@
-//! Executes a *round*: one pass through the steps of a scenario. A round first *binds* selectors such as `leader` to
-//! nodes. A `start` step then draws *acts* (single injections) from the round's seed, and passes them to the scheduler.
+//! Executes a *round*: one pass through the steps of a scenario, which is a script that starts and stops faults. A
+//! round first *binds* selectors such as `leader` to nodes. A `start` step then chooses the details of its injections
+//! (*acts*) with the round's seed, and passes them to the scheduler.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -49,14 +50,14 @@ pub(super) struct ScenarioRound {
     pub(super) scenario: Arc<ScenarioAct>,
     rng: ChaCha8Rng,
     shuffled_nodes: Vec<String>,
-    /// Empty until the round has begun.
+    /// The nodes that selectors stand for. `bindings.order` is empty until `try_bind` has succeeded.
     pub(super) bindings: NodeBindings,
     leader_query: LeaderQuery,
-    /// The index of the current step.
     step: usize,
     step_started_at: Instant,
     /// The random fraction of its maximum for which the current step sleeps, if it is a `sleep-up-to`.
     sleep_fraction: f64,
+    /// Watches for the event that the next `await` step waits for.
     listener: Option<TriggerListener>,
     pub(super) faults: Vec<StepFault>,
     /// The numbers of the faults that have ended, by a `stop` step or because their duration was over.
@@ -75,7 +76,7 @@ pub(super) struct StepFault {
 impl ScenarioRound {
     pub(super) fn new(entry: usize, act: Arc<ScenarioAct>, number: usize) -> ScenarioRound {
         let mut rng = Seed(act.seed).stream(&format!("round/{}", act.round.unwrap_or(number)));
-        let (bindings, leader, listener, faults, stopped) = Default::default();
+        let (bindings, leader_query, listener, faults, stopped_faults) = Default::default();
         let (step_started_at, sleep_fraction) = (Instant::now(), rng.random());
         ScenarioRound {
             shuffled_nodes: shuffled(&act.nodes, &mut rng),
@@ -84,13 +85,13 @@ impl ScenarioRound {
             scenario: act,
             rng,
             bindings,
-            leader_query: leader,
+            leader_query,
             step: 0,
             step_started_at,
             sleep_fraction,
             listener,
             faults,
-            stopped_faults: stopped,
+            stopped_faults,
         }
     }
 
@@ -100,8 +101,8 @@ impl ScenarioRound {
             return Ok(RoundState::Waiting);
         }
         self.apply_due_faults(cx).await?;
-        let act = self.scenario.clone();
-        while let Some(step) = act.steps.get(self.step) {
+        let scenario = self.scenario.clone();
+        while let Some(step) = scenario.steps.get(self.step) {
             match self.take_step(step, cx).await {
                 Ok(true) => self.next_step(),
                 Ok(false) => return Ok(RoundState::Waiting),
@@ -126,7 +127,8 @@ impl ScenarioRound {
         &mut Arc::make_mut(&mut self.scenario).steps
     }
 
-    /// Heals the remaining faults, the latest first, and resumes all clients.
+    /// Heals the remaining faults, the latest first, and resumes all clients. A fault that ends early is marked as
+    /// optional, because it may not have had time to take effect.
     pub(super) async fn heal(&mut self, cx: &mut RoundContext<'_>) -> Result<()> {
         let is_cut_short = self.step < self.scenario.steps.len();
         while let Some(fault) = self.faults.pop() {
@@ -143,7 +145,6 @@ impl ScenarioRound {
         self.step_started_at.elapsed()
     }
 
-    /// Describes how far the round has come.
     pub(super) fn describe_progress(&self, scheduler: &FaultScheduler) -> String {
         let delay =
             self.faults.iter().find_map(|fault| scheduler.delay_reason(fault.planned.fault));
@@ -182,7 +183,7 @@ impl ScenarioRound {
         !self.bindings.order.is_empty()
     }
 
-    /// Returns the bindings of `steps` among the current members, in the round's random order.
+    /// Binds the selectors in `steps` to the cluster's current members, in the round's random order.
     pub(super) fn bind_among_members(
         &self,
         steps: &[ScenarioStep],

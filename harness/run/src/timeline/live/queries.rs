@@ -1,5 +1,5 @@
-//! Answers the read-only requests on an interactive session's control socket: how to connect to the cluster, its
-//! status, and the replicas of a key. The returned futures borrow nothing, so they can run as separate tasks, and
+//! Answers the read-only requests that `schism ctl` sends to a cluster started by `schism up`: how to connect to it,
+//! its status, and the replicas of a key. The returned futures borrow nothing, so they can run as separate tasks, and
 //! waiting for a paused node does not delay any fault.
 
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
     let describe = || {
         let suite = &supervisor.run.plan.suite;
         let addresses = supervisor.cluster.addresses();
-        let hosts = supervisor.cluster.hosts_file.clone();
+        let hosts_file = supervisor.cluster.hosts_file.clone();
         let mut serving = suite.client_nodes();
         serving.retain(|node| !supervisor.cluster.is_spare(node));
         anyhow::Ok(serde_json::to_value(ConnectionInfo {
@@ -36,9 +36,9 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
             exported: workloads::exported::environment(),
             run_directory: std::path::absolute(supervisor.run.directory.path())?,
             network: if suite.cluster.hosts.is_empty() {
-                NetworkAccess::of_this_run(session.outer_pid, hosts)?
+                NetworkAccess::of_this_run(session.outer_pid, hosts_file)?
             } else {
-                Some(NetworkAccess::of_hosts(hosts))
+                Some(NetworkAccess::of_hosts(hosts_file))
             },
         })?)
     };
@@ -46,16 +46,16 @@ pub(super) fn connection_info(session: &LiveSession, supervisor: &Supervisor<'_>
     Ok(ControlAnswer { text: String::new(), json })
 }
 
-/// Returns connection strings for the current members. A string that holds only one address gets the leader's.
+/// Returns connection strings for the current members. Leaders come first, for strings that hold only one address.
 fn connection_strings(cluster: &Cluster) -> anyhow::Result<BTreeMap<String, String>> {
     let suite = &cluster.plan.suite;
-    let mut node = cluster.node_contexts(&suite.node_names()[..1]).remove(0);
-    for peer in &mut node.nodes {
+    let mut cx = cluster.node_contexts(&suite.node_names()[..1]).remove(0);
+    for peer in &mut cx.nodes {
         peer.is_spare = cluster.is_spare(&peer.name);
     }
-    node.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|leader| *leader == peer.name));
+    cx.nodes.sort_by_key(|peer| !cluster.last_known_leaders().any(|leader| *leader == peer.name));
     let environment = suite.cluster.target().info.client_environment.clone();
-    environment.map_or(Ok(BTreeMap::new()), |variables| variables.connection_strings(&node))
+    environment.map_or(Ok(BTreeMap::new()), |variables| variables.connection_strings(&cx))
 }
 
 pub(super) fn status(
@@ -64,17 +64,17 @@ pub(super) fn status(
 ) -> impl Future<Output = ControlAnswer> + use<> {
     let names = supervisor.run.plan.suite.node_names();
     let width = names.iter().map(String::len).max().unwrap_or_default();
-    let mut nodes = Vec::new();
+    let mut queries = Vec::new();
     for name in &names {
         let stopped = stopped_state(supervisor, name);
-        nodes.push(node_status(supervisor.cluster.nodes()[name].probe.clone(), stopped, width));
+        queries.push(node_status(supervisor.cluster.nodes()[name].probe.clone(), stopped, width));
     }
-    let nodes = join_all(nodes);
+    let queries = join_all(queries);
     async move {
-        let nodes = nodes.await;
-        let table = nodes.iter().map(|node| node.text.trim_end()).join("\n");
+        let rows = queries.await;
+        let table = rows.iter().map(|node| node.text.trim_end()).join("\n");
         let active = if faults.text.is_empty() { "no active faults" } else { &faults.text };
-        let nodes = nodes.into_iter().map(|node| node.json).collect_vec();
+        let nodes = rows.into_iter().map(|node| node.json).collect_vec();
         ControlAnswer {
             text: format!("{table}\n\n{active}"),
             json: json!({ "nodes": nodes, "faults": faults.json["faults"] }),
@@ -82,7 +82,6 @@ pub(super) fn status(
     }
 }
 
-/// Returns why a node has no process, if it has none.
 fn stopped_state(supervisor: &mut Supervisor<'_>, node: &str) -> Option<&'static str> {
     if supervisor.cluster.is_running(node) {
         None
@@ -116,10 +115,10 @@ async fn node_status(
     let name = &probe.node.name;
     let address = probe.node.address;
     let group = probe.node.group();
-    // If the cluster combines several targets (`ready_made`), show each node's group to tell their leaders apart.
-    let roles = probe.node.groups.iter().filter(|role| role.receives_faults());
-    let role = match roles.clone().map(|role| role.name.len()).max() {
-        Some(width) if roles.clone().any(|role| role.ready_made.is_some()) => {
+    // A group with `ready_made` runs a target of its own. Each node's group is then shown, to tell the leaders apart.
+    let groups = probe.node.groups.iter().filter(|it| it.receives_faults());
+    let role = match groups.clone().map(|it| it.name.len()).max() {
+        Some(width) if groups.clone().any(|it| it.ready_made.is_some()) => {
             format!("{:width$}  ", group.name)
         }
         _ => String::new(),

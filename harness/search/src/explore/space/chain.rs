@@ -2,12 +2,12 @@
 //!
 //! ```text
 //! n1, the victim   ├── cut off ──────┤
-//! n3                       ├ killed ┤          loses what it kept for n1 only in memory
-//! n2                                ├── cut off ──┤   now quorums depend on n1
+//! n3                       ├ killed ┤          loses any hints for n1 that were only in memory
+//! n2                                ├── cut off ──┤   now every quorum needs n1, which may be stale
 //! ```
 //!
-//! Replication masks a single fault, and repairs its effects within a second. Independently timed faults seldom hit
-//! that second, or the node under repair. Every second fault is an outage: some nodes miss writes that others accept.
+//! Replication masks a single fault, and repair takes about a second. Randomly timed faults seldom hit that second, or
+//! the node under repair. Faults 1, 3 and 5 of a chain are *outages*, in which some nodes miss writes.
 
 use std::time::Duration;
 
@@ -20,12 +20,12 @@ use super::faults::{self, FaultCandidate};
 
 /// When the first fault begins, so that nodes have data by then.
 const FIRST_FAULT_AT: Duration = Duration::from_millis(500);
-/// The possible durations of an outage: shorter and longer than the second after which a node is marked down.
+/// The durations of an outage. Peers mark a node down after a second; exceeding that is listed twice to be likelier.
 const OUTAGES_MS: [u64; 3] = [400, 1500, 1500];
-/// The time after an outage at which hinted handoff is in progress and the node has not caught up yet.
+/// This long after an outage, hinted handoff is typically under way, and the node still lacks some writes.
 const REPAIR_DELAY: Duration = Duration::from_millis(150);
 
-/// Whether a chain can be drawn. Membership changes take longer than a whole chain.
+/// Whether `candidates` allow a chain. Suites with spare nodes get none, because a membership change outlasts a chain.
 pub fn is_possible(suite: &Suite, candidates: &[FaultCandidate]) -> bool {
     suite.cluster.nodes > 1
         && suite.cluster.spares == 0
@@ -38,22 +38,23 @@ pub fn add(suite: &mut Suite, candidates: &[FaultCandidate], victim: &str, choic
     for index in 0..choices.one_of("length of a chain", [2, 3, 3, 4, 5]) {
         let (fault, lasting) = draw_fault(index, candidates, choices);
         let fault = fault.with_target_node(|| draw_nodes(index, suite, victim, choices));
-        // Faults of one kind may overlap only if the target has keyspaces, whose quorums say what must still hold.
+        // Two faults of one kind may exceed what the target tolerates. They may overlap only if its replica placement
+        // is known, because the harness can then tell from the quorums which guarantees must still hold.
         let is_same_kind = |other: &&FaultSpec| {
             other.kind() == fault.kind() && !suite.cluster.supports(Capability::Placement)
         };
         let ends = suite.faults.iter().filter(is_same_kind).map(FaultSpec::timing);
         let earliest = ends.map(|timing| timing.at.unwrap_or_default() + timing.lasting).max();
-        let timed: Vec<_> = start_times(suite)
+        let timed_variants: Vec<_> = start_times(suite)
             .into_iter()
             .filter(|(_, at)| Some(*at) >= earliest)
             .map(|(label, at)| (label, faults::with_timing(&fault, faults::once(at, lasting))))
             .filter(|(_, fault)| faults::is_schedulable(&faults::with_fault(suite, fault.clone())))
             .collect();
-        if timed.is_empty() {
+        if timed_variants.is_empty() {
             continue;
         }
-        let chosen = choices.choose(&format!("begin in a chain#{index}"), timed);
+        let chosen = choices.choose(&format!("begin in a chain#{index}"), timed_variants);
         *suite = faults::with_fault(suite, chosen);
     }
 }
@@ -75,7 +76,7 @@ fn draw_fault<'o>(
     (fault, fault.timing().lasting)
 }
 
-/// Returns all nodes in the order in which the fault prefers them, starting at `victim` or one of its neighbours.
+/// Returns all nodes, rotated so that the fault's target is first: `victim`, or one of its neighbours.
 fn draw_nodes(index: usize, suite: &Suite, victim: &str, choices: &mut Choices) -> Vec<String> {
     let count = suite.cluster.nodes;
     let offsets = [("the victim", 0), ("the next", 1), ("the previous", count - 1)];

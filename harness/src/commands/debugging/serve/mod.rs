@@ -1,10 +1,10 @@
 //! `schism serve`: shows the runs below a directory in a browser on this machine.
 //!
 //! ```text
-//! http    accepts connections on 127.0.0.1, and refuses requests for other hosts
+//! http    accepts connections on 127.0.0.1, and refuses requests whose `Host` header names another machine
 //! pages   routes a request to the run list, the comparison of two runs, a timeline or a file
-//! index   finds the runs; `listed_run` reads one
-//! root    keeps every path within the directory
+//! index   finds the runs, and `listed_run` reads the list entry of each
+//! root    resolves requested paths, and refuses those that lead out of the served directory
 //! ```
 //!
 //! The server only reads. Its pages are rendered by [`results::browse`].
@@ -54,7 +54,7 @@ pub(crate) fn serve(arguments: &ServeArguments) -> Result<u8, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(Failure::harness)?;
     let result = block_on(&runtime, listen(Site::new(root), arguments));
-    // A page of a long history may still be rendering, and is no longer needed.
+    // Exit without waiting for tasks, because one may still be rendering the page of a long history.
     runtime.shutdown_background();
     result
 }

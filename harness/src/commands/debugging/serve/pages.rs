@@ -1,4 +1,4 @@
-//! Routes the requests of `schism serve`: to the run list, the comparison of two runs, a timeline or a file.
+//! Routes the HTTP requests of `schism serve` to the run list, a comparison of two runs, a run's timeline, or a file.
 
 use std::fs::{self, File};
 use std::io;
@@ -62,7 +62,7 @@ impl Site {
         if !resolved.is_dir() {
             return open(&resolved).map_err(unreadable);
         }
-        // Links on the page of a directory are relative to it.
+        // A directory's page has relative links, which resolve correctly only if its URL ends with a slash.
         if !path.is_empty() && !path.ends_with('/') {
             return Ok(HttpReply::Redirect(browse::directory_url(path)));
         }
@@ -82,7 +82,7 @@ impl Site {
         Ok(results::timeline(name.unwrap_or(&self.root.name), &history, &findings, Some(&view))?)
     }
 
-    /// Returns the entries of `directory` that can be served, in order.
+    /// Returns the entries of `directory`, sorted, and without links that lead out of the served directory.
     fn entries(&self, directory: &Path) -> io::Result<Vec<FileEntry>> {
         let entry = |entry: fs::DirEntry| {
             let metadata = self.root.resolve(entry.path()).and_then(fs::metadata).ok()?;

@@ -1,6 +1,6 @@
 //! `schism bench --rounds`: a performance regression gate. It repeats a benchmark in *rounds*, each on a new cluster,
-//! and compares the candidate with a baseline: stored rounds, or another build whose rounds alternate with the
-//! candidate's. A *gap* is a reason why the comparison cannot be decided, such as too few samples.
+//! and compares the *candidate* (the build under test) with a baseline: stored rounds, or another build that runs in
+//! turns with it. A *gap* is a reason why the comparison cannot be decided, such as too few samples.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -68,7 +68,7 @@ impl GateArguments {
             "--tolerance: periods need faults or a spike"
         );
         for path in [&self.baseline, &self.candidate].into_iter().flatten() {
-            // The builds of servers on hosts are paths there.
+            // If the nodes run on remote hosts, a build's path refers to those hosts, and need not exist here.
             let may_be_remote = !benchmark.suite.cluster.hosts.is_empty();
             ensure!(path.exists() || may_be_remote, "{} does not exist", path.display());
         }
@@ -107,7 +107,7 @@ pub(super) fn run(
     ensure_gaps_waived(options.known_gaps(benchmark, &stored), &benchmark.suite.waive)?;
     let dir = reporter.create_output_dir(&arguments.runs.join(&prepared.info.suite))?;
     let schedule = plan_rounds(arguments, &prepared, !stored.is_empty(), dir.clone())?;
-    // The gate is first saved as interrupted, so that an aborted one is never mistaken for a baseline that has passed.
+    // Save the result as interrupted first, so that an aborted command never leaves what looks like a valid baseline.
     let info = RunInfo { interrupted: true, ..prepared.info.clone() };
     let mut unfinished = Gate::new(info, 0, Ruling::of(false, [interrupted_gap()], &[]));
     unfinished.baseline = options.baseline.as_ref().map(|path| path.display().to_string());
@@ -119,20 +119,20 @@ pub(super) fn run(
         print_error(&format!("round {completed} of {count} done"));
     };
     schedule.execute(on_round).map_err(Failure::harness)?;
-    let [before, after] = schedule.sides();
+    let [baseline_dir, candidate_dir] = schedule.sides();
     let are_paired = schedule.before.is_some();
     let baseline =
-        if are_paired { read_rounds(&before).map_err(Failure::harness)? } else { stored };
-    let candidate = read_rounds(&after).map_err(Failure::harness)?;
+        if are_paired { read_rounds(&baseline_dir).map_err(Failure::harness)? } else { stored };
+    let candidate = read_rounds(&candidate_dir).map_err(Failure::harness)?;
     let rounds = GateRounds { baseline: &baseline, candidate: &candidate, are_paired };
     let info = measured_info(prepared.info, &candidate[0].bench.run, options);
     let mut gate = rounds.evaluate(options.tolerances(), &benchmark.suite.waive, info);
     gate.baseline = unfinished.baseline;
     gate.ruling.not_checked.retain(|note| options.baseline.is_none() || note != NO_THRESHOLDS_NOTE);
     let steps = candidate[0].bench.steps.iter().map(Step::name).collect_vec();
-    let [old, new] = [baseline, candidate]
+    let [baseline_dirs, candidate_dirs] = [baseline, candidate]
         .map(|side| side.into_iter().map(|round| round.directory).collect_vec());
-    gate.write(&dir, &steps, [&old, &new]).map_err(Failure::harness)?;
+    gate.write(&dir, &steps, [&baseline_dirs, &candidate_dirs]).map_err(Failure::harness)?;
     let case =
         to_test_case(&gate.run, "rounds", &gate.ruling, &gate.checks, gate.text(Style::PLAIN));
     reporter.add(Run { directory: Some(dir.clone()), ..case });

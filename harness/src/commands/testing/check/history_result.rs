@@ -1,5 +1,5 @@
-//! The result of `schism check` for one history, as text, JSON and a test case. A *gap* is something that the checkers
-//! could not decide. It makes the verdict unknown, unless a *waiver* (`--waive`) accepts it.
+//! The result of `schism check` for one history, as text, JSON and a JUnit test case. A *finding* is one checker's
+//! result. A *gap* is something that it could not decide, which makes the verdict unknown unless `--waive` accepts it.
 
 use std::path::Path;
 
@@ -13,7 +13,6 @@ use super::MESSAGE_CHARS;
 use super::selection::SelectedFindings;
 use crate::output::{Reporter, style};
 
-/// The result for one history, as `--json` prints it.
 #[derive(Serialize)]
 pub(super) struct HistoryResult<'a> {
     pub(super) history: &'a Path,
@@ -22,10 +21,10 @@ pub(super) struct HistoryResult<'a> {
     /// The time windows of the faults that the history records.
     #[serde(skip)]
     pub(super) faults: Vec<FaultWindow>,
-    /// The distinct failures, if the history was read.
+    /// The distinct kinds of violations among the findings. `None` if the history's operations were not read.
     #[serde(skip)]
     pub(super) symptoms: Option<Vec<Symptom>>,
-    /// For each gap, how to close it and how to waive it.
+    /// For each gap, advice on how to make it decidable, and the `--waive` option that accepts it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) remedies: Vec<String>,
     /// The properties that were not checked, because neither the options nor the run's plan ask for them.
@@ -70,16 +69,15 @@ impl HistoryResult<'_> {
         }
     }
 
-    /// Renders the path, the verdict, the findings and the gaps for a terminal.
     pub(super) fn text(&self) -> String {
         let path = one_line(&self.history.to_string_lossy(), MESSAGE_CHARS);
         let findings = results::findings_text(&self.findings, &self.faults, style());
-        let scope = Ruling::of(false, self.not_checked.iter().map(Gap::scope), &[]);
-        let scope = gaps::text(&scope, WaiverSyntax::Option, style());
+        let unchecked = Ruling::of(false, self.not_checked.iter().map(Gap::scope), &[]);
+        let scope = gaps::text(&unchecked, WaiverSyntax::Option, style());
         format!("{path}\n{findings}{}{scope}", if scope.is_empty() { "" } else { "\n" })
     }
 
-    /// Renders the result of `--verify`, whose first finding is named after the certificate's property.
+    /// Renders the result of `--verify`, which checks a *certificate*: a saved proof of the verdict for one property.
     pub(super) fn verification_text(&self) -> String {
         let (path, property) = (self.history.display(), &self.findings[0].checker);
         let (verdict, gaps) = (self.verdict, self.gaps_text());
@@ -88,17 +86,18 @@ impl HistoryResult<'_> {
         text.trim_end().to_owned()
     }
 
-    /// Renders the open and waived gaps, for `--verify` and `--normalized`, whose main output omits them.
+    /// Renders all gaps, waived or not. The main output of `--verify` and `--normalized` omits them.
     pub(super) fn gaps_text(&self) -> String {
         gaps::text(&Ruling::of_findings(&self.findings), WaiverSyntax::Option, style())
     }
 
     pub(super) fn add_to(&self, reporter: &mut Reporter) {
-        // An unreadable file is an error of the command. As a failed test case, a corrected rerun could not clear it.
+        // An unreadable file is reported as an error of the command. A failed test case would stay in merged results
+        // even after a rerun with the correct file.
         if let Some(error) = &self.error {
-            let call = &mut reporter.recorder.invocation;
-            let errors = call.error.take().into_iter().chain([secrets::mask(error)]);
-            call.error = Some(itertools::join(errors, "; "));
+            let invocation = &mut reporter.recorder.invocation;
+            let errors = invocation.error.take().into_iter().chain([secrets::mask(error)]);
+            invocation.error = Some(itertools::join(errors, "; "));
             return;
         }
         let mut case =

@@ -12,7 +12,7 @@ use crate::output::{print_error, profile};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Above either limit, an unoptimized build warns that it is slow. Counting operations catches compressed files.
+/// Above either limit, a debug build warns that it is slow. The second limit catches compressed files.
 const LARGE_BYTES: u64 = 10_000_000;
 const LARGE_OPERATIONS: usize = 50_000;
 
@@ -21,7 +21,6 @@ const STANDARD_INPUT: &str = "-";
 /// Separates concatenated files, in case one lacks its final newline.
 const SEPARATOR: &[u8] = b"\n";
 
-/// A history, with the bytes and the time that reading it took.
 pub(super) struct TimedHistory {
     pub(super) history: History,
     pub(super) bytes: u64,
@@ -31,19 +30,18 @@ pub(super) struct TimedHistory {
 impl TimedHistory {
     /// Returns the line for `--stats`:
     /// `2000000 operations (167 MB) read in 0.240 s, checked in 0.130 s; at most 178 MB of memory`.
-    pub(super) fn stats(&self, checked: Duration) -> String {
+    pub(super) fn stats(&self, check_time: Duration) -> String {
         let operations = self.history.ledger().entries().len();
         let megabytes = self.bytes / 1_000_000;
-        let (read, checked) = (self.took.as_secs_f64(), checked.as_secs_f64());
-        let peak = peak_memory().map_or_default(|peak| format!("; at most {peak} MB of memory"));
+        let (read, checked) = (self.took.as_secs_f64(), check_time.as_secs_f64());
+        let peak = peak_memory_mb().map_or_default(|peak| format!("; at most {peak} MB of memory"));
         format!(
             "{operations} operations ({megabytes} MB) read in {read:.3} s, checked in {checked:.3} s{peak}"
         )
     }
 }
 
-/// Returns the peak resident memory of this process in megabytes, if the kernel reports it.
-fn peak_memory() -> Option<u64> {
+fn peak_memory_mb() -> Option<u64> {
     let kilobytes = procfs::process::Process::myself().ok()?.status().ok()?.vmhwm?;
     Some(kilobytes * 1024 / 1_000_000)
 }
@@ -65,7 +63,7 @@ pub(super) fn read(
         let is_unsorted = matches!(error.downcast_ref(), Some(HistoryError::Order { .. }));
         let in_line_order =
             if is_unsorted && can_reread(files) { read(Order::Lines).ok() } else { None };
-        // The fallback to line order is accepted only if out-of-order timestamps were the problem.
+        // Accept the history in line order only if the first attempt failed because its timestamps go backwards.
         in_line_order.filter(|timed| timed.history.times_go_back()).ok_or(error)
     })
 }
@@ -131,7 +129,6 @@ pub(super) fn open(files: &[PathBuf]) -> Result<Box<dyn Read>> {
     all.context("a history has at least one file")
 }
 
-/// A reader that counts bytes, and prints its progress if standard error is a terminal.
 struct ProgressReader {
     source: Box<dyn Read>,
     bytes: u64,

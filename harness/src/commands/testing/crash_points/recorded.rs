@@ -14,22 +14,24 @@ use crate::output::{
     Reporter, command_line, exit_code, print_error, print_with_report_path, style,
 };
 
-/// Searches with each seed. Returns the exit code, or `None` if only live runs can test the subject.
+/// Searches with each seed, and returns the exit code. Returns `None` if the subject does not work on a copy of its
+/// files, so that the caller must test it by really killing it (*live runs*).
 pub(super) fn search(
     arguments: &CrashPointsArguments,
     executor: &Executor,
     options: Options,
     reporter: &mut Reporter,
-    subject: &dyn Fn(u64) -> Result<SubjectSpec>,
+    subject_for_seed: &dyn Fn(u64) -> Result<SubjectSpec>,
 ) -> Result<Option<u8>, Failure> {
     let (seeds, output_dir) = (arguments.execution.seeds(), options.directory.clone());
     let seed_count: u32 = seeds.count().try_into().unwrap_or(u32::MAX);
-    let time_limit = arguments.execution.time_limit.map(|total| total / seed_count);
+    let time_per_seed = arguments.execution.time_limit.map(|total| total / seed_count);
     let run = || {
         let search = Search::new(options, executor)?;
         for seed in seeds.iter() {
             let was_stopped = executor.is_stopped();
-            search.run(&subject(seed)?, seed, time_limit)?;
+            search.run(&subject_for_seed(seed)?, seed, time_per_seed)?;
+            // The first violation ends the search, unless `--snapshot` needs the findings of all seeds.
             if was_stopped || search.has_violation() && !arguments.snapshot.is_given() {
                 break;
             }
@@ -43,11 +45,8 @@ pub(super) fn search(
         }
         result => result.map_err(classify_error)?,
     };
-    reporter.keep_for_snapshot(
-        &[report.unlisted()],
-        report.known().as_ref(),
-        report.is_incomplete(),
-    );
+    let unexpected = [report.unlisted()]; // The violations that are not among the `known-failures`.
+    reporter.keep_for_snapshot(&unexpected, report.known().as_ref(), report.is_incomplete());
     report.cases(&command_line()).into_iter().for_each(|case| reporter.add(case));
     let page = output_dir.join("report.html");
     print_with_report_path(&format!("\n{}", report.text(style())), &page)?;
