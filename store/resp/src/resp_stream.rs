@@ -1,7 +1,6 @@
 //! The RESP client that runs and benchmarks share: queued requests, and their replies in order.
 
 use std::io::{self, ErrorKind};
-use std::net::SocketAddr;
 use std::pin::pin;
 use std::task::{Context, Poll, ready};
 
